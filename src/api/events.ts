@@ -51,7 +51,7 @@ const lastAttempt = {
   route: z
     .array(z.object({ nodeId, shortChannelId }))
     .optional()
-    .meta({ description: 'Route of the last attempt: its channels, each with the node that receives there' }),
+    .meta({ description: 'Route of the last attempt, as the channel and receiving node of each hop' }),
   failedHop: count
     .optional()
     .meta({ description: 'Index in `route` of the hop whose node reported the last failure, if known' }),
@@ -71,8 +71,8 @@ export const eventSchemas = {
     state: channelState,
     stateValue,
     connection: connectionState,
-    localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
-    remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
+    localMsat: msat.meta({ description: 'Our balance, excluding HTLCs in flight' }),
+    remoteMsat: msat.meta({ description: "The peer's balance, excluding HTLCs in flight" }),
     splice: spliceProgress.optional().meta({ description: 'Present while a splice is pending' }),
     error: z.string().optional(),
   }),
@@ -105,16 +105,16 @@ export const eventSchemas = {
     amountMsat: msat,
     ...lastAttempt,
   }),
-  alarm: event('alarm', 'A problem that needs the operator began or ended', {
+  alarm: event('alarm', 'An alarm was raised or cleared', {
     code: z.string(),
     message: z.string(),
-    raised: z.boolean().meta({ description: 'True when the problem begins, false when it ends' }),
+    raised: z.boolean().meta({ description: 'True when the alarm is raised, false when it clears' }),
     channelId: channelId.optional(),
   }),
   backup: event('backup', 'The file channel.backup changed: copy it to another machine', {
     numChannels: count.meta({ description: 'Number of channels in the backup' }),
   }),
-  invoice: event('invoice', 'An invoice was made, accepted, paid, canceled or expired', {
+  invoice: event('invoice', 'An invoice was created, accepted, paid, canceled or expired', {
     paymentHash,
     label: label.optional(),
     status: invoiceStatus,
@@ -123,46 +123,53 @@ export const eventSchemas = {
     records,
     message: keysendMessage,
     ...requestFacts,
-    heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
+    heldMsat: msat
+      .optional()
+      .meta({ description: 'Amount of the accepted HTLCs of a hold invoice that is not yet settled or canceled' }),
     cancelHeight: blockHeight
       .optional()
-      .meta({ description: 'Block height at which the node cancels the hold invoice by itself' }),
+      .meta({ description: 'Block height at which the node cancels the hold invoice automatically' }),
   }),
-  offer: event('offer', 'An offer was made, paid, disabled or expired', {
+  offer: event('offer', 'An offer was created, paid, disabled or expired', {
     offerId,
     label: label.optional(),
     status: offerStatus,
     ...offerSums,
   }),
-  payout: event('payout', 'A payout was made, or its status changed', {
+  payout: event('payout', 'A payout was created, or its status changed', {
     payoutId,
     label: label.optional(),
     tokenId,
     status: payoutStatus,
     ...payoutProgress,
   }),
-  purchase: event('purchase', 'The payment of a purchase by HTTP ended, or its payer noted what is left of it', {
-    paymentHash,
-    tokenId,
-    ...bought,
-  }),
+  purchase: event(
+    'purchase',
+    'The payment for an HTTP purchase succeeded or failed, or the payer reported its remaining credit',
+    {
+      paymentHash,
+      tokenId,
+      ...bought,
+    },
+  ),
   stream: event(
     'stream',
-    'A stream channel was opened, or its state changed. What a server is paid over it is no event',
+    'A stream channel was opened, or its state changed. Payments to a server do not cause events',
     streamState,
   ),
-  streampayment: event('streampayment', 'A node paid this one over a stream channel', {
+  streampayment: event('streampayment', 'This node received a payment from another node over a stream channel', {
     channel: outpoint.meta({ description: 'Outpoint of the stream channel' }),
     nodeId: nodeId.meta({ description: 'Node that paid' }),
     amountMsat: msat,
     totalMsat: msat.meta({
       description:
-        'All that was paid over the channel, this payment included. After a crash, it counts also what had no event',
+        'Total paid over the channel, including this payment. It also includes payments whose events were lost in a ' +
+        'crash',
     }),
     message: z.string().optional().meta({ description: 'Text that the payer has added' }),
   }),
   // Strangers choose how much they write. With that text in it, an event could overrun a stream, and would be logged.
-  message: event('message', 'A message arrived in the inbox, from which the method `inbox` reads it', {
+  message: event('message', 'A message arrived; read it with the method `inbox`', {
     number: messageNumber,
     topic: z.string(),
     bytes: count.meta({ description: 'Length of the message' }),

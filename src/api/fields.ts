@@ -160,8 +160,8 @@ export const channelRef = ref(
 export const nodeRef = ref('a node', 'Node id, its first 4 or more digits, or the alias');
 /** Methods that give money to a node explain this rule of `findPayee`. */
 export const payeeRule =
-  'Name the node by its full id. Its alias, or the first digits of its id, is enough only if you have connected to ' +
-  'the node or opened a channel to it, because anybody can take any alias.';
+  'Give the full node id. Anybody can use any alias, so an alias or id prefix is accepted only for a node that you ' +
+  'have connected to or opened a channel to.';
 
 const digits = (what: string, pattern: RegExp) =>
   z
@@ -248,7 +248,7 @@ export const feeratePerKw = z
   .min(FLOOR_FEERATE_PER_KW, wrongFeerate)
   .max(100_000_000, wrongFeerate)
   .meta({
-    description: `Feerate in sat per 1,000 weight units (${FLOOR_FEERATE_PER_KW} is 1 sat/vB)`,
+    description: `Feerate in sat/kw (${FLOOR_FEERATE_PER_KW} is 1 sat/vB)`,
     'x-unit': 'sat/kw' satisfies Unit,
   });
 
@@ -264,10 +264,10 @@ export const stateValue: z.ZodType<StateValue> = z
   ])
   .meta({
     id: 'StateValue',
-    description: 'Present state of a statechart: a name, or an object with the state of each region',
+    description: 'Current state of a statechart: a name, or an object with the state of each region',
   });
 
 /** The methods that can leave the wallet without coins for the fees of its channels answer with this field. */
 export const reserveWarning = z.string().optional().meta({
-  description: 'Present if the wallet has too few confirmed coins for the fees of channels; it names what is at risk',
+  description: "Present if the wallet's confirmed UTXOs do not cover the fee reserve; the text says what is at risk",
 });

@@ -31,7 +31,7 @@ const backupChannel = z
     openedAtHeight: blockHeight,
     known: z
       .boolean()
-      .meta({ description: 'Whether this node has the channel already; a restore leaves such a channel alone' }),
+      .meta({ description: 'Whether this node already has the channel; a restore skips such channels' }),
   })
   .meta({ id: 'BackupChannel' });
 
@@ -41,14 +41,17 @@ const copy = z
   .object({
     ...peer,
     state: z.enum(['current', 'outdated', 'none', 'unsupported']).meta({
-      description: 'Whether the copy has the present channels; `unsupported` if the peer does not offer storage',
+      description:
+        'Whether the peer storage backup contains the current channels; `unsupported` if the peer does not offer ' +
+        'peer storage',
     }),
-    numChannels: count.optional().meta({ description: 'Number of channels in the copy, stream channels included' }),
-    numLeftOut: count.meta({ description: 'Number of channels that do not fit into this copy' }),
+    numChannels: count.optional().meta({ description: 'Number of channels in the backup, stream channels included' }),
+    numLeftOut: count.meta({ description: 'Number of channels that do not fit into this backup' }),
     ...withIso({
       createdAt: unixSeconds.optional(),
       returnedAt: unixSeconds.optional().meta({
-        description: 'When the peer last showed this copy; absent if it has not connected again since it got it',
+        description:
+          'When the peer last returned this backup; absent if the peer has not reconnected since receiving it',
       }),
     }),
   })
@@ -58,9 +61,9 @@ const restore = z
   .object({
     ...peer,
     state: z.enum(['waiting', 'scanning', 'failed', 'done']),
-    numChannels: count.meta({ description: 'Number of channels in the copy that this node lacked' }),
+    numChannels: count.meta({ description: 'Number of channels in the backup that this node lacked' }),
     ...withIso({ foundAt: unixSeconds }),
-    scannedHeight: blockHeight.optional().meta({ description: 'Last block that was read, while scanning' }),
+    scannedHeight: blockHeight.optional().meta({ description: 'Last block scanned; present during the scan' }),
     error: z.string().optional(),
   })
   .meta({ id: 'BackupRestore' });
@@ -69,11 +72,11 @@ export const backupMethods = {
   exportbackup: method({
     summary: 'Export the static channel backup, to keep it on another machine',
     description:
-      'The backup is the same as the file channel.backup in the data folder. It is encrypted: only the seed opens ' +
-      'it. Without --out it is printed.\n\n' +
-      'It changes when a channel opens, confirms or ends; the event `backup` reports each change. To get the money ' +
-      'in the channels back after a loss, start an empty node with `runneld --restore-seed <file> --restore-backup ' +
-      '<file>`: it asks the peers to close the channels.',
+      'The backup is identical to the file channel.backup in the data folder. It is encrypted with a key derived ' +
+      'from the seed. Without --out, the backup is printed.\n\n' +
+      'The backup changes when a channel opens, confirms or closes, and the event `backup` reports each change. To ' +
+      'recover channel funds after data loss, start an empty node with `runneld --restore-seed <file> ' +
+      '--restore-backup <file>`. The node then asks its peers to force close the channels.',
     http: { method: 'GET', path: '/v1/backup' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -102,7 +105,7 @@ export const backupMethods = {
       ...withIso({ createdAt: unixSeconds }),
       nodeId,
       network: z.string(),
-      scanFromHeight: blockHeight.meta({ description: 'Height of the block from which a restore searches the chain' }),
+      scanFromHeight: blockHeight.meta({ description: 'Block height from which a restore rescans the chain' }),
       numRestorable: count.meta({ description: 'Number of channels that a restore would recover on this node' }),
       channels: z.array(backupChannel),
     }),
@@ -137,18 +140,20 @@ export const backupMethods = {
     },
   }),
   peerbackups: method({
-    summary: 'Show which peers store the static channel backup, and how far a restore from one has come',
+    summary: 'Show which peers store the channel backup, and the progress of any restore',
     description:
-      'Each peer that has a channel with this node and offers storage gets an encrypted copy, and returns it on ' +
-      'each connection. After a loss, start with `runneld --restore-seed <file>` and `runnel connect` to one of ' +
-      'them: the node restores the channels by itself.',
+      'Each channel peer that offers peer storage receives an encrypted backup, and returns it on every connection. ' +
+      'After data loss, start with `runneld --restore-seed <file>` and `runnel connect` to one of these peers. The ' +
+      'node then recovers the channels automatically.',
     http: { method: 'GET', path: '/v1/backup/peers' },
     needs: ['read'],
     input: z.strictObject({}),
     output: z.object({
       copies: z.array(copy),
       restores: z.array(restore),
-      awaitsCopy: z.boolean().meta({ description: 'Whether the node began with an old seed and knows no channel yet' }),
+      awaitsCopy: z
+        .boolean()
+        .meta({ description: 'Whether the node was restored from a seed and has not found any channel yet' }),
       blockHeight,
       numHeld: count.meta({ description: 'Number of peers whose own backup this node stores' }),
     }),

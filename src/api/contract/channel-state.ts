@@ -16,10 +16,11 @@ export const channelState = z
     'closed',
     'abandoned',
   ])
-  .meta({ id: 'ChannelState', description: 'How far the channel has come in its life, from opening to closed' });
+  .meta({ id: 'ChannelState', description: 'Lifecycle state of the channel, from opening to closed' });
 
 export const connectionState = z.enum(['offline', 'reestablishing', 'online', 'refusing', 'silent']).meta({
   description:
-    'Whether the channel can exchange messages with the peer: only `online` can. `refusing`: the channel has ' +
-    'failed, and answers with an error. `silent`: a block holds the cooperative close, so nothing is left to say.',
+    'Connection state of the channel. Only an `online` channel can exchange updates with the peer. `refusing`: the ' +
+    'channel has failed, and responds with an error. `silent`: the cooperative close has confirmed, so the channel ' +
+    'sends no more messages.',
 });

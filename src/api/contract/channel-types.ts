@@ -37,21 +37,26 @@ const feerate = integer(0, 0xffff_ffff);
 export const spliceState = z.enum(['signing', 'unconfirmed', 'confirming', 'locking']).meta({
   id: 'SpliceState',
   description:
-    '`signing`: the last attempt lacks signatures, and the channel is paused. `unconfirmed`: it waits for a block. ' +
-    '`confirming`: a block holds it. `locking`: this node has locked it, and waits for the peer to do so',
+    '`signing`: the latest attempt is not fully signed, and the channel is quiescent. `unconfirmed`: the splice has ' +
+    'no confirmation yet. `confirming`: the splice needs more confirmations. `locking`: this node has sent ' +
+    "`splice_locked`, and waits for the peer's",
 });
 
 const changes = {
   localChangeSat: signedSat.meta({ description: 'Amount by which the splice changes our balance' }),
   remoteChangeSat: signedSat.meta({ description: "Amount by which the splice changes the peer's balance" }),
-  ownFeeSat: sat.meta({ description: 'Part of the fee of the splice that this node pays' }),
+  ownFeeSat: sat.meta({ description: "This node's share of the splice fee" }),
 };
 
 /** Events say this much of a pending splice. */
 export const spliceProgress = z
   .object({
     state: spliceState,
-    txid: txid.meta({ description: 'Attempt that a block holds, or else the last one. The amounts are its own' }),
+    txid: txid.meta({
+      description:
+        'Txid of the confirmed attempt, or of the latest attempt if none has confirmed. The amounts refer to this ' +
+        'transaction',
+    }),
     initiator: z.enum(['local', 'remote']),
     capacitySat: sat.meta({ description: 'Capacity of the channel once the splice is locked' }),
     ...changes,
@@ -66,20 +71,25 @@ export const pendingSplice = spliceProgress
     }),
     attempts: z
       .array(fundingAttempt)
-      .meta({ description: 'The splice and its replacements, oldest first. Any one of them may confirm' }),
+      .meta({ description: 'The splice and its RBF attempts, oldest first. Any one of them may confirm' }),
     leastFeeratePerKw: feerate
       .optional()
-      .meta({ description: 'Lowest feerate of a replacement; absent if `bumpfee` cannot replace the splice' }),
-    text: z.string().meta({ description: 'What the splice does and waits for, in words' }),
+      .meta({
+        description: 'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the splice',
+      }),
+    text: z.string().meta({ description: 'Human-readable status of the splice' }),
   })
-  .meta({ id: 'PendingSplice', description: 'A splice that is not locked yet. The channel still has its old size' });
+  .meta({
+    id: 'PendingSplice',
+    description: 'A splice that is not locked yet. The channel still has its old capacity',
+  });
 
 const formerFunding = z
   .object({
     fundingOutpoint: outpoint,
     shortChannelId: shortChannelId.optional(),
     capacitySat: sat,
-    spliceTxid: txid.meta({ description: 'Splice that has replaced this funding' }),
+    spliceTxid: txid.meta({ description: 'Splice transaction that spent this funding output' }),
     ...changes,
   })
   .meta({ id: 'FormerFunding' });
@@ -92,7 +102,7 @@ const decodedField = z
   .object({
     name: z.string().meta({ description: 'Name of the field as in the BOLTs, or its position in a list' }),
     type: z.enum(['amount', 'hex', 'number', 'text', 'list']),
-    value: z.string().meta({ description: 'Value for people; for a list, its length' }),
+    value: z.string().meta({ description: 'Human-readable value; for a list, its length' }),
     unit: unit.optional().meta({ description: 'Unit of an amount' }),
     get fields(): z.ZodOptional<z.ZodArray<typeof decodedField>> {
       return z.array(decodedField).optional();
@@ -100,7 +110,8 @@ const decodedField = z
   })
   .meta({
     id: 'DecodedField',
-    description: 'A field of a message or event. A list, or a field with parts, has them in `fields`',
+    description:
+      'A field of a message or event. The items of a list and the members of a compound field are in `fields`',
   });
 
 export const decoded = z
@@ -166,7 +177,7 @@ export const policy = z
   })
   .meta({
     id: 'Policy',
-    description: 'Terms for forwarding over the channel, as one side announces them in its channel_update (BOLT 7)',
+    description: 'Forwarding policy that one side of the channel announces in its channel_update (BOLT 7)',
   });
 
 const followsBalance = z
@@ -174,27 +185,33 @@ const followsBalance = z
     minPpm: u32,
     maxPpm: u32,
     step: count.meta({
-      description: 'Present step of the fee, from 1 (lowest, nearly all of the channel is on our side) to numSteps',
+      description:
+        'Current fee tier, from 1 to `numSteps`. Tier 1 is the cheapest, and applies when nearly all of the balance ' +
+        'is local',
     }),
     numSteps: count,
     wantedStep: count
       .optional()
-      .meta({ description: 'Step that the balance asks for, while the fee may not change yet' }),
+      .meta({
+        description: 'Fee tier that matches the current balance; present while the rate limit delays the change',
+      }),
     ...withIso({
-      nextChangeAt: unixSeconds.optional().meta({ description: 'Unix time in seconds when the fee takes that step' }),
+      nextChangeAt: unixSeconds
+        .optional()
+        .meta({ description: 'Unix time in seconds when the fee changes to `wantedStep`' }),
     }),
   })
   .meta({
     id: 'FollowsBalance',
     description:
-      'A proportional fee that follows the balance in steps: the less of the channel is on our side, the higher it is',
+      'A proportional fee that follows the balance in tiers: the lower our local balance, the higher the fee',
   });
 
 export const localPolicy = policy
   .extend({ followsBalance: followsBalance.optional().meta({ description: 'Absent if the fee is fixed' }) })
   .meta({
     id: 'LocalPolicy',
-    description: 'Our terms for forwarding over the channel, as in our channel_update (BOLT 7)',
+    description: 'Our forwarding policy for the channel, as in our channel_update (BOLT 7)',
   });
 
 export const channelSummary = z
@@ -203,17 +220,17 @@ export const channelSummary = z
     shortChannelId: shortChannelId.optional(),
     localScidAlias: shortChannelId
       .optional()
-      .meta({ description: 'Short channel id that we made up: we forward over the channel by it' }),
+      .meta({ description: 'SCID alias that we assigned; we accept it in requests to forward over this channel' }),
     remoteScidAlias: shortChannelId.optional().meta({
-      description: 'Short channel id that the peer made up: it forwards to us by it, so our invoices name it',
+      description: 'SCID alias that the peer assigned; our invoices use it in route hints',
     }),
     zeroConf: z
       .enum(['unconfirmed', 'missing', 'confirmed'])
       .optional()
       .meta({
         description:
-          'Only for a channel that is used before it confirms: whether its funding waits for a block, is not even in ' +
-          'the mempool, or is in a block',
+          'Status of the funding transaction of a zero-conf channel. `missing` means that it is neither confirmed ' +
+          'nor in the mempool',
       }),
     nodeId: nodeId.meta({ description: "The peer's node id" }),
     alias: z.string().optional().meta({ description: "The peer's alias" }),
@@ -223,35 +240,47 @@ export const channelSummary = z
     state: channelState,
     stateValue,
     connection: connectionState,
-    paused: z.boolean().optional().meta({
-      description:
-        'True while the channel waits for its funding, or while it is quiescent, as for a splice; else absent',
-    }),
-    waitsForFunding: z.boolean().optional().meta({
-      description:
-        'True while an open channel takes no payments because no commitment could spend its funding, as after a reorg; else absent',
-    }),
-    doubt: z.enum(['unconfirmed', 'suspect']).optional().meta({
-      description:
-        'Present while the stored state may not be the latest: `unconfirmed` after an unclean stop, `suspect` if there is evidence',
-    }),
+    paused: z
+      .boolean()
+      .optional()
+      .meta({
+        description:
+          'True while the channel is quiescent (for example during a splice) or `waitsForFunding` is set; otherwise ' +
+          'absent',
+      }),
+    waitsForFunding: z
+      .boolean()
+      .optional()
+      .meta({
+        description:
+          'True while an open channel accepts no payments because its funding output is unavailable, for example after ' +
+          'a reorg; otherwise absent',
+      }),
+    doubt: z
+      .enum(['unconfirmed', 'suspect'])
+      .optional()
+      .meta({
+        description:
+          'Present while the channel is unverified, meaning that its stored state may be stale: `unconfirmed` after an ' +
+          'unclean shutdown, `suspect` if there is evidence of data loss',
+      }),
     opener: z.enum(['local', 'remote']),
     dualFunding: dualFunding.optional(),
-    announced: z.boolean().meta({ description: 'Whether the network learns of the channel; false for a private one' }),
+    announced: z
+      .boolean()
+      .meta({ description: 'Whether the channel is public; false for a private (unannounced) channel' }),
     capacitySat: sat,
-    localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
-    remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
+    localMsat: msat.meta({ description: 'Our balance, excluding HTLCs in flight' }),
+    remoteMsat: msat.meta({ description: "The peer's balance, excluding HTLCs in flight" }),
     spendableMsat: msat.meta({
-      description: 'Amount that we can send now: our balance less the reserve and fees, within the limits',
+      description: 'Outbound liquidity: our balance less the channel reserve and fees, capped by the HTLC limits',
     }),
     receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the peer can send now' }),
     numHtlcs: count,
     splice: pendingSplice.optional(),
     error: z.string().optional().meta({ description: 'Why the channel failed or is frozen' }),
     closing: pendingClosing.optional().meta({ description: 'Transaction that closes the channel, once it exists' }),
-    limboSat: sat
-      .optional()
-      .meta({ description: 'Amount of a closing channel that is due to us and not yet in the wallet' }),
+    limboSat: sat.optional().meta({ description: 'Our funds in a closing channel that are not yet in the wallet' }),
   })
   .meta({ id: 'Channel' });
 
@@ -265,7 +294,8 @@ const limits = z
     htlcMinimumMsat: limitMsat,
     maxAcceptedHtlcs: u16,
     toSelfDelay: u16.meta({
-      description: 'Blocks that the other side must wait for its own money after it force closes the channel',
+      description:
+        'CSV delay: blocks that the other side must wait for its own funds after it force closes the channel',
     }),
   })
   .meta({
@@ -291,18 +321,24 @@ export const journalEntry = z
     sequence: count.meta({ description: "Number of the entry in the channel's journal, counted from 0 without gaps" }),
     ...withIso({ timeMs: unixMs.meta({ description: "Unix time in milliseconds by the node's clock" }) }),
     event: z.string().meta({ description: "What happened: the name of the peer's message, or of an event" }),
-    sent: z.array(z.string()).optional().meta({ description: 'Names of the signed messages that we sent with it' }),
+    sent: z
+      .array(z.string())
+      .optional()
+      .meta({ description: 'Names of the signed messages that we sent in this entry' }),
     wire: hex.optional().meta({
       description:
-        "The peer's message. An onion, an error packet or attribution data in it is its SHA256, the byte d1, and zeros.",
+        "The peer's message in hex. Onions, error packets and attribution data are replaced by their SHA256, " +
+        'followed by the byte d1 and zero padding.',
     }),
-    decoded: decoded.optional().meta({ description: 'The event or the message by field; present if `decode` was set' }),
+    decoded: decoded
+      .optional()
+      .meta({ description: 'Decoded fields of the event or message; present if `decode` was set' }),
     transitions: z
       .record(z.string(), stateValue)
       .meta({ description: 'Regions of the channel statechart that changed, each with its new state' }),
     htlcs: z
       .record(z.string(), z.string().nullable())
-      .meta({ description: 'HTLCs that changed, each with its new state; null for one that ended' }),
+      .meta({ description: 'HTLCs that changed, each with its new state; null for an HTLC that was removed' }),
     text: z.string().meta({ description: 'The whole entry as JSON, exactly as it is hashed' }),
     hash: hash32.meta({
       description: 'SHA256 of the previous entry’s hash (zeros for the first entry) followed by the text',
@@ -317,7 +353,7 @@ export const channelDetail = channelSummary
     formerFundings: z
       .array(formerFunding)
       .optional()
-      .meta({ description: 'Fundings that splices have replaced, oldest first; absent if there are none' }),
+      .meta({ description: 'Earlier funding outputs that splices have spent, oldest first; absent if there are none' }),
     channelType: z
       .array(z.string())
       .optional()
@@ -325,7 +361,7 @@ export const channelDetail = channelSummary
     closeTo: z
       .object({ local: z.string().optional(), remote: z.string().optional() })
       .optional()
-      .meta({ description: 'Addresses that the sides promised for a cooperative close when the channel was opened' }),
+      .meta({ description: "Each side's upfront shutdown script, as an address" }),
     minimumDepth: count.meta({
       description: 'Confirmations that the funding transaction needs before the channel can be used',
     }),
@@ -338,18 +374,23 @@ export const channelDetail = channelSummary
         covered: z.boolean(),
         towers: z
           .array(z.object({ name: z.string(), own: z.boolean() }))
-          .meta({ description: 'Towers that are reached, work, and would punish the peer' }),
-        text: z.string().meta({ description: 'The same in one line, for people' }),
+          .meta({
+            description: 'Watchtowers that are reachable, working, and able to punish a breach of this channel',
+          }),
+        text: z.string().meta({ description: 'Human-readable summary in one line' }),
       })
       .optional()
-      .meta({ description: 'Whether a tower watches the channel; absent once a block spends the funding output' }),
-    closingTxid: txid.optional().meta({ description: 'Transaction in a block that spends the funding output' }),
+      .meta({
+        description:
+          'Whether a watchtower protects the channel; absent once a spend of the funding output has confirmed',
+      }),
+    closingTxid: txid.optional().meta({ description: 'Confirmed transaction that spends the funding output' }),
     pending: pendingChannel
       .optional()
-      .meta({ description: 'What the channel waits for; absent if it is open or abandoned' }),
-    why: why.optional().meta({ description: 'Why the channel failed, closes or is closed' }),
+      .meta({ description: 'Progress of the pending open or close; absent if the channel is open or abandoned' }),
+    why: why.optional().meta({ description: 'Why the channel failed, is closing or was closed' }),
     closingTree: closingNode.optional().meta({
-      description: 'Funding transaction with everything that spends it, once a transaction closes the channel',
+      description: 'Tree of the funding transaction and its descendants; present once a closing transaction exists',
     }),
     journalTail: z.array(journalEntry).meta({ description: 'Last 10 entries of the journal, oldest first' }),
   })

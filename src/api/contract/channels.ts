@@ -102,13 +102,13 @@ const exampleDetail = {
           index: 0,
           kind: 'local_anchor',
           amountSat: '330',
-          words: 'ours, to raise the fee with; anybody can spend it after 16 blocks',
+          words: 'ours, for fee bumping by CPFP: we can spend it at once, anybody after 16 blocks',
         },
         {
           index: 1,
           kind: 'to_local',
           amountSat: '95525',
-          words: 'ours after 144 blocks; with the revocation secret the peer can take it at once',
+          words: 'ours: we can spend it after 144 blocks; with the revocation secret the peer can spend it at once',
         },
       ],
     },
@@ -147,29 +147,25 @@ const closeResult = channelSummary
   .extend({
     reserveWarning,
     closingTxid: txid.optional().meta({
-      description:
-        'Present for a force close, and if the fee of a waiting transaction was raised: the transaction that ' +
-        'closes the channel',
+      description: 'Txid of the closing transaction; present for a force close or a fee bump',
     }),
     raisedBy: z
       .object({ txid, kind: z.enum(['replacement', 'child']), feeSat: sat })
       .optional()
       .meta({
-        description:
-          'Transaction that raises the fee of the closing transaction; present if `feeratePerKw` was set while ' +
-          'that waited for a block',
+        description: 'RBF or CPFP transaction; present if `feeratePerKw` was set for an unconfirmed close',
       }),
     ifForced: z
       .object({
         delayBlocks: count.meta({
-          description: 'Blocks that our money stays locked after a force close is in a block',
+          description: 'CSV delay: blocks that our funds stay locked after a force close confirms',
         }),
         feeSat: sat.meta({
-          description: 'Fee of the commitment transaction; the fee to collect our money comes on top',
+          description: 'Fee of the commitment transaction, excluding the fee to sweep our funds',
         }),
       })
       .optional()
-      .meta({ description: 'Present if the peer is offline: what a force close would cost' }),
+      .meta({ description: 'Cost of a force close; present if the peer is offline' }),
   })
   .meta({ id: 'ChannelClose' });
 
@@ -177,17 +173,17 @@ export const channelsMethods = {
   open: method({
     summary: 'Open a channel with a peer',
     description:
-      'A peer that the node cannot find by its id needs `runnel connect` with its address first. ' +
-      'The amount moves from the on-chain wallet into the channel, ' +
-      'and stays yours. The command returns once the funding transaction is broadcast. The channel can be used after ' +
-      `some confirmations, usually 3, and --wait returns only then.\n\n${payeeRule}`,
+      "Funds a channel from the on-chain wallet. If the node cannot find the peer's address, run `runnel connect` " +
+      'first. The command returns once the funding transaction is broadcast. With --wait, it returns once the ' +
+      'channel is usable, usually after 3 confirmations.\n\n' +
+      `${payeeRule}`,
     http: { method: 'POST', path: '/v1/channels', onlyReads: false, needsChain: true },
     spends: { done: 'the channel was funded', shownBy: '`runnel channels`' },
     needs: 'all',
     input: z.strictObject({
       nodeId: nodeRef,
       amountSat: sat.meta({
-        description: 'Amount that we put in: the whole capacity, unless the peer adds to a dual funding',
+        description: 'Our contribution, which is the whole capacity unless the channel is dual-funded',
       }),
       pushMsat: msat.optional().meta({ description: 'Part of the capacity to give to the peer (default: 0)' }),
       private: z
@@ -196,8 +192,7 @@ export const channelsMethods = {
         .meta({ description: 'Do not announce the channel to the network: others cannot route payments through it' }),
       ...openingOptions,
       feeratePerKw: feeratePerKw.optional().meta({
-        description:
-          'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
+        description: 'Feerate of the funding transaction, in sat/kw (default: the estimate for a 6-block target)',
       }),
       idempotencyKey: spendingKey,
     }),
@@ -240,8 +235,8 @@ export const channelsMethods = {
   channel: method({
     summary: 'Show everything about one channel',
     description:
-      'Shows its states, commitment transactions, HTLCs, limits, fees and the last entries of its journal. For a ' +
-      'channel that closes, it also shows why, and each transaction on the way back to the wallet.',
+      "Shows the channel's states, commitment transactions, HTLCs, limits, fees and latest journal entries. For a " +
+      'closing channel, it also shows the reason for the close, and the closing and sweep transactions.',
     http: { method: 'GET', path: '/v1/channels/{channel}' },
     needs: ['read'],
     input: z.strictObject({ channel: channelRef }),
@@ -252,7 +247,7 @@ export const channelsMethods = {
   journal: method({
     summary: "Read a channel's journal: everything that ever happened to it",
     description:
-      'Each entry holds one event or one message of the peer, what it changed, and the hash of the entry before. ' +
+      'Each entry records an event or a peer message, the resulting changes, and the hash of the previous entry. ' +
       '`runnel moment` shows the whole channel as it was after an entry.',
     http: { method: 'GET', path: '/v1/channels/{channel}/journal' },
     needs: ['read'],
@@ -264,7 +259,7 @@ export const channelsMethods = {
     }),
     output: z.object({
       channelId,
-      first: count.meta({ description: 'Number of the oldest entry that the journal still holds' }),
+      first: count.meta({ description: 'Number of the oldest entry that is still in the journal' }),
       total: count.meta({ description: 'Number of entries ever written' }),
       entries: z.array(journalEntry),
     }),
@@ -277,17 +272,16 @@ export const channelsMethods = {
   setpolicy: method({
     summary: 'Set the fees for forwarding payments through our channels',
     description:
-      'Sets one channel, or all present channels if none is named. Options that are left out keep their values. ' +
-      'New channels start with the [policy] of runneld.toml.\n\n' +
-      'With --follow-balance the proportional fee moves between --min-ppm and --max-ppm: the less of the channel ' +
-      'is on our side, the higher the fee. --ppm sets a fixed fee again. In the API, `followBalance: false` ' +
-      'without a new fee fixes the present one.',
+      'Updates one channel, or all existing channels if you name none. Omitted options keep their values. New ' +
+      'channels start with the [policy] table of runneld.toml.\n\n' +
+      'With --follow-balance, the proportional fee rises from --min-ppm to --max-ppm as our local balance falls. ' +
+      '--ppm sets a fixed fee again. In the API, `followBalance: false` without a new fee keeps the current fee.',
     http: { method: 'POST', path: '/v1/policy', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z
       .strictObject({
         channel: channelRef.optional().meta({ description: 'Channel to set (default: all)' }),
-        feeBaseMsat: feeBaseMsat.optional().meta({ description: 'Flat fee for each forwarded payment part' }),
+        feeBaseMsat: feeBaseMsat.optional().meta({ description: 'Base fee for each forwarded HTLC' }),
         feeProportionalMillionths: ppm
           .optional()
           .meta({ description: 'Proportional fee, in millionths of the forwarded amount' }),
@@ -295,17 +289,18 @@ export const channelsMethods = {
         // outgoing side.
         cltvExpiryDelta: integer(34, 2_016)
           .optional()
-          .meta({ description: 'Blocks between the expiries of the incoming and the outgoing HTLC, 34 to 2016' }),
+          .meta({
+            description: 'CLTV delta: blocks between the expiries of the incoming and the outgoing HTLC, 34 to 2016',
+          }),
         followBalance: z
           .boolean()
           .optional()
           .meta({ description: 'Let the proportional fee follow the balance, between --min-ppm and --max-ppm' }),
         minPpm: ppm.optional().meta({
-          description:
-            'With --follow-balance: lowest proportional fee, charged while nearly all of the channel is on our side',
+          description: 'With --follow-balance: lowest proportional fee, charged when nearly all funds are local',
         }),
         maxPpm: ppm.optional().meta({
-          description: 'With --follow-balance: highest proportional fee, charged while nearly nothing is on our side',
+          description: 'With --follow-balance: highest proportional fee, charged when nearly all funds are remote',
         }),
       })
       .refine(
@@ -342,17 +337,15 @@ export const channelsMethods = {
   close: method({
     summary: 'Close a channel cooperatively, or force close it',
     description:
-      'Starts a cooperative close and returns. The close completes once the peer is online and no HTLC is in flight; ' +
-      'our money is then in the wallet at once. --wait returns once the closing transaction is in a block.\n\n' +
-      'A pending splice must be locked before the close goes on.\n\n' +
-      'If the peer has option_simple_close, the side that asks for the close pays its fee. Otherwise the side that ' +
-      'opened the channel does.\n\n' +
-      'With --force the node closes the channel without the peer, by its own commitment transaction. This costs ' +
-      'more, and our money stays locked for a number of blocks that was agreed on when the channel was opened ' +
-      '(often 144, a day).\n\n' +
-      'A channel that is closing already: with --feerate, `close` raises the fee. While both sides still ' +
-      'negotiate, it makes a new offer, if this node can pay the fee. While the closing transaction waits for a ' +
-      'block, it works like `bumpfee`.',
+      'Starts a cooperative close and returns. The close completes once the peer is online, no HTLC is in flight, ' +
+      'and any pending splice is locked. With --wait, the command returns once the closing transaction confirms.\n\n' +
+      'If the peer supports option_simple_close, the side that requests the close pays the fee. Otherwise the ' +
+      'channel opener pays.\n\n' +
+      'With --force, the node broadcasts its commitment transaction. This costs more than a cooperative close, and ' +
+      "locks our funds for the channel's CSV delay (often 144 blocks, about a day).\n\n" +
+      'If the channel is already closing, --feerate raises the fee. During negotiation, the node proposes the new ' +
+      'fee if it can be the side that pays. Once the closing transaction is broadcast, --feerate works like ' +
+      '`bumpfee`.',
     http: { method: 'POST', path: '/v1/channels/{channel}/close', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z
@@ -362,17 +355,16 @@ export const channelsMethods = {
           .optional()
           .meta({ description: "Bitcoin address that receives our balance (default: the node's wallet)" }),
         feeratePerKw: feeratePerKw.optional().meta({
-          description:
-            'Feerate of the closing transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
+          description: 'Feerate of the closing transaction, in sat/kw (default: the estimate for a 6-block target)',
         }),
         force: z
           .boolean()
           .optional()
-          .meta({ description: 'Close without the peer; our money stays locked for longer' }),
+          .meta({ description: 'Force close: broadcast our commitment, and wait for the CSV delay' }),
         breakLease: z
           .boolean()
           .optional()
-          .meta({ description: 'Close a channel that this node has sold, although its lease has not ended' }),
+          .meta({ description: 'Close a channel that this node sold, even though its lease has not expired' }),
       })
       .refine(({ force, address }) => force !== true || address === undefined, {
         error: "expected no address together with force: a force close always pays to the node's wallet",
@@ -380,7 +372,8 @@ export const channelsMethods = {
       })
       .refine(({ force, feeratePerKw: given }) => force !== true || given === undefined, {
         error:
-          'expected no feerate together with force: the node raises the fee of its commitment transaction by itself',
+          'expected no feerate together with force: the node raises the fee of its commitment transaction ' +
+          'automatically',
         path: ['feeratePerKw'],
       }),
     output: closeResult,

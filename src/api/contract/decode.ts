@@ -23,11 +23,15 @@ import { ALICE, BOB, HASH, INVOICE, SCID, SECRET } from './examples.ts';
 const blindedPaths = z.array(
   z
     .object({
-      firstNode: nodeId.optional().meta({ description: 'Node at which the path begins' }),
+      firstNode: nodeId.optional().meta({ description: 'Introduction node of the path' }),
       firstChannel: z
         .object({ shortChannelId, direction: count })
         .optional()
-        .meta({ description: 'In place of firstNode: the end of a channel; direction 0 is the lower node id' }),
+        .meta({
+          description:
+            'Alternative to `firstNode`: identifies the introduction node as one end of a channel. Direction 0 is ' +
+            'the lower node id',
+        }),
       hops: count.meta({ description: 'Number of nodes on the path, the first one included' }),
       terms: z
         .object({
@@ -38,7 +42,9 @@ const blindedPaths = z.array(
           htlcMaximumMsat: limitMsat,
         })
         .optional()
-        .meta({ description: 'What the whole path asks of a payment; absent on a path for messages' }),
+        .meta({
+          description: 'Total fees, CLTV delta and HTLC limits of the path; absent on a path for onion messages',
+        }),
     })
     .meta({ id: 'DecodedPath' }),
 );
@@ -79,17 +85,17 @@ const decodedBolt12 = z
     }),
     offerId: hash32.optional(),
     payee: nodeId.optional().meta({ description: 'Key that signs the invoice; it need not be the id of a node' }),
-    issuer: text('What the maker calls itself; anyone can write any name'),
+    issuer: text('Name that the issuer gives itself; it is not verified'),
     description: text('What the payment is for'),
-    amountMsat: limitMsat.optional().meta({ description: 'Amount to pay; of an offer, the price of one item' }),
+    amountMsat: limitMsat.optional().meta({ description: 'Amount to pay; for an offer, the price of one item' }),
     price: z
       .object({ currency: z.string(), amount: u64 })
       .optional()
       .meta({ description: "Price of one item in a currency's smallest unit, such as cents" }),
-    quantityMax: u64.optional().meta({ description: 'Most items in one payment; 0 means any number' }),
+    quantityMax: u64.optional().meta({ description: 'Maximum number of items in one payment; 0 means any number' }),
     quantity: u64.optional(),
     payerId: nodeId.optional().meta({ description: "Payer's key for this payment" }),
-    payerNote: text('What the payer wrote to the payee'),
+    payerNote: text("Payer's note to the payee"),
     address: text('Lightning address under which the payer found the offer'),
     paymentHash: paymentHash.optional(),
     ...withIso({ createdAt: unixSeconds.optional(), expiresAt: unixSeconds.optional() }),
@@ -101,7 +107,7 @@ const decodedBolt12 = z
     proof: z
       .object({ preimage, note: z.string().optional(), hiddenFields: count })
       .optional()
-      .meta({ description: 'Present for a payer proof, which is valid: any other is refused' }),
+      .meta({ description: 'Present for a valid payer proof; an invalid proof causes an error' }),
   })
   .meta({ id: 'DecodedBolt12' });
 
@@ -116,10 +122,11 @@ const exampleHint = { feeBaseMsat: '1000', feeProportionalMillionths: 100, cltvE
 
 export const decodeMethods = {
   decode: method({
-    summary: 'Show what an invoice or an offer says without paying it, or check a payer proof',
+    summary: 'Decode an invoice or an offer, or verify a payer proof',
     description:
-      'It reads invoices of BOLT 11, and offers (lno1…), invoice requests and refunds (lnr1…), invoices (lni1…) and ' +
-      'payer proofs (lnp1…) of BOLT 12. Signatures are checked. Nothing is sent, and no other node is asked.',
+      'Decodes BOLT 11 invoices and these BOLT 12 codes: offers (lno1…), invoice requests and refunds (lnr1…), ' +
+      'invoices (lni1…) and payer proofs (lnp1…). Signatures are verified. The node pays nothing and contacts no ' +
+      'other node.',
     http: { method: 'GET', path: '/v1/decode' },
     needs: ['read', 'invoice', 'pay', 'refund'],
     input: z.strictObject({

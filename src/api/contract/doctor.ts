@@ -22,9 +22,10 @@ const check = z
     name: z.enum(checkNames),
     status: z.enum(['ok', 'warning', 'failed', 'skipped']).meta({
       description:
-        '`failed`: the daemon cannot work, or money is at risk. `warning`: it works, but lacks something. `skipped`: the check does not apply, or cannot be made now',
+        '`failed`: the daemon cannot work, or money is at risk. `warning`: the daemon works, but needs attention. ' +
+        '`skipped`: the check does not apply, or cannot run now',
     }),
-    message: z.string().meta({ description: 'What was found' }),
+    message: z.string().meta({ description: 'Result of the check' }),
     advice: z.string().optional().meta({ description: 'What to do; present for `warning` and `failed`' }),
   })
   .meta({ id: 'DoctorCheck' });
@@ -34,7 +35,8 @@ export type Check = z.output<typeof check>;
 export const doctorMethods = {
   doctor: methodForPrograms({
     summary: 'Check chain, clock, peers, reachability, fee reserve, backup, towers, disk and liquidity',
-    description: 'A daemon answers this also while it syncs, and if it is only a tower. It asks no public service.',
+    description:
+      'Also available during sync, and on a daemon that runs only a watchtower. The checks contact no public service.',
     http: { method: 'GET', path: '/v1/doctor' },
     notInPlayground: "examine a node's machine",
     needs: ['read'],

@@ -5,31 +5,34 @@ import { method } from '../method.ts';
 
 export const failoverRoles = ['leader', 'standby', 'paused', 'refusing'] as const;
 
-const machineName = z.string().meta({ description: 'The setting postgres.name of the machine, or its host name' });
+const machineName = z
+  .string()
+  .meta({ description: 'Name of the machine: its postgres.name setting, or its host name' });
 
 export const failoverInfo = z
   .object({
     role: z.enum(failoverRoles).meta({
       description:
-        'leader: runs the node; standby: follows the log, and takes over when the leader is gone; paused: waits for ' +
-        'PostgreSQL; refusing: will not lead before the operator has acted',
+        '`leader`: runs the node. `standby`: follows the replication log, and takes over if the leader fails. ' +
+        '`paused`: waits for PostgreSQL. `refusing`: will not become the leader until the operator intervenes',
     }),
     name: machineName,
     problem: z
       .string()
       .optional()
-      .meta({ description: 'What keeps this daemon from leading, or its standbys from following, and what to do' }),
-    leader: machineName.optional().meta({ description: 'The machine that leads, as far as this one knows' }),
-    epoch: count.meta({ description: 'Number of times that a machine has begun to lead' }),
+      .meta({ description: 'Why this daemon cannot lead or its standbys cannot follow, and how to fix it' }),
+    leader: machineName.optional().meta({ description: 'The current leader, as far as this machine knows' }),
+    epoch: count.meta({ description: 'Number of times that a machine has become the leader' }),
     position: count.meta({ description: "Number of the last record in this machine's working copy" }),
     acknowledged: count.meta({ description: 'Number of the last record that this machine knows to be acknowledged' }),
     lagRecords: count.meta({
-      description: 'Records that PostgreSQL has not acknowledged to this leader, or that this standby has not applied',
+      description:
+        'On a leader, the records that PostgreSQL has not acknowledged. On a standby, the records not yet applied',
     }),
-    lagMs: count.meta({ description: 'Time since this machine was last level with the log' }),
+    lagMs: count.meta({ description: 'Time since this machine was last caught up with the replication log' }),
     standbys: z
       .array(z.object({ name: machineName, lagRecords: count }))
-      .meta({ description: 'For a leader, the standbys that have reported within the last seconds' }),
+      .meta({ description: 'For a leader, the standbys that have reported in the last few seconds' }),
   })
   .meta({ id: 'Failover', description: 'Role and lag of this daemon; absent for a node on SQLite alone' });
 
@@ -37,26 +40,27 @@ export type FailoverInfo = z.output<typeof failoverInfo>;
 
 export const failoverMethods = {
   handover: method({
-    summary: 'Let a standby lead, and make this daemon a standby',
-    description: 'The answer comes when the standby has taken over. Peers see a reconnection, and payments go on.',
+    summary: 'Hand leadership over to a standby, and make this daemon a standby',
+    description: 'Returns once the standby has taken over. Peers see a reconnection, and payments in flight continue.',
     http: { method: 'POST', path: '/v1/handover', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ leader: machineName.meta({ description: 'The machine that leads now' }) }),
+    output: z.object({ leader: machineName.meta({ description: 'The new leader' }) }),
     cli: { args: [], example: 'runnel handover' },
     example: { input: {}, output: { leader: 'berlin-2' } },
   }),
   confirmstate: method({
     summary: 'Confirm that the stored state is the latest, so that channels may be force closed again',
     description:
-      'Use it after the alarm state_unconfirmed, and only if you know that no copy was put back and that no commit was lost. A peer ' +
-      'can take the whole channel if this node broadcasts an old commitment.',
+      'Use this after the alarm state_unconfirmed, and only if you are sure that the database was not restored from ' +
+      'an older copy and has lost no writes. If this node broadcasts a revoked commitment, the peer can claim all ' +
+      'funds in the channel.',
     http: { method: 'POST', path: '/v1/confirmstate', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
-      channel: channelRef.optional().meta({ description: 'The channel to confirm (default: all that are in doubt)' }),
+      channel: channelRef.optional().meta({ description: 'The channel to confirm (default: all unverified channels)' }),
     }),
-    output: z.object({ channelIds: z.array(channelId).meta({ description: 'The channels that were in doubt' }) }),
+    output: z.object({ channelIds: z.array(channelId).meta({ description: 'The channels that were unverified' }) }),
     cli: { args: ['channel'], example: 'runnel confirmstate' },
     example: { input: {}, output: { channelIds: [] } },
   }),

@@ -20,32 +20,32 @@ const WITH_AMOUNT: ReadonlySet<string> = new Set(['withdraw', 'spliceIn', 'splic
 
 export const feeEstimatesMethods = {
   estimatefee: method({
-    summary: 'Say what a transaction would cost, without making it',
+    summary: 'Estimate the fee of an on-chain transaction without sending it',
     description:
-      'Uses the coins and feerates of this moment. `withdraw`, `consolidate`, `open`, `splice`, `close` and `bumpfee` ' +
-      'ask for it by themselves, and warn if the fee is more than a tenth of the amount.',
+      'Uses the current UTXOs and feerates. `withdraw`, `consolidate`, `open`, `splice`, `close` and `bumpfee` run ' +
+      'this estimate automatically, and warn if the fee exceeds 10 % of the amount.',
     http: { method: 'GET', path: '/v1/fees/estimate' },
     needs: ['read'],
     input: z
       .strictObject({
         action: z
           .enum(['withdraw', 'open', 'close', 'bumpfee', 'consolidate', 'spliceIn', 'spliceOut'])
-          .meta({ description: 'What the transaction would do' }),
+          .meta({ description: 'Kind of transaction to estimate' }),
         address: bitcoinAddress.optional().meta({ description: 'Address that a withdrawal or a splice out would pay' }),
         amountSat: sat
           .optional()
           .meta({ description: 'Amount of a withdrawal or a splice, or capacity of all new channels' }),
-        all: z.boolean().optional().meta({ description: 'The withdrawal or the splice would move all that it can' }),
-        belowSat: sat.optional().meta({ description: 'Only coins below this amount would be merged' }),
+        all: z.boolean().optional().meta({ description: 'Estimate a withdrawal or splice of all available funds' }),
+        belowSat: sat.optional().meta({ description: 'Only UTXOs below this amount would be merged' }),
         numChannels: integer(1, MAX_CHANNELS_AT_ONCE)
           .optional()
           .meta({ description: 'Number of channels that one transaction would fund (default: 1)' }),
         channel: channelRef.optional().meta({ description: 'Channel that would be closed or spliced' }),
-        force: z.boolean().optional().meta({ description: 'The channel would be closed without the peer' }),
+        force: z.boolean().optional().meta({ description: 'Estimate a force close' }),
         txid: txidRef.optional().meta({ description: 'Transaction whose fee would be raised' }),
         feeratePerKw: feeratePerKw
           .optional()
-          .meta({ description: 'Feerate in sat per 1,000 weight units (default: the estimate that the action uses)' }),
+          .meta({ description: 'Feerate in sat/kw (default: the estimate that the action uses)' }),
       })
       .superRefine((input, { addIssue }) => {
         if (input.action === 'consolidate') return;
@@ -59,21 +59,22 @@ export const feeEstimatesMethods = {
       feeSat: sat.meta({ description: 'Fee that this node would pay' }),
       amountSat: sat.meta({
         description:
-          'Amount that the fee is paid for: what is sent or spliced, the capacity of the channels, or what returns',
+          'Amount that the transaction moves: the amount sent or spliced, the capacity of the new channels, or the ' +
+          'funds returned to the wallet',
       }),
       feeratePerKw: z.int().optional().meta({
         description:
-          'Feerate that the node chose for a withdrawal, an opening or a splice; absent if the call named one',
+          'Feerate in sat/kw that the node chose for a withdrawal, open or splice; absent if the request set a feerate',
       }),
       leaseWarning: z.string().optional().meta({
-        description: 'Given if the close or splice would break the lease of a channel that this node has sold',
+        description: 'Present if the close or splice would break the lease of a channel that this node has sold',
       }),
       doubtWarning: z.string().optional().meta({
         description:
-          'Given for a force close if the peer has not confirmed the state of the channel since an unclean stop',
+          'Present for a force close if the peer has not confirmed the state of the channel since an unclean shutdown',
       }),
       reserveWarning: reserveWarning.meta({
-        description: 'Present if the action would leave HTLCs in flight without the coins that their claims need',
+        description: 'Present if the action would leave too few UTXOs to claim the HTLCs in flight on chain',
       }),
     }),
     cli: {

@@ -11,7 +11,7 @@ export const EXAMPLE_EVENT_ID = 179_500_006_000_000;
 
 const event = <const Type extends string, Data extends z.ZodType>(types: readonly Type[], data: Data) =>
   z.object({
-    id: count.meta({ description: 'Id of the event. Ids only grow, with gaps' }),
+    id: count.meta({ description: 'Id of the event. Ids always increase, but are not consecutive' }),
     type: z.enum(types),
     timestamp: z.string().meta({ description: 'Time at which the node stored the event, in ISO 8601' }),
     data,
@@ -22,7 +22,7 @@ export const feedEvent = z
     event(['invoice.paid', 'invoice.accepted', 'invoice.canceled'], invoice),
     event(
       ['invoice.reversed'],
-      invoice.extend({ reversedMsat: msat.meta({ description: 'Amount that the chain gave back to the payer' }) }),
+      invoice.extend({ reversedMsat: msat.meta({ description: 'Amount that the payer reclaimed on chain' }) }),
     ),
     event(['payment.succeeded', 'payment.failed'], payment),
     event(
@@ -65,15 +65,16 @@ export const chosenTypes = z
 
 export const feedMethods = {
   feed: method({
-    summary: 'List the events about money after an id, oldest first',
+    summary: 'Read the event log of payments and other money events, oldest first',
     description:
-      'The node stores each event together with its cause, and keeps it. So a program that remembers the last id ' +
-      'misses nothing. A token that may not read sees invoices if it may make them, and its own payments.',
+      'The node stores each event atomically with the change that caused it, so a program that resumes from its last ' +
+      'id misses nothing. A token without the `read` permission sees only its own payments, plus invoice events if ' +
+      'it has the `invoice` permission.',
     http: { method: 'GET', path: '/v1/feed' },
     needs: ['read', 'invoice', 'pay', 'refund'],
     input: z.strictObject({
       after: count.optional().meta({
-        description: 'Begin after the event with this id, or with the first one for 0 (default: list the newest)',
+        description: 'List the events after this id; 0 starts from the first event (default: list the newest events)',
       }),
       types: chosenTypes,
       limit: integer(1, 1_000)
@@ -81,7 +82,7 @@ export const feedMethods = {
         .meta({ description: `Maximum number of events to list (default: ${DEFAULT_FEED_LIMIT})` }),
       waitSeconds: integer(0, 120)
         .optional()
-        .meta({ description: 'Wait so long for an event if there is none yet, at most 120 seconds (default: 0)' }),
+        .meta({ description: 'Seconds to wait if there is no event yet, at most 120 (default: 0)' }),
     }),
     output: z.object({
       events: z.array(feedEvent).meta({ description: 'Empty only if no later event matches' }),

@@ -25,20 +25,27 @@ export const forward = z
     incoming: z.object({ ...end, htlcId: u64 }),
     outgoing: z.object({
       ...end,
-      htlcId: u64.optional().meta({ description: 'Absent if no HTLC was sent on' }),
+      htlcId: u64.optional().meta({ description: 'Absent if no outgoing HTLC was offered' }),
       requestedShortChannelId: shortChannelId.optional().meta({
-        description: 'The channel that the payer named, if this node took another one to the same peer',
+        description: 'Channel that the payer requested; present if this node used a different channel to the same peer',
       }),
     }),
     feeMsat: msat.meta({ description: 'Fee earned; 0 unless the forward is settled' }),
-    lostMsat: msat.optional().meta({ description: 'Amount that this node paid and did not get back' }),
+    lostMsat: msat
+      .optional()
+      .meta({ description: 'Amount that this node paid downstream and could not claim upstream' }),
     failureCode: z
       .string()
       .optional()
-      .meta({ description: "BOLT 4's name of the failure, if this node or a node after it failed the payment" }),
-    limit: z.enum(['slots', 'liquidity']).optional().meta({
-      description: 'Present if this node refused the forward because its peer had its share of the outgoing channel',
-    }),
+      .meta({ description: 'BOLT 4 failure name, if this node or a downstream node failed the payment' }),
+    limit: z
+      .enum(['slots', 'liquidity'])
+      .optional()
+      .meta({
+        description:
+          'Present if this node rejected the forward because the incoming peer had used up its share of the outgoing ' +
+          'channel',
+      }),
     ...withIso({ createdAtMs: unixMs, finishedAtMs: unixMs.optional() }),
   })
   .meta({ id: 'Forward' });
@@ -48,14 +55,14 @@ const SHARE = 'expected a share from 0 to 1, such as 0.5 for every second paymen
 /** The node's API, the mesh's `hold`, the cluster's verb and a scenario's step all take these. */
 export const keepTerms = {
   share: z.number({ error: SHARE }).min(0, { error: SHARE }).max(1, { error: SHARE }).optional().meta({
-    description: 'Part of the payments whose HTLCs are kept, from 0 to 1 (default: 1); 0 fails all kept ones',
+    description: 'Fraction of payments whose HTLCs are stalled, from 0 to 1 (default: 1); 0 fails all stalled HTLCs',
   }),
-  untilBlocks: integer(1, 4_032).optional().meta({ description: 'Blocks from now after which the keeping ends' }),
-  seconds: integer(1, 31_536_000).optional().meta({ description: 'Seconds for which each HTLC is kept at most' }),
+  untilBlocks: integer(1, 4_032).optional().meta({ description: 'Stop stalling after this many blocks' }),
+  seconds: integer(1, 31_536_000).optional().meta({ description: 'Maximum time to stall each HTLC, in seconds' }),
   pastExpiry: z
     .boolean()
     .optional()
-    .meta({ description: 'Keep HTLCs beyond their expiry, so that the peer has to close the channel' }),
+    .meta({ description: 'Stall HTLCs past their expiry, so that the peer has to force close the channel' }),
 };
 
 export const forwardsMethods = {
@@ -74,8 +81,9 @@ export const forwardsMethods = {
       feeMsat: msat.meta({ description: 'Fees earned by all forwards so far' }),
       limitedFeeMsat: msat.optional().meta({
         description:
-          'Fees earned within the times and the `channel` asked for, if one of them is given, without archived forwards. ' +
-          'Absent after the first page, and if `status` is another one than `settled`',
+          'Fees earned in the requested time range and `channel`, excluding archived forwards. Present only on the ' +
+          'first page, and only with a time or channel filter. Absent if `status` selects forwards that are not ' +
+          'settled',
       }),
       lostMsat: msat.meta({ description: 'Amount lost by all forwards so far: see the status `lost`' }),
       forwards: z.array(forward),
@@ -104,16 +112,17 @@ export const forwardsMethods = {
     },
   }),
   keephtlcs: methodForPrograms({
-    summary: 'On regtest only: keep received HTLCs and fail them late, to test other nodes',
+    summary: 'On regtest only: stall received HTLCs and fail them late, to test other nodes',
     description:
-      'The node neither takes nor forwards such an HTLC. It fails it when the terms end, and 6 blocks before its ' +
-      'expiry at the latest. New terms replace the old ones, and a restart ends them.',
+      'The node neither settles nor forwards a stalled HTLC. It fails the HTLC when the time or block limit is ' +
+      'reached, and by default at least 6 blocks before the HTLC expires. Each call replaces the previous settings, ' +
+      'and a restart clears them.',
     http: { method: 'POST', path: '/v1/regtest/keep-htlcs', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject(keepTerms),
     output: z.object({
-      numHtlcs: count.meta({ description: 'Number of HTLCs that the node kept when the call came' }),
-      amountMsat: msat.meta({ description: 'Their amount' }),
+      numHtlcs: count.meta({ description: 'Number of HTLCs that were stalled at the time of the call' }),
+      amountMsat: msat.meta({ description: 'Total amount of the stalled HTLCs' }),
     }),
     example: { input: { share: 0.5, untilBlocks: 10 }, output: { numHtlcs: 0, amountMsat: '0' } },
   }),

@@ -18,7 +18,7 @@ const graphNode = z
     ...withIso({
       updatedAt: unixSeconds
         .optional()
-        .meta({ description: 'Absent if the node has announced channels only, and not itself' }),
+        .meta({ description: 'Absent if no node_announcement was received for the node' }),
     }),
   })
   .meta({ id: 'GraphNode' });
@@ -29,12 +29,16 @@ const graphChannel = z
     node1: nodeId,
     node2: nodeId,
     capacitySat: sat.optional(),
-    spent: z.literal(true).optional().meta({
-      description:
-        'Present if the funding output is spent. Routes take the channel at a penalty, since it may be spliced',
-    }),
-    policy1: announcedPolicy.optional().meta({ description: 'Terms of node1 for forwarding over the channel' }),
-    policy2: announcedPolicy.optional().meta({ description: 'Terms of node2 for forwarding over the channel' }),
+    spent: z
+      .literal(true)
+      .optional()
+      .meta({
+        description:
+          'Present if the funding output is spent. The spend may be a splice, so pathfinding still uses the channel, ' +
+          'with a penalty',
+      }),
+    policy1: announcedPolicy.optional().meta({ description: 'Forwarding policy of node1' }),
+    policy2: announcedPolicy.optional().meta({ description: 'Forwarding policy of node2' }),
   })
   .meta({ id: 'GraphChannel' });
 

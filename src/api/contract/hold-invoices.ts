@@ -7,20 +7,21 @@ import { exampleInvoice, invoice, invoiceTerms, newInvoice } from './invoices.ts
 
 export const holdInvoicesMethods = {
   holdinvoice: method({
-    summary: 'Make an invoice whose payment is held until you settle or cancel it',
+    summary: 'Create an invoice whose payment is held until you settle or cancel it',
     description:
-      'The status is `accepted` once all of the payment is there. `settleinvoice` then takes it, and `cancelinvoice` ' +
-      'gives it back. The node cancels by itself shortly before the payment expires: `invoices` shows the block ' +
-      'height.\n\n' +
-      'With a payment hash of yours, the node cannot take the payment before you give it the preimage. Without one, ' +
-      'the node makes the preimage and keeps it back.',
+      'The status becomes `accepted` once the full amount has arrived. Then `settleinvoice` settles the payment, and ' +
+      '`cancelinvoice` fails it back to the payer. The node cancels the invoice automatically shortly before its ' +
+      'HTLCs expire; `invoices` shows that block height.\n\n' +
+      'If you supply the payment hash, you must supply the preimage to settle. Otherwise the node generates the ' +
+      'preimage, and reveals it only when you settle.',
     http: { method: 'POST', path: '/v1/invoices/hold', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       ...invoiceTerms,
       paymentHash: paymentHash.optional().meta({ description: 'SHA-256 of a preimage that only you know' }),
       holdBlocks: integer(1, 1_008).optional().meta({
-        description: 'Blocks that you have at least to settle the payment, 1 to 1008 (default: 144, about a day)',
+        description:
+          'Minimum number of blocks that you have to settle the payment, 1 to 1008 (default: 144, about a day)',
       }),
     }),
     output: newInvoice,
@@ -41,16 +42,17 @@ export const holdInvoicesMethods = {
     },
   }),
   settleinvoice: method({
-    summary: 'Take the payment that a hold invoice holds',
+    summary: 'Settle an accepted hold invoice',
     description:
-      'Settling twice is the same as once. A token with limits needs the preimage for an invoice that it has not made.',
+      'The call is idempotent. A restricted token must supply the preimage to settle an invoice that it did not ' +
+      'create.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/settle', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       paymentHash: paymentRef,
       preimage: preimage
         .optional()
-        .meta({ description: 'Preimage of the payment hash; not needed if the node has made it' }),
+        .meta({ description: 'Preimage of the payment hash; not needed if the node generated it' }),
     }),
     output: invoice,
     cli: { args: ['paymentHash', 'preimage'], example: `runnel settleinvoice ${HASH} ${PREIMAGE}` },
@@ -70,8 +72,8 @@ export const holdInvoicesMethods = {
   cancelinvoice: method({
     summary: 'Cancel an invoice, so that nobody can pay it any more',
     description:
-      'Parts of a payment that have arrived go back to the payer. An invoice that is paid cannot be canceled. ' +
-      'Canceling one twice, or one that has expired, changes nothing.',
+      'Any HTLCs that have arrived are failed back to the payer. A paid invoice cannot be canceled. Canceling an ' +
+      'expired or already canceled invoice has no effect.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/cancel', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ paymentHash: paymentRef }),

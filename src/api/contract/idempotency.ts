@@ -2,11 +2,14 @@
 import { label } from './labels.ts';
 
 export const paymentKey = label.optional().meta({
-  description: 'Your name for this one payment. A call that repeats it pays nothing, unless the payment has failed',
+  description:
+    'Unique key of your choice. Another call with the same key does not pay again, unless the first payment failed',
 });
 
 export const spendingKey = label.optional().meta({
-  description: 'Your name for this one call. A call that repeats it spends nothing, and says how the first one ended',
+  description:
+    'Unique key of your choice. Another call with the same key spends nothing, and returns the outcome of the first ' +
+    'call',
 });
 
 export const keyFlag = { idempotencyKey: '--idempotency-key <key>' };

@@ -28,9 +28,13 @@ const jitPurchase = z
   .object({
     provider: nodeId,
     alias: z.string().optional(),
-    priceMsat: msat.meta({ description: 'What the provider may deduct; with `feePpm`, its least fee' }),
-    feePpm: count.optional().meta({ description: 'Share that it deducts, if the payer chooses the amount' }),
-    leaseBlocks: count.meta({ description: 'Blocks for which the provider promises to keep the channel open' }),
+    priceMsat: msat.meta({
+      description: 'Fee that the LSP may deduct; if `feePpm` is present, this is the minimum fee',
+    }),
+    feePpm: count
+      .optional()
+      .meta({ description: 'Proportional fee of the LSP, in ppm; present if the payer chooses the amount' }),
+    leaseBlocks: count.meta({ description: 'Blocks for which the LSP promises to keep the channel open' }),
   })
   .meta({ id: 'JitPurchase' });
 
@@ -42,39 +46,46 @@ export const invoice = z
     invoice: z
       .string()
       .optional()
-      .meta({ description: 'Invoice of BOLT 11 or 12; absent for keysend, and for a payout until it is paid' }),
+      .meta({ description: 'BOLT 11 or BOLT 12 invoice; absent for keysend, and for a payout until it is paid' }),
     description: z.string().optional(),
     descriptionHash: hash32
       .optional()
       .meta({ description: 'Present if the invoice carries this hash in place of the description' }),
-    label: label.optional().meta({ description: 'Name that only you see; no two invoices have the same' }),
+    label: label.optional().meta({ description: 'Private label, unique among invoices' }),
     amountMsat: msat.optional().meta({ description: 'Absent if the payer chooses the amount' }),
     price: convertedPrice
       .optional()
-      .meta({ description: 'Price in another currency, and the rate that gave the amount' }),
+      .meta({ description: 'Price in another currency, and the rate used to convert it' }),
     status: invoiceStatus,
-    tokenId: count.optional().meta({ description: 'Token with limits that made it, by its number' }),
-    temporary: z.boolean().optional().meta({ description: 'Present and true if it is deleted unless it is paid' }),
+    tokenId: count.optional().meta({ description: 'Id of the restricted token that created this record' }),
+    temporary: z
+      .boolean()
+      .optional()
+      .meta({ description: 'Present and true if the invoice will be deleted after it expires unpaid' }),
     hold: z.boolean().optional().meta({ description: 'Present and true for a hold invoice' }),
     blind: z
       .boolean()
       .optional()
-      .meta({ description: 'Present and true if it can be paid over its blinded paths only' }),
+      .meta({ description: 'Present and true if the invoice can be paid only over its blinded paths' }),
     hidden: z.boolean().optional().meta({
-      description: 'Present with `blind`; false if a path begins at this node and names it',
+      description: 'Present with `blind`; false if this node is the introduction node of a path, which reveals its id',
     }),
-    heldMsat: msat.optional().meta({ description: 'Amount that a hold invoice holds until it is settled or canceled' }),
+    heldMsat: msat
+      .optional()
+      .meta({ description: 'Amount of the accepted HTLCs of a hold invoice that is not yet settled or canceled' }),
     cancelHeight: blockHeight.optional().meta({
-      description: 'Block height at which the node cancels the invoice by itself, unless it is settled before',
+      description: 'Block height at which the node cancels the hold invoice if it is still unsettled',
     }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional(), paidAt: unixSeconds.optional() }),
-    paidMsat: msat.optional().meta({ description: 'What the payer has paid. Compare this with the price' }),
-    receivedMsat: msat.optional().meta({ description: 'What has arrived: `paidMsat` less `liquidityFeeMsat`' }),
+    paidMsat: msat.optional().meta({ description: 'Amount that the payer paid. Compare this with the price' }),
+    receivedMsat: msat
+      .optional()
+      .meta({ description: 'Amount that this node received: `paidMsat` less `liquidityFeeMsat`' }),
     liquidityFeeMsat: msat
       .optional()
-      .meta({ description: 'What a provider deducted for a channel, at the cost of this node' }),
+      .meta({ description: 'Fee that an LSP deducted from the payment for opening a channel to this node' }),
     refundedMsat: msat.optional().meta({
-      description: 'What refunds have taken of it, fees included; a refund in flight counts with its highest fee',
+      description: 'Total of the refunds, fees included; a refund in flight counts with its fee limit',
     }),
     preimage: preimage.optional().meta({ description: 'Present once the invoice is paid' }),
     records,
@@ -87,16 +98,17 @@ export const payability = {
   unpayable: z
     .boolean()
     .optional()
-    .meta({ description: 'Present and true if the node cannot receive its payment now' }),
+    .meta({ description: 'Present and true if the node cannot receive the payment now' }),
   inboundWarning: z.string().optional().meta({
-    description: 'Why its payment would fail now, or may fail. It names amounts only if the token may read',
+    description:
+      'Why the payment would or might fail now. Amounts are included only for tokens with the `read` permission',
   }),
 };
 
 /** An invoice that this node has just made always has its text. */
 export const newInvoice = invoice
   .extend({
-    invoice: z.string().meta({ description: 'Invoice of BOLT 11' }),
+    invoice: z.string().meta({ description: 'BOLT 11 invoice' }),
     jit: jitPurchase.optional().meta({ description: 'Present if the payment of this invoice buys a channel' }),
     reserveWarning,
     ...payability,
@@ -123,19 +135,20 @@ export const invoiceTerms = {
     .optional()
     .meta({ description: 'What the payment is for; the payer sees this text' }),
   descriptionHash: hash32.optional().meta({
-    description: 'SHA-256, in hex, that the invoice carries in place of the description, which only you then see',
+    description:
+      'SHA-256 hash, in hex, to put in the invoice instead of the description; the description then stays private',
   }),
   expirySeconds: integer(1, 31_536_000)
     .optional()
-    .meta({ description: 'Seconds until the invoice expires (default: 3600, an hour; with a price 900)' }),
+    .meta({ description: 'Seconds until the invoice expires (default: 3600, or 900 for a price in another currency)' }),
   label: label.optional().meta({
-    description: 'Name that only you see, such as the number of an order; refused if another invoice has it',
+    description: 'Private label, such as an order number; must be unique among invoices',
   }),
   blind: z.boolean().optional().meta({ description: 'Hide this node from the payer behind blinded paths' }),
 };
 export const invoicesMethods = {
   invoice: method({
-    summary: 'Make an invoice, so that others can pay this node',
+    summary: 'Create an invoice, so that others can pay this node',
     http: { method: 'POST', path: '/v1/invoices', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -162,11 +175,13 @@ export const invoicesMethods = {
     input: z.strictObject({
       paymentHash: paymentRef
         .optional()
-        .meta({ description: 'Only the invoice with this payment hash, or these first digits' }),
+        .meta({ description: 'Only the invoice with this payment hash or hash prefix' }),
       label: label.optional().meta({ description: 'Only the invoice with this label' }),
       status: invoiceStatus.optional().meta({ description: 'Only invoices with this status' }),
       channel: channelRef.optional().meta({ description: 'Only invoices that were paid over this channel' }),
-      offer: codeRef('offer').optional().meta({ description: 'Only invoices of this offer: its id, or its code' }),
+      offer: codeRef('offer')
+        .optional()
+        .meta({ description: 'Only invoices for this offer, given by its id or its code' }),
       ...history,
       ...paidWithin,
     }),

@@ -13,12 +13,12 @@ const labelOrNone = z
   .regex(/^\P{Cc}*$/u, { error: 'expected a text without line breaks and other control characters' });
 export const label = labelOrNone.min(1);
 
-const newLabel = labelOrNone.meta({ description: "New name; an empty one ('') removes the present one" });
-const labelNow = label.optional().meta({ description: 'Absent if it was removed' });
+const newLabel = labelOrNone.meta({ description: "New label; an empty label ('') removes the current one" });
+const labelNow = label.optional().meta({ description: 'Absent if the label was removed' });
 
 export const labelsMethods = {
   label: method({
-    summary: 'Give an invoice or a payment a name that only you see, or remove it',
+    summary: 'Give an invoice or a payment a private label, or remove the label',
     http: { method: 'POST', path: '/v1/labels', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
@@ -30,7 +30,7 @@ export const labelsMethods = {
     example: { input: { paymentHash: HASH, label: 'order-17' }, output: { paymentHash: HASH, label: 'order-17' } },
   }),
   labeltx: method({
-    summary: 'Give an on-chain transaction a name that only you see, or remove it',
+    summary: 'Give an on-chain transaction a private label, or remove the label',
     http: { method: 'POST', path: '/v1/wallet/transactions/{txid}/label', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ txid: txidRef, label: newLabel }),

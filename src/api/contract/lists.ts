@@ -11,14 +11,16 @@ export const paging = {
 
 const cursor = z
   .string()
-  .regex(/^[0-9]{1,15}(\.[0-9]{1,15}){2,3}$/, { error: 'expected the `next` of an earlier answer' });
+  .regex(/^[0-9]{1,15}(\.[0-9]{1,15}){2,3}$/, { error: 'expected the `next` of an earlier response' });
 
 /** Chooses entries of a list by time, and reads the list page by page while it grows. */
 export const history = {
-  since: since.optional().meta({ description: 'Only entries made at this time or later' }),
-  until: until.optional().meta({ description: 'Only entries made at this time or earlier' }),
+  since: since.optional().meta({ description: 'Only entries created at this time or later' }),
+  until: until.optional().meta({ description: 'Only entries created at this time or earlier' }),
   ...paging,
-  cursor: cursor.optional().meta({ description: 'Continue an earlier answer: its `next`' }),
+  cursor: cursor
+    .optional()
+    .meta({ description: 'Cursor for the next page: the `next` value of the previous response' }),
 };
 
 /** Chooses payments by the time at which they count in the books. */

@@ -8,4 +8,4 @@ export const topic = z.string().overwrite(pastedId).regex(TOPIC, {
   error: 'expected a topic of 1 to 64 letters, digits, and . _ / - that begins with a letter or digit',
 });
 
-export const messageNumber = count.meta({ description: 'Number of the message in the inbox. Numbers only grow' });
+export const messageNumber = count.meta({ description: 'Number of the message in the inbox. Numbers always increase' });

@@ -15,7 +15,7 @@ const signature = z
   .regex(/^[ybndrfg8ejkmcpqxot1uwisza345h769]{104}$/, {
     error: 'expected the 104 letters and digits that `signmessage` prints',
   })
-  .meta({ description: 'Signature in zbase32, as lnd and Core Lightning make it' });
+  .meta({ description: 'Signature in zbase32, compatible with lnd and Core Lightning' });
 
 /** The signature of a real node, which Core Lightning's tests use. */
 const example = {
@@ -26,7 +26,7 @@ const example = {
 
 export const messagesMethods = {
   signmessage: method({
-    summary: "Sign a text with the node's key, to prove who wrote it",
+    summary: "Sign a message with the node's key",
     description: 'lnd, Core Lightning and others can check the signature.',
     http: { method: 'POST', path: '/v1/messages/sign', onlyReads: true, needsChain: false },
     needs: 'all',
@@ -36,20 +36,24 @@ export const messagesMethods = {
     example: { input: { message: example.message }, output: { signature: example.signature } },
   }),
   verifymessage: method({
-    summary: 'Check which node signed a text',
+    summary: 'Verify a signed message, and show which node signed it',
     description:
-      'Without a node id, the signature counts as valid if a node that this one knows from gossip made it. ' +
-      'On the command line, the exit status is 1 if the signature is not valid.',
+      "Without a node id, the signature is valid if the signer is in this node's graph. On the command line, the " +
+      'exit status is 1 if the signature is not valid.',
     http: { method: 'POST', path: '/v1/messages/verify', onlyReads: true, needsChain: false },
     needs: ['read'],
     input: z.strictObject({
       message,
       signature,
-      nodeId: nodeId.optional().meta({ description: 'Node that is said to have signed the text' }),
+      nodeId: nodeId.optional().meta({ description: 'Node id of the expected signer' }),
     }),
     output: z.object({
-      valid: z.boolean().meta({ description: 'Whether the node named, or else any known node, signed the text' }),
-      nodeId: nodeId.optional().meta({ description: 'Node id that belongs to the signature; absent if there is none' }),
+      valid: z
+        .boolean()
+        .meta({
+          description: 'Whether the expected signer signed the message. Without `nodeId`, whether any known node did',
+        }),
+      nodeId: nodeId.optional().meta({ description: 'Node id recovered from the signature; absent if recovery fails' }),
       alias: z.string().optional(),
     }),
     cli: {

@@ -28,10 +28,10 @@ import { outputChart, outputKind, outputState, pendingChannel } from './pending-
 const hop = z
   .object({
     id: z.string().meta({ description: 'Id of the transition, as in `runnel statechart channel --json`' }),
-    from: z.string().meta({ description: 'Id of the state that it left' }),
-    to: z.string().meta({ description: 'Id of the state that it entered' }),
-    sequence: count.meta({ description: 'Entry in which it was taken' }),
-    cause: z.string().meta({ description: "Name of that entry's event or message" }),
+    from: z.string().meta({ description: 'Id of the source state' }),
+    to: z.string().meta({ description: 'Id of the target state' }),
+    sequence: count.meta({ description: 'Journal entry in which the transition occurred' }),
+    cause: z.string().meta({ description: 'Name of the event or message that caused the transition' }),
   })
   .meta({ id: 'TakenTransition' });
 
@@ -39,22 +39,24 @@ const moment = z
   .object({
     channelId,
     sequence: count,
-    first: count.meta({ description: 'Number of the oldest entry that the journal still holds' }),
-    total: count.meta({ description: 'Number of entries ever written; the last entry has this number less one' }),
+    first: count.meta({ description: 'Number of the oldest entry that is still in the journal' }),
+    total: count.meta({ description: 'Number of entries ever written; the last entry is numbered `total` - 1' }),
     ...withIso({ timeMs: unixMs.meta({ description: "Unix time in milliseconds by the node's clock" }) }),
     blockHeight: blockHeight.meta({
-      description: 'Height of the last block in the journal by then; confirmations count up to it',
+      description:
+        'Latest block height that the journal had recorded at this entry; confirmations are counted up to this height',
     }),
     story: z.string().meta({
-      description: 'One sentence for people: what happened in the entry, what can come next, and until when',
+      description: 'One human-readable sentence: what happened in the entry, what must happen next, and any deadline',
     }),
     event: decoded.meta({ description: "The peer's message or the event that the entry records" }),
-    sent: z.array(decoded).meta({ description: 'Messages that this node sent in answer' }),
+    sent: z.array(decoded).meta({ description: 'Messages that this node sent in response' }),
     transitions: z
       .record(z.string(), stateValue)
       .meta({ description: 'Regions of the channel statechart that changed, each with its new state' }),
     htlcChanges: z.record(z.string(), z.string().nullable()).meta({
-      description: 'HTLCs that changed, by direction and id, each with its new state; null for one that ended',
+      description:
+        'HTLCs that changed, by direction and id, each with its new state; null for an HTLC that was removed',
     }),
     shortChannelId: shortChannelId.optional(),
     fundingConfirmations: count,
@@ -62,27 +64,27 @@ const moment = z
     state: channelState,
     stateValue,
     stateValueBefore: stateValue.meta({ description: 'State of the channel statechart before the entry' }),
-    taken: z.array(hop).meta({ description: 'Transitions to another state that the entry took, in their order' }),
+    taken: z.array(hop).meta({ description: 'State transitions that the entry caused, in order' }),
     path: z
       .array(hop)
       .optional()
       .meta({
         description:
-          'Transitions of the lifecycle up to this entry, and then those of the latest splice, as far as the journal ' +
-          'holds them; absent if earlier entries are damaged',
+          'Lifecycle transitions up to this entry, followed by the transitions of the latest splice. Pruned entries ' +
+          'are not included. Absent if earlier entries are damaged',
       }),
     ruledOut: z.array(z.string()).meta({
-      description: "Ids of transitions out of the active states that the channel's data forbid for the next event",
+      description: "Ids of the transitions from the active states that cannot occur next, given the channel's data",
     }),
     capacitySat: sat,
-    localMsat: msat.meta({ description: 'Our balance, without HTLCs in flight' }),
-    remoteMsat: msat.meta({ description: "The peer's balance, without HTLCs in flight" }),
+    localMsat: msat.meta({ description: 'Our balance, excluding HTLCs in flight' }),
+    remoteMsat: msat.meta({ description: "The peer's balance, excluding HTLCs in flight" }),
     htlcs: z.array(htlc),
     commitments: commitments.optional(),
-    splice: spliceProgress.optional().meta({ description: 'Splice that was pending then' }),
+    splice: spliceProgress.optional().meta({ description: 'Splice that was pending at this entry' }),
     spliceCommitments: commitments
       .optional()
-      .meta({ description: 'The same commitments on the funding of that splice, once both were signed' }),
+      .meta({ description: 'Commitment transactions that spend the pending splice; present once both were signed' }),
     outputs: z
       .array(
         z.object({
@@ -99,21 +101,24 @@ const moment = z
     error: z.string().optional().meta({ description: 'Why the channel had failed, if it had' }),
     pending: pendingChannel
       .optional()
-      .meta({ description: 'What the channel waited for; absent if it was open or abandoned' }),
-    why: why.optional().meta({ description: 'Why the channel had failed, closed or was closed' }),
+      .meta({
+        description: 'Progress of the open or close at this entry; absent if the channel was open or abandoned',
+      }),
+    why: why.optional().meta({ description: 'Why the channel had failed, was closing or was closed' }),
     closingTree: closingNode.optional().meta({
-      description: 'Funding transaction with everything that spent it by then, once a transaction closed the channel',
+      description:
+        'Tree of the funding transaction and its descendants at this entry; present once a closing transaction existed',
     }),
   })
   .meta({ id: 'Moment' });
 
 const message = z.object({
   name: z.string(),
-  id: z.string().meta({ description: 'Beginning of the SHA256 of its bytes, which is the same at both ends' }),
-  isSent: z.boolean().meta({ description: 'True if this node sent it, false if it received it' }),
+  id: z.string().meta({ description: "Prefix of the message's SHA256 hash, which is the same for both peers" }),
+  isSent: z.boolean().meta({ description: 'True if this node sent the message, false if it received it' }),
 });
 
-const numCommitments = count.meta({ description: "Sum of the numbers of both sides' latest commitments" });
+const numCommitments = count.meta({ description: "Sum of both sides' latest commitment numbers" });
 
 export const momentsMethods = {
   moment: method({
@@ -197,8 +202,9 @@ export const momentsMethods = {
     },
   }),
   journaltransitions: methodForPrograms({
-    summary: "Count the transitions that a channel's and its HTLCs' statecharts took",
-    description: 'Replays up to 250 entries of the journal. Ask again from `next`, and add up the counts.',
+    summary: 'Count the statechart transitions of a channel and its HTLCs',
+    description:
+      'Replays up to 250 journal entries. For more, call again with `from` set to `next`, and add up the counts.',
     http: { method: 'GET', path: '/v1/channels/{channel}/journal/transitions' },
     needs: ['read'],
     input: z.strictObject({
@@ -207,13 +213,13 @@ export const momentsMethods = {
       to: count.optional().meta({ description: 'Last entry to count (default: the newest)' }),
     }),
     output: z.object({
-      from: count.meta({ description: 'First entry that was counted; later than asked if entries were dropped' }),
+      from: count.meta({ description: 'First entry that was counted; later than requested if entries were pruned' }),
       next: count.meta({ description: 'First entry that was not counted; equal to `from` if none is left' }),
       taken: z.array(
         z.object({
           id: z.string().meta({ description: 'Id of the transition, as in `runnel statechart channel --json`' }),
           count,
-          entries: z.array(count).meta({ description: 'Entries in which it was taken once or more' }),
+          entries: z.array(count).meta({ description: 'Journal entries in which the transition occurred' }),
         }),
       ),
     }),
@@ -225,13 +231,13 @@ export const momentsMethods = {
   journalmessages: methodForPrograms({
     summary: 'List the messages that a channel sent and received around an entry of its journal',
     description:
-      "Replays 100 entries on either side. To find the place that matches an entry of the peer's journal, give that " +
-      "entry's `numCommitments` and `timeMs` instead of `sequence`.",
+      "Replays 100 entries before and after the given entry. To find the place that matches an entry of the peer's " +
+      "journal, give that entry's `numCommitments` and `timeMs` instead of `sequence`.",
     http: { method: 'GET', path: '/v1/channels/{channel}/journal/messages' },
     needs: ['read'],
     input: z.strictObject({
       channel: channelRef,
-      sequence: count.optional().meta({ description: 'Entry in the middle (default: the newest)' }),
+      sequence: count.optional().meta({ description: 'Entry at the centre of the range (default: the newest)' }),
       numCommitments: numCommitments.optional(),
       timeMs: count.optional().meta({
         description: 'Unix time in milliseconds, which decides between entries with the same `numCommitments`',

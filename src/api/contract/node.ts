@@ -19,20 +19,22 @@ function nodeUri(info: { readonly nodeId: string; readonly addresses: readonly s
 }
 
 const startup = z.string().optional().meta({
-  description: 'What a node does that is not up yet, such as `waits for bitcoind: block 7 of 216`',
+  description: 'Current startup step, such as `waits for bitcoind: block 7 of 216`; absent once the node is up',
 });
 
 export const chainBackend = z.enum(['bitcoind', 'p2p']).optional().meta({
-  description: "Where the node reads the chain: from a bitcoind, or as a light node from Bitcoin's P2P network",
+  description: "Chain backend: bitcoind, or Bitcoin's P2P network for a light node",
 });
 
 const bitcoinPeer = z.object({
   address: z.string().meta({ description: 'host:port' }),
-  hasFilters: z.boolean().meta({ description: 'Whether it serves compact block filters (BIP 157)' }),
+  hasFilters: z.boolean().meta({ description: 'Whether the peer serves compact block filters (BIP 157)' }),
 });
 
 const torInfo = z.object({
-  mode: z.enum(['onion', 'strict']).meta({ description: 'What goes through Tor: onion addresses, or everything' }),
+  mode: z
+    .enum(['onion', 'strict'])
+    .meta({ description: 'Which connections use Tor: those to onion addresses (`onion`), or all (`strict`)' }),
   state: z.enum(['connecting', 'ready', 'down']),
   problem: z.string().optional().meta({ description: 'Why Tor is not ready' }),
   onionAddresses: z.array(z.string()).meta({
@@ -70,7 +72,7 @@ const nodeInfo = z
           description:
             'direct: at a public address; relayed: through relays; onion: only through Tor; local: only from its own network',
         }),
-        relays: z.array(nodeId).meta({ description: 'The nodes that pass connections on to this one' }),
+        relays: z.array(nodeId).meta({ description: 'Nodes that relay connections to this node' }),
       })
       .optional()
       .meta({ description: 'How other nodes of the mesh can dial this one' }),
@@ -87,12 +89,12 @@ const nodeInfo = z
       .object({
         contribute: z
           .array(z.object({ peer: z.string().meta({ description: 'Node id, or `any`' }), amountSat: sat }))
-          .meta({ description: 'What the node adds to the channels that a peer opens (channel.contribute)' }),
-        totalSat: sat.meta({ description: 'Most that it adds to all open channels together' }),
+          .meta({ description: 'Amounts that this node contributes to channels that peers open (channel.contribute)' }),
+        totalSat: sat.meta({ description: "Limit on this node's total contribution to all open channels" }),
       })
       .optional()
       .meta({ description: 'Present if the node opens and accepts dual-funded channels' }),
-    apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for a node inside an app that has opened none' }),
+    apiPort: u16.meta({ description: 'Port of the API on 127.0.0.1; 0 for an embedded node without an API port' }),
     remote: z
       .object({
         addresses: z.array(z.string()).meta({ description: 'Addresses as host:port, always over TLS' }),
@@ -148,7 +150,7 @@ export const nodeMethods = {
     notInPlayground: 'write a log',
     needs: 'all',
     input: z.strictObject({
-      level: logLevel.optional().meta({ description: 'New log level; without it, the present one is shown' }),
+      level: logLevel.optional().meta({ description: 'New log level; without it, the current one is shown' }),
     }),
     output: z.object({ level: logLevel }),
     cli: { args: ['level'], example: 'runnel debuglevel debug' },
@@ -156,7 +158,7 @@ export const nodeMethods = {
   }),
   stop: method({
     summary: 'Stop the node; its channels stay open',
-    description: 'The node first writes everything to disk. The answer comes shortly before the process ends.',
+    description: 'The node first flushes its state to disk. The call returns shortly before the process exits.',
     http: { method: 'POST', path: '/v1/stop', onlyReads: false, needsChain: true },
     notInPlayground: 'end a node by its own API',
     needs: 'all',

@@ -17,9 +17,9 @@ export const shownText = (max: number) =>
 export const requestFacts = {
   offerId: offerId.optional().meta({ description: 'Offer for which the invoice was made' }),
   payoutId: payoutId.optional().meta({ description: 'Payout (lnr1…) for which the invoice was made' }),
-  issuer: z.string().optional().meta({ description: 'Name that the maker of the offer or payout gives itself' }),
-  payerKey: nodeId.optional().meta({ description: 'Key that the payer has chosen for its request' }),
-  payerNote: z.string().optional().meta({ description: 'Text that the payer has added to its request' }),
+  issuer: z.string().optional().meta({ description: 'Name that the issuer gives itself; it is not verified' }),
+  payerKey: nodeId.optional().meta({ description: 'Key that the payer chose for its invoice request' }),
+  payerNote: z.string().optional().meta({ description: "Payer's note to the payee" }),
   quantity: u64.optional().meta({ description: 'Number of items' }),
 };
 
@@ -28,6 +28,6 @@ export const payerTerms = {
   quantity: integer(1, 1_000_000_000)
     .optional()
     .meta({ description: 'Number of items, if the offer sells several (default: 1)' }),
-  payerNote: shownText(500).optional().meta({ description: 'Text that the payee of an offer or an address sees' }),
+  payerNote: shownText(500).optional().meta({ description: 'Note for the payee of an offer or a Lightning address' }),
 };
 export const payerFlags = { payerNote: '--note <text>' };

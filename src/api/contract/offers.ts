@@ -17,19 +17,21 @@ export const payoutStatus = z
   .meta({ id: 'PayoutStatus' });
 
 export const offerSums = {
-  uses: count.meta({ description: 'Number of its invoices that are paid' }),
-  receivedMsat: msat.meta({ description: 'What these have received together' }),
+  uses: count.meta({ description: 'Number of paid invoices for the offer' }),
+  receivedMsat: msat.meta({ description: 'Total amount received through the offer' }),
 };
 export const payoutProgress = {
-  paymentHash: paymentHash.optional().meta({ description: 'Payment that was tried last' }),
-  problem: z.string().optional().meta({ description: 'Why that payment failed' }),
+  paymentHash: paymentHash.optional().meta({ description: 'Payment hash of the latest payment attempt' }),
+  problem: z.string().optional().meta({ description: 'Why the latest payment attempt failed' }),
 };
 
 const codeFacts = {
   description: z.string().optional(),
   issuer: z.string().optional(),
-  blinded: z.boolean().meta({ description: 'Whether blinded paths and a key of its own hide this node' }),
-  label: label.optional().meta({ description: 'Name that only you see' }),
+  blinded: z
+    .boolean()
+    .meta({ description: "Whether the code hides this node's id behind blinded paths and a separate signing key" }),
+  label: label.optional().meta({ description: 'Private label' }),
   tokenId,
   ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional() }),
 };
@@ -41,13 +43,17 @@ const offer = z
     status: offerStatus,
     amountMsat: msat
       .optional()
-      .meta({ description: 'Price of one item; absent with `price`, and if the payer chooses the amount' }),
+      .meta({
+        description: 'Price of one item; absent if the offer has a `price`, or if the payer chooses the amount',
+      }),
     price: fiatPrice
       .optional()
       .meta({ description: 'Price of one item in another currency, converted for each payer' }),
     maxQuantity: u64
       .optional()
-      .meta({ description: 'Most items of one payment, 0 for any number; absent for one item' }),
+      .meta({
+        description: 'Maximum number of items per payment, or 0 for no limit; absent if the offer is for a single item',
+      }),
     singleUse: z.boolean(),
     ...offerSums,
     ...codeFacts,
@@ -59,9 +65,14 @@ const offer = z
 const payout = z
   .object({
     payoutId,
-    request: z.string().optional().meta({
-      description: 'Code to give to the payee: lnr1…. It is worth the money, so other tokens with limits do not see it',
-    }),
+    request: z
+      .string()
+      .optional()
+      .meta({
+        description:
+          'Code to give to the payee: lnr1…. Anyone with the code can claim the payout, so it is hidden from other ' +
+          'restricted tokens',
+      }),
     status: payoutStatus,
     amountMsat: msat,
     maxFeeMsat: msat,
@@ -80,14 +91,14 @@ const codeTerms = {
   public: z
     .boolean()
     .optional()
-    .meta({ description: 'Name this node in the code, also if it has no announced channel' }),
-  label: label.optional().meta({ description: 'Name that only you see' }),
+    .meta({ description: "Reveal this node's id in the code, even if the node has no public channel" }),
+  label: label.optional().meta({ description: 'Private label' }),
 };
 const expirySeconds = integer(1, 3_153_600_000).optional();
 const codeFlags = { amountMsat: '<sat>', expirySeconds: '--expiry <seconds>' };
 const timeoutSeconds = integer(1, 240)
   .optional()
-  .meta({ description: 'Seconds to wait for the answer, 1 to 240 (default: 60)' });
+  .meta({ description: 'Seconds to wait for the response, 1 to 240 (default: 60)' });
 
 const OFFER = 'lno1qgs0example0offer0shortened0here';
 const REQUEST = 'lnr1qqg0example0request0shortened0here';
@@ -117,10 +128,10 @@ const examplePayout = {
 
 export const offersMethods = {
   offer: method({
-    summary: 'Make an offer: a code that can be paid again and again',
+    summary: 'Create a BOLT 12 offer: a reusable payment code',
     description:
-      'Each payer asks this node for an invoice of its own, so the node must be online. An offer with an amount needs ' +
-      'a description. On the command line, the amount `any` lets the payer choose.',
+      'Each payer requests a new invoice from this node, so the node must be online. An offer with an amount needs a ' +
+      'description. On the command line, the amount `any` lets the payer choose.',
     http: { method: 'POST', path: '/v1/offers', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -130,8 +141,10 @@ export const offersMethods = {
       expirySeconds: expirySeconds.meta({ description: 'Seconds until the offer expires (default: never)' }),
       maxQuantity: integer(0, 1_000_000_000)
         .optional()
-        .meta({ description: 'Most items that one payment may buy, or 0 for any number (default: one item)' }),
-      singleUse: z.boolean().optional().meta({ description: 'Take only one payment' }),
+        .meta({
+          description: 'Maximum number of items that one payment may buy, or 0 for any number (default: one item)',
+        }),
+      singleUse: z.boolean().optional().meta({ description: 'Accept only one payment' }),
       ...codeTerms,
     }),
     output: offer,
@@ -139,7 +152,7 @@ export const offersMethods = {
     example: { input: { amountMsat: '1000000', description: 'coffee' }, output: exampleOffer },
   }),
   offers: method({
-    summary: 'List the offers of this node with what they received, or show one',
+    summary: "List this node's offers with the amounts received, or show one",
     http: { method: 'GET', path: '/v1/offers' },
     needs: ['read', 'invoice'],
     input: z.strictObject({
@@ -159,8 +172,9 @@ export const offersMethods = {
     example: { input: { status: 'active' }, output: { total: 1, offers: [exampleOffer] } },
   }),
   disableoffer: method({
-    summary: 'Take no more payments for an offer',
-    description: 'Its unpaid invoices are canceled. A token with limits disables only offers that it made.',
+    summary: 'Disable an offer, so that it accepts no more payments',
+    description:
+      "The offer's unpaid invoices are canceled. A restricted token can disable only offers that it created.",
     http: { method: 'POST', path: '/v1/offers/disable', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ offerId: codeRef('offer') }),
@@ -169,8 +183,9 @@ export const offersMethods = {
     example: { input: { offerId: ID }, output: { ...exampleOffer, status: 'disabled' } },
   }),
   fetchinvoice: method({
-    summary: 'Ask for the invoice of an offer, without paying it',
-    description: 'The invoice shows what an offer in another currency costs now. `runnel pay <invoice>` pays it.',
+    summary: 'Fetch an invoice for an offer, without paying it',
+    description:
+      'Use this to see the current price of an offer in another currency. `runnel pay <invoice>` pays the invoice.',
     http: { method: 'POST', path: '/v1/offers/fetch-invoice', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
@@ -184,7 +199,7 @@ export const offersMethods = {
       paymentHash,
       amountMsat: msat,
       description: z.string().optional(),
-      signedBy: nodeId.meta({ description: "Key of the offer's issuer, which need not be a node's" }),
+      signedBy: nodeId.meta({ description: "Key of the offer's issuer, which need not be a node id" }),
       ...requestFacts,
       ...withIso({ expiresAt: unixSeconds }),
     }),
@@ -209,10 +224,11 @@ export const offersMethods = {
     },
   }),
   payout: method({
-    summary: 'Make a code with which somebody takes money from this node, once',
+    summary: 'Create a single-use code that lets somebody claim a payment from this node',
     description:
-      'The code is an invoice request without an offer (lnr1…), which other nodes call a refund. This node pays the ' +
-      'first invoice that comes for it. Whoever has the code can take the money, so give it to the payee alone.',
+      'The code is a BOLT 12 invoice request without an offer (lnr1…), which other implementations call a refund. ' +
+      'This node pays the first invoice that it receives for the code. Anyone with the code can claim the money, so ' +
+      'give it only to the payee.',
     http: { method: 'POST', path: '/v1/payouts', onlyReads: false, needsChain: true },
     spends: { done: 'the payout was made', shownBy: '`runnel payouts`' },
     needs: ['pay'],
@@ -221,7 +237,12 @@ export const offersMethods = {
       description: description.meta({ description: 'What the money is for; the payee sees this text' }),
       expirySeconds: expirySeconds.meta({ description: 'Seconds until the payout expires (default: 86400, a day)' }),
       maxFeeMsat: limitsOfPayment.maxFeeMsat,
-      signed: z.boolean().optional().meta({ description: 'Sign the code: Core Lightning needs that, LDK refuses it' }),
+      signed: z
+        .boolean()
+        .optional()
+        .meta({
+          description: 'Sign the code. Core Lightning requires a signed code, and LDK requires an unsigned one',
+        }),
       ...codeTerms,
     }),
     output: payout,
@@ -254,8 +275,9 @@ export const offersMethods = {
     example: { input: { status: 'open' }, output: { total: 1, payouts: [examplePayout] } },
   }),
   cancelpayout: method({
-    summary: 'Withdraw a payout that is not paid',
-    description: 'A payment that is in flight goes on. A token with limits cancels only payouts that it made.',
+    summary: 'Cancel an unpaid payout',
+    description:
+      'A payment that is already in flight continues. A restricted token can cancel only payouts that it created.',
     http: { method: 'POST', path: '/v1/payouts/cancel', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({ payoutId: codeRef('request') }),
@@ -264,8 +286,8 @@ export const offersMethods = {
     example: { input: { payoutId: ID }, output: { ...examplePayout, status: 'canceled' } },
   }),
   sendinvoice: method({
-    summary: 'Take the money of a payout or refund (lnr1…) that somebody gave you',
-    description: 'Sends an invoice to the maker of the code, and waits until it is paid.',
+    summary: 'Claim a payout or BOLT 12 refund (lnr1…) that somebody gave you',
+    description: 'Sends an invoice to the issuer of the code, and waits until the invoice is paid.',
     http: { method: 'POST', path: '/v1/invoices/send', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -273,7 +295,7 @@ export const offersMethods = {
       timeoutSeconds,
     }),
     output: invoice.extend({
-      alreadyPaid: z.boolean().optional().meta({ description: 'Present if this node has taken the money before' }),
+      alreadyPaid: z.boolean().optional().meta({ description: 'Present if this node had already claimed the payout' }),
     }),
     cli: {
       args: ['request'],

@@ -35,25 +35,27 @@ export const openingOptions = {
   zeroConf: z
     .boolean()
     .optional()
-    .meta({ description: 'Use the channel at once, before its funding confirms; the peer must trust this node' }),
+    .meta({
+      description: 'Open a zero-conf channel, which is usable before it confirms; the peer must trust this node',
+    }),
   closeTo: bitcoinAddress.optional().meta({
-    description: 'Address to which a cooperative close pays our balance; the peer will refuse any other, even from us',
+    description: 'Upfront shutdown address: a cooperative close can pay our balance only to this address',
   }),
 };
 
 export const unsignedWarning = z.string().optional().meta({
-  description: "Present if the peer's signatures of a dual funding have not come; the opening goes on when they do",
+  description:
+    "Present if the peer's signatures for a dual-funded channel have not arrived; the open continues when they do",
 });
 
 export const openingsMethods = {
   openmany: method({
     summary: 'Open several channels in one transaction',
     description:
-      'One transaction of the on-chain wallet pays for all channels, which costs less than one for each. All of them ' +
-      'are opened, or none: if a peer refuses, disconnects or does not answer, the error says which one and why, and ' +
-      'nothing is spent.\n\n' +
-      `Each channel is <node id>=<amount>. Instead you can name a file with a channel on each line: <node id> <amount>. ` +
-      `All peers must be connected. ${payeeRule}`,
+      'A single transaction funds all channels, which saves on-chain fees. The batch is atomic: if any peer rejects ' +
+      'its channel, disconnects or times out, nothing is spent, and the error names the peer and the reason.\n\n' +
+      'Give each channel as <node id>=<amount>, or name a file with one `<node id> <amount>` per line. All peers ' +
+      `must be connected. ${payeeRule}`,
     http: { method: 'POST', path: '/v1/channels/batch', onlyReads: false, needsChain: true },
     spends: { done: 'the channels were funded', shownBy: '`runnel channels`' },
     needs: 'all',
@@ -74,8 +76,7 @@ export const openingsMethods = {
       private: isPrivate.meta({ description: 'Do not announce the channels to the network' }),
       ...openingOptions,
       feeratePerKw: feeratePerKw.optional().meta({
-        description:
-          'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks)',
+        description: 'Feerate of the funding transaction, in sat/kw (default: the estimate for a 6-block target)',
       }),
     }),
     output: z.object({

@@ -11,7 +11,7 @@ export const CHECKOUT_PATH = '/checkout';
 const orderId = z
   .string()
   .regex(/^[\da-f]{32}$/, { error: 'expected the id of an order: 32 hex digits' })
-  .meta({ description: "Secret in the address of the order's page" });
+  .meta({ description: "Secret id that is part of the URL of the order's checkout page" });
 
 /** Browsers run a `javascript:` address, and read `//host` and `/\host` as another site, also with a tab between. */
 const pageUrl = z
@@ -30,7 +30,7 @@ const links = {
 const order = newInvoice
   .extend({
     orderId,
-    url: z.string().optional().meta({ description: "Address of the order's page, if the node has a public port" }),
+    url: z.string().optional().meta({ description: "URL of the order's checkout page, if the node has a public port" }),
     ...links,
   })
   .meta({ id: 'Order' });
@@ -39,11 +39,11 @@ const exampleOrder = { ...exampleInvoice, orderId: '5f0c9a1be47d42c8a3e6b7019d2f
 
 export const ordersMethods = {
   order: method({
-    summary: 'Make an order: an invoice with a page on which a person pays',
+    summary: 'Create an order: an invoice with a checkout page',
     description:
-      'With a label the call is safe to repeat: it returns the order of that label while that is open or paid, and ' +
-      'makes a new one once it has expired or was canceled. An open order that cannot be paid as it is gets other route ' +
-      'hints. The commands for invoices list, cancel and refund orders.',
+      'With a label, the call is safe to repeat. It returns the existing order with that label if the order is open ' +
+      'or paid, and creates a new order if it has expired or was canceled. If an open order has become unpayable, ' +
+      'its route hints are refreshed. Use the invoice commands to list, cancel and refund orders.',
     http: { method: 'POST', path: '/v1/orders', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -72,7 +72,9 @@ export const ordersMethods = {
   }),
   showorder: methodForPrograms({
     summary: 'Show an order',
-    description: 'If it cannot be paid as it is, and the token may make invoices, it first gets other route hints.',
+    description:
+      'If the order has become unpayable and the token has the `invoice` permission, the route hints are refreshed ' +
+      'first.',
     http: { method: 'GET', path: '/v1/orders/{orderId}' },
     needs: ['read', 'invoice'],
     input: z.strictObject({ orderId }),

@@ -47,32 +47,34 @@ const overview = z
       opening: count,
       normal: count,
       closing: count.meta({ description: 'Channels that are closing or have failed' }),
-      frozen: count.meta({ description: 'How many of all these are stopped by a fault in the node' }),
+      frozen: count.meta({ description: 'Channels in any state that are frozen after a fault in the node' }),
     }),
     numPeers: count.meta({ description: 'Connected peers' }),
     fees: z.object({ dayMsat: msat, weekMsat: msat, monthMsat: msat, totalMsat: msat, lostMsat: msat }).meta({
       description:
-        'Fees earned by forwarding in the last day, 7 days, 30 days and in total; `lostMsat` is the amount lost by ' +
-        'forwards that this node paid and did not get back',
+        'Fees earned by forwarding in the last day, 7 days, 30 days and in total; `lostMsat` is the amount that this ' +
+        'node paid downstream and could not claim upstream',
     }),
     forwards: z.object({ settled: count, failed: count, inFlight: count, lost: count }),
     payments: z.object({ succeeded: count, failed: count, inFlight: count }),
     invoices: z.object({ paid: count, open: count }),
     pending: z.object({
-      openingMsat: msat.meta({ description: 'Our balance in channels that are opening, and what pending splices add' }),
+      openingMsat: msat.meta({
+        description: 'Our balance in channels that are opening, plus the amount that pending splices add',
+      }),
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
       offeredHtlcsMsat: msat,
       receivedHtlcsMsat: msat,
       limboSat: sat.meta({
-        description: 'Amount that closed channels owe us on chain, not yet in the wallet; `pending` shows each output',
+        description: 'Our funds from closed channels that are not yet swept to the wallet; `pending` shows each output',
       }),
     }),
     streams: z
       .object({
         numPaying: count.meta({ description: 'Stream channels over which this node pays' }),
-        lockedSat: sat.meta({ description: 'What they hold of our coins, not yet back in the wallet' }),
+        lockedSat: sat.meta({ description: 'Our funds that are locked in outgoing stream channels' }),
         numPaid: count.meta({ description: 'Stream channels over which this node is paid' }),
-        earnedMsat: msat.meta({ description: 'What they have earned, not yet in the wallet' }),
+        earnedMsat: msat.meta({ description: 'Earnings in incoming stream channels that are not yet in the wallet' }),
       })
       .optional(),
     cover: cover.optional(),

@@ -21,24 +21,25 @@ const show = z
       .join(),
   )
   .refine((text) => text.split(',').every((word) => WORDS.includes(word)), {
-    error: `expected all, none, or some of ${PROOF_PARTS.join(', ')}, with commas between them`,
+    error: `expected all, none, or some of ${PROOF_PARTS.join(', ')}, separated by commas`,
   });
 
 export const payerProofMethods = {
   payerproof: method({
-    summary: 'Make a proof that this node paid an offer, which anyone can check',
+    summary: 'Create a proof that this node paid an offer, which anyone can check',
     description:
       "The proof (lnp1…) always shows the payment hash, its preimage, the network, the payee's key, and the key with " +
-      'which this node asked for the invoice. It hides all that you do not choose. `runnel decode` checks it.',
+      'which this node requested the invoice. Other fields are hidden unless --show selects them. `runnel decode` ' +
+      'verifies a proof.',
     http: { method: 'POST', path: '/v1/payments/{paymentHash}/proof', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       paymentHash: paymentRef,
       show: show.optional().meta({
-        description: `What the proof shows: all, none, or some of ${PROOF_PARTS.join(',')} (default: ${DEFAULT_PROOF_PARTS})`,
+        description: `Fields to reveal: all, none, or some of ${PROOF_PARTS.join(',')} (default: ${DEFAULT_PROOF_PARTS})`,
       }),
       note: z.string().max(1_000).optional().meta({
-        description: 'Text that the proof signs, such as words that its reader chose to see that it is yours',
+        description: 'Text to sign with the proof, such as a challenge from the verifier',
       }),
     }),
     output: z.object({ paymentHash, proof: z.string() }),

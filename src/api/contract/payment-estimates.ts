@@ -7,13 +7,13 @@ import { payment, paymentsMethods } from './payments.ts';
 
 export const paymentEstimatesMethods = {
   estimatepayment: methodForPrograms({
-    summary: 'Say what a payment would cost, without making it',
+    summary: 'Estimate the cost of a payment without sending it',
     description:
-      'For an offer, a Lightning address or an LNURL, the node asks the payee for an invoice. No HTLC is sent. Give ' +
-      '`invoice`, `amountMsat` and `maxFeeMsat` of the answer to `pay`: at most these two amounts then leave, however ' +
-      'often that call is repeated.\n\n' +
-      'The error is `no_route` if the node knows no route within the fee limit, and `already_paid` or ' +
-      '`payment_in_flight` for an invoice that it has paid or is paying.',
+      'For an offer, a Lightning address or an LNURL, the node fetches an invoice from the payee. No HTLC is sent. ' +
+      'To make the payment, pass `invoice`, `amountMsat` and `maxFeeMsat` from the response to `pay`. That call ' +
+      'spends at most `amountMsat` plus `maxFeeMsat`, even if you repeat it.\n\n' +
+      'The error is `no_route` if the node finds no route within the fee limit. It is `already_paid` or ' +
+      '`payment_in_flight` if the node has paid or is paying the invoice.',
     http: { method: 'POST', path: '/v1/payments/estimate', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: paymentsMethods.pay.input.pick({
@@ -24,7 +24,9 @@ export const paymentEstimatesMethods = {
       maxFeeMsat: true,
     }),
     output: z.object({
-      invoice: z.string().meta({ description: 'Invoice of BOLT 11 or BOLT 12 that the code is or has led to' }),
+      invoice: z
+        .string()
+        .meta({ description: 'BOLT 11 or BOLT 12 invoice, either as given or as fetched from the payee' }),
       ...payment.pick({
         paymentHash: true,
         destination: true,
@@ -34,7 +36,9 @@ export const paymentEstimatesMethods = {
         amountMsat: true,
       }).shape,
       feeMsat: msat.meta({ description: 'Fee of the routes that the node would try first' }),
-      maxFeeMsat: msat.meta({ description: 'Most that other routes may cost if those fail' }),
+      maxFeeMsat: msat.meta({
+        description: 'Fee limit, which applies if the first routes fail and the node tries others',
+      }),
     }),
     example: {
       input: { invoice: INVOICE },

@@ -30,7 +30,7 @@ const hop = z
     nodeId: nodeId.meta({ description: 'Node that receives the HTLC of this hop' }),
     shortChannelId,
     amountMsat: msat.meta({ description: 'Amount of the HTLC of this hop' }),
-    feeMsat: msat.meta({ description: 'Fee that this node keeps for forwarding' }),
+    feeMsat: msat.meta({ description: "Forwarding fee of this hop's node" }),
     cltvExpiry: integer(0, 499_999_999),
   })
   .meta({ id: 'Hop' });
@@ -44,26 +44,34 @@ export const route = z
     hops: z.array(hop),
     blindedPath: z
       .object({
-        index: count.meta({ description: 'Place of the path among those of the invoice, from 0' }),
-        hiddenHops: count.meta({ description: 'Number of its hops behind the last of `hops`; some may be padding' }),
+        index: count.meta({ description: "Index of the path among the invoice's blinded paths, from 0" }),
+        hiddenHops: count.meta({
+          description: 'Number of blinded hops after the introduction node; some may be dummy hops',
+        }),
       })
       .optional()
-      .meta({ description: 'Blinded path that begins at the last of `hops`, whose fee is that of the whole path' }),
+      .meta({
+        description:
+          "Blinded path whose introduction node is the last item of `hops`. That item's fee covers the whole path",
+      }),
   })
   .meta({ id: 'Route' });
 
-export const tokenId = count.optional().meta({ description: 'Token with limits that made it, by its number' });
+export const tokenId = count.optional().meta({ description: 'Id of the restricted token that created this record' });
 
 export const paymentStatus = z.enum(['inFlight', 'succeeded', 'failed']).meta({ id: 'PaymentStatus' });
 export const failure = z
   .object({
     code: z.string().meta({
       description:
-        'Stable name of the failure, for programs: `no_route`, `timeout`, or a name of BOLT 4 such as ' +
+        'Stable name of the failure, for programs: `no_route`, `timeout`, or a BOLT 4 failure name such as ' +
         '`temporary_channel_failure`',
     }),
     message: z.string().meta({ description: 'The cause in plain words' }),
-    why: z.string().optional().meta({ description: 'The evidence: what was reported, or what ruled out each channel' }),
+    why: z
+      .string()
+      .optional()
+      .meta({ description: 'Details: the failure that was reported, or why each channel was ruled out' }),
     nodeId: nodeId.optional().meta({ description: 'Node that reported the failure' }),
     shortChannelId: shortChannelId.optional(),
   })
@@ -73,24 +81,27 @@ export const learnt = z
   .object({
     kind: z.enum(['carried', 'settled', 'failed', 'nodeFailed', 'held', 'policy', 'excluded']).meta({
       description:
-        '`carried`, `settled` and `failed`: what a channel did with the amount. `nodeFailed`: a node failed. ' +
-        '`held`: the node at `fromNodeId` held the HTLC up. ' +
-        '`policy`: a node sent newer terms. `excluded`: this payment no longer uses the channel or node',
+        '`carried`: the channel forwarded the amount, but the HTLC failed later. `settled`: the HTLC settled over ' +
+        'the channel. `failed`: the channel could not forward the amount. `nodeFailed`: a node failed. `held`: the ' +
+        'node `fromNodeId` delayed the HTLC. `policy`: a node sent a newer forwarding policy. `excluded`: this ' +
+        'payment no longer uses the channel or node',
     }),
     shortChannelId: shortChannelId.optional(),
-    fromNodeId: nodeId.optional().meta({ description: 'Side of the channel that was to send' }),
+    fromNodeId: nodeId.optional().meta({ description: 'Node on the sending side of the channel' }),
     toNodeId: nodeId.optional(),
-    nodeId: nodeId.optional().meta({ description: 'Node concerned, if it is not about a channel' }),
-    blindedPath: count.optional().meta({ description: 'Index of the blinded path concerned, if it is about one' }),
+    nodeId: nodeId.optional().meta({ description: 'Present if the finding is about a node rather than a channel' }),
+    blindedPath: count
+      .optional()
+      .meta({ description: 'Index of the blinded path, if the finding is about a blinded path' }),
     amountMsat: msat.optional(),
     heldMs: count
       .optional()
-      .meta({ description: 'How long the node held the HTLC up, by the times that the hops signed' }),
-    text: z.string().meta({ description: 'The same in words' }),
+      .meta({ description: 'How long the node delayed the HTLC, according to the hold times in the attribution data' }),
+    text: z.string().meta({ description: 'Human-readable summary' }),
   })
   .meta({
     id: 'Learnt',
-    description: 'Something that an attempt showed about a channel or node; later routes take it into account',
+    description: 'A finding about a channel or node from a payment attempt, which later pathfinding takes into account',
   });
 
 export const payment = z
@@ -107,29 +118,31 @@ export const payment = z
       .optional()
       .meta({
         description:
-          'Present if blinded paths hide the payee. `destination` is then the key that signed the invoice, which need ' +
-          "not be a node's",
+          'Present if blinded paths hide the payee. `destination` is then the key that signed the invoice, which ' +
+          'need not be a node id',
       }),
-    refundOf: paymentHash.optional().meta({ description: 'Payment hash of the invoice that the payment gives back' }),
+    refundOf: paymentHash.optional().meta({ description: 'Payment hash of the invoice that this payment refunds' }),
     tokenId,
     alreadyPaid: z
       .boolean()
       .optional()
-      .meta({ description: 'Present if `pay` sent nothing now, since the invoice was paid before' }),
-    invoice: z.string().optional().meta({ description: 'Invoice of BOLT 11 or BOLT 12 that is paid' }),
+      .meta({ description: 'Present if `pay` sent nothing, because the invoice was already paid' }),
+    invoice: z.string().optional().meta({ description: 'BOLT 11 or BOLT 12 invoice that is paid' }),
     description: z.string().optional(),
     ...requestFacts,
-    label: label.optional().meta({ description: 'Name that only you see' }),
+    label: label.optional().meta({ description: 'Private label' }),
     ...withIso({ createdAt: unixSeconds, finishedAt: unixSeconds.optional() }),
     preimage: preimage.optional().meta({ description: 'Proof of payment; present once the payment succeeded' }),
     successAction: z
       .object({
-        message: z.string().meta({ description: "The server's words, or its JSON if the node cannot read that" }),
-        url: z.string().optional().meta({ description: 'Web page that the payee names; the node has not opened it' }),
-        secret: z.string().optional().meta({ description: 'Text that the preimage has decrypted (LUD-10)' }),
+        message: z
+          .string()
+          .meta({ description: "The server's message, or the raw JSON if the node cannot parse the success action" }),
+        url: z.string().optional().meta({ description: 'URL supplied by the payee; the node has not opened it' }),
+        secret: z.string().optional().meta({ description: 'Text decrypted with the preimage (LUD-10)' }),
       })
       .optional()
-      .meta({ description: 'What an LNURL server says once the payment succeeded (LUD-09). A stranger wrote it' }),
+      .meta({ description: 'Success action from the LNURL server (LUD-09). Treat it as untrusted input' }),
     failure: failure.optional(),
     attempts: z.array(
       z.object({
@@ -154,11 +167,13 @@ export const limitsOfPayment = {
     .meta({ description: 'Maximum number of blocks for which funds may be locked (default: 2016)' }),
   timeoutSeconds: integer(1, 240)
     .optional()
-    .meta({ description: 'Seconds after which no new attempt starts and the command answers, 1 to 240 (default: 60)' }),
+    .meta({
+      description: 'Seconds after which the node stops retrying and the command returns, 1 to 240 (default: 60)',
+    }),
 };
 const maxParts = integer(1, 16).optional().meta({
   description:
-    'Maximum number of parts in flight at once, 1 to 16 (default: 16; always 1 if the payee accepts no parts)',
+    'Maximum number of parts in flight at once, 1 to 16 (default: 16; always 1 if the payee does not support MPP)',
 });
 export const limitFlags = {
   maxFeeMsat: '--max-fee <sat>',
@@ -195,7 +210,9 @@ export const examplePayment = {
       route: exampleRoute,
       failure: {
         code: 'temporary_channel_failure',
-        message: 'the channel cannot carry it now',
+        message:
+          "alice could not forward the payment to bob: their channel has too little balance on alice's side or too " +
+          'many payments in flight, or bob is offline',
         nodeId: ALICE,
         shortChannelId: '104x1x0',
       },
@@ -207,7 +224,7 @@ export const examplePayment = {
           fromNodeId: ALICE,
           toNodeId: BOB,
           amountMsat: '1000000',
-          text: '104x1x0 did not carry 1000 sat',
+          text: '104x1x0 from alice to bob cannot carry 1\u202f000 sat for now',
         },
       ],
     },
@@ -215,12 +232,16 @@ export const examplePayment = {
   ],
 } satisfies z.input<typeof payment>;
 
-const paymentLabel = label.optional().meta({ description: 'Name for the payment that only you see' });
+const paymentLabel = label.optional().meta({ description: 'Private label for the payment' });
 
 const layer = z
   .object({
-    nodeId: nodeId.meta({ description: 'Key for which the layer is encrypted; inside a blinded path, a blinded one' }),
-    sizeBytes: count.meta({ description: "The layer's share of the onion's 1300 bytes, with its length and HMAC" }),
+    nodeId: nodeId.meta({
+      description: 'Key for which the layer is encrypted; inside a blinded path, this is a blinded node id',
+    }),
+    sizeBytes: count.meta({
+      description: "Bytes that the layer uses of the onion's 1300, including its length prefix and HMAC",
+    }),
     amountMsat: msat.optional().meta({ description: '`amt_to_forward`' }),
     cltvExpiry: integer(0, 499_999_999).optional().meta({ description: '`outgoing_cltv_value`' }),
     shortChannelId: shortChannelId.optional().meta({ description: 'Channel over which the node is to forward' }),
@@ -242,32 +263,32 @@ export const paymentsMethods = {
   pay: method({
     summary: 'Pay an invoice, an offer or a Lightning address',
     description:
-      'Waits until the payment succeeds or fails. An invoice that is already paid is never paid twice: the earlier ' +
-      'payment is shown, also after the invoice has expired. While that payment is in flight, the error is ' +
-      '`payment_in_flight` and the exit status 5.\n\n' +
-      'For an offer (lno1…) the node asks for a new invoice, so each call is a payment of its own. Calls with the same ' +
-      'idempotency key pay once.\n\n' +
-      'The same holds for a Lightning address or an LNURL. These need an amount, and the setting addresses.resolver.\n\n' +
-      'If the time is up while a part is still in flight, the payment goes on. `runnel payment <payment hash>` ' +
-      'shows how it ends.',
+      'Waits until the payment succeeds or fails. An invoice is never paid twice: if it is already paid, the command ' +
+      'shows the earlier payment, even after the invoice has expired. If the earlier payment is still in flight, the ' +
+      'error is `payment_in_flight` and the exit status is 5.\n\n' +
+      'For an offer (lno1…), a Lightning address or an LNURL, each call fetches a new invoice and makes a new ' +
+      'payment. Calls with the same idempotency key pay only once. A Lightning address or an LNURL needs an amount, ' +
+      'and the setting addresses.resolver.\n\n' +
+      'If the command times out while an HTLC is in flight, the payment may still succeed. `runnel payment <payment ' +
+      'hash>` shows the outcome.',
     http: { method: 'POST', path: '/v1/payments', onlyReads: false, needsChain: true },
     waitsFor: 'payment',
     spends: { done: 'the payment was made' },
     needs: ['pay'],
     input: z.strictObject({
       invoice: code(['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl']).meta({
-        description: 'Invoice of BOLT 11 or BOLT 12, offer (lno1…), Lightning address (name@domain) or LNURL',
+        description: 'BOLT 11 or BOLT 12 invoice, offer (lno1…), Lightning address (name@domain) or LNURL',
       }),
       amountMsat: msat
         .optional()
-        .meta({ description: 'Amount to pay, if the invoice names none; for an offer, that of all items together' }),
+        .meta({ description: 'Amount to pay if the invoice has no amount; for an offer, the total for all items' }),
       ...payerTerms,
       ...limitsOfPayment,
       maxParts,
       label: paymentLabel,
       idempotencyKey: paymentKey,
       purchase: purchaseTerms.optional().meta({
-        description: 'What the payment buys by HTTP. `GET /v1/purchases` lists it, with its challenge',
+        description: 'Records the payment as an HTTP purchase, which `GET /v1/purchases` lists with its challenge',
       }),
     }),
     output: payment,
@@ -287,10 +308,11 @@ export const paymentsMethods = {
     needs: ['pay'],
     input: z.strictObject({
       nodeId: nodeRef,
-      amountMsat: msat.meta({ description: 'Amount that the node receives' }),
+      amountMsat: msat.meta({ description: 'Amount that the destination receives' }),
       records: recordsToSend,
       preimage: preimage.optional().meta({
-        description: '32 secret random bytes in hex; a preimage pays only once (default: the node makes one)',
+        description:
+          'Preimage: 32 secret random bytes in hex, usable for only one payment (default: generated by the node)',
       }),
       ...limitsOfPayment,
       label: paymentLabel,
@@ -333,9 +355,8 @@ export const paymentsMethods = {
     example: { input: { paymentHash: HASH }, output: examplePayment },
   }),
   onion: methodForPrograms({
-    summary: "Show what each node can read in the onion of a payment's attempt",
-    description:
-      'The layers are in the order of the route. There are none if the attempt ended before it had an onion.',
+    summary: 'Show what each hop can read in the onion of a payment attempt',
+    description: 'The layers are in route order. The list is empty if the attempt failed before its onion was built.',
     http: { method: 'GET', path: '/v1/payments/{paymentHash}/onions/{attempt}' },
     needs: ['read', 'pay', 'refund'],
     input: z.strictObject({

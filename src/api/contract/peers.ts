@@ -12,19 +12,17 @@ const peer = z
     address: z
       .string()
       .optional()
-      .meta({ description: 'Address of the present or last connection: host:port (Lightning) or a multiaddr (mesh)' }),
+      .meta({ description: 'Address of the current or last connection: host:port (Lightning) or a multiaddr (mesh)' }),
     connected: z.boolean(),
     inbound: z.boolean().optional().meta({ description: 'Whether the peer opened the connection' }),
-    relay: nodeId
-      .optional()
-      .meta({ description: 'The node through which the connection goes; absent if it is direct' }),
+    relay: nodeId.optional().meta({ description: 'Node that relays the connection; absent for a direct connection' }),
     ...withIso({ connectedAt: unixSeconds.optional() }),
     features: hex.optional().meta({ description: "The peer's feature bits, in hex, from its init message" }),
     numChannels: count,
     heldApart: z
       .boolean()
       .optional()
-      .meta({ description: 'Whether `disconnect --stay` keeps the peer away; `connect` ends that' }),
+      .meta({ description: 'Whether `disconnect --stay` blocks connections with the peer; `connect` lifts the block' }),
   })
   .meta({ id: 'Peer' });
 
@@ -32,17 +30,22 @@ export const peersMethods = {
   connect: method({
     summary: 'Connect to a node',
     description:
-      'Without an address, the node looks for one in the mesh and in gossip. Returns once the connection is ready ' +
-      'for use. The node reconnects by itself to peers that it has channels with. It also reconnects to a peer that ' +
-      'you name here by its full id, even after a restart, until `runnel disconnect`.\n\n' +
-      'Alias and first digits of an id are enough for peers and nodes with channels only.',
+      'If you give no address, the node looks one up in the mesh and in gossip. The command returns once the ' +
+      'connection is ready. The node reconnects automatically to its channel peers. If you give the full node id, ' +
+      'the connection is also persistent across restarts, until you run `runnel disconnect`.\n\n' +
+      'An alias or id prefix is accepted only for existing peers and for nodes that have a channel with this node.',
     http: { method: 'POST', path: '/v1/peers', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ nodeId: nodeRef, address: peerAddress.optional() }),
     output: peer.extend({
-      untriedAddress: z.string().optional().meta({
-        description: 'The given address, if the peer was connected already at another one: it was not tried',
-      }),
+      untriedAddress: z
+        .string()
+        .optional()
+        .meta({
+          description:
+            'The address that you gave; present if it was not tried because the peer was already connected at another ' +
+            'address',
+        }),
     }),
     cli: { args: ['nodeId', 'address'], example: `runnel connect ${BOB}@127.0.0.1:9735` },
     example: {
@@ -60,10 +63,9 @@ export const peersMethods = {
   disconnect: method({
     summary: 'Disconnect from a peer',
     description:
-      'The node forgets that you have connected to the peer. ' +
-      'A peer that has channels with this node needs --force or --stay, since its channels cannot be used ' +
-      'meanwhile. With --force the node soon reconnects to such a peer. With --stay it keeps away from the peer, ' +
-      'and refuses its connections, until `runnel connect` or a restart.',
+      'Also removes the peer from the persistent peers. Disconnecting a channel peer requires --force or --stay, ' +
+      'since its channels are unusable while it is offline. With --force, the node soon reconnects. With --stay, the ' +
+      "node neither reconnects nor accepts the peer's connections, until `runnel connect` or a restart.",
     http: { method: 'DELETE', path: '/v1/peers/{nodeId}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({

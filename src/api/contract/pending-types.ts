@@ -18,28 +18,28 @@ import {
 import { withIso } from '../iso-times.ts';
 import { channelState } from './channel-state.ts';
 
-const blocksLeft = count.meta({ description: 'Blocks until then' });
-const text = z.string().meta({ description: 'The same in words' });
+const blocksLeft = count.meta({ description: 'Blocks remaining' });
+const text = z.string().meta({ description: 'Human-readable summary' });
 
 export const pendingTransaction = z
   .object({
     txid,
-    feeratePerKw: integer(0, 0xffff_ffff).meta({ description: 'Feerate in sat per 1,000 weight units' }),
+    feeratePerKw: integer(0, 0xffff_ffff).meta({ description: 'Feerate in sat/kw' }),
     feeSat: sat,
     sinceHeight: blockHeight
       .optional()
       .meta({ description: 'Block height at which the node first tried to spend the same outputs' }),
   })
-  .meta({ id: 'PendingTransaction', description: 'A transaction of this node that waits for a block' });
+  .meta({ id: 'PendingTransaction', description: 'An unconfirmed transaction of this node' });
 
 export const waitingTransaction = z
   .object({
     txid,
     kind: z.enum(['withdrawal', 'deposit']),
-    amountSat: sat.meta({ description: 'Amount that left the wallet, without the fee, or that arrives' }),
+    amountSat: sat.meta({ description: 'Amount received, or amount sent excluding the fee' }),
     feeSat: sat.optional(),
   })
-  .meta({ id: 'WaitingTransaction', description: 'A transaction of the on-chain wallet that waits for a block' });
+  .meta({ id: 'WaitingTransaction', description: 'An unconfirmed transaction of the on-chain wallet' });
 
 /** The kinds of output that BOLT 5 distinguishes; see `OutputKind`. */
 export const outputKind = z
@@ -94,57 +94,63 @@ export const pendingOutput = z
         preimageKnown: z.boolean(),
       })
       .optional()
-      .meta({ description: 'HTLC that the output pays out' }),
+      .meta({ description: 'HTLC that the output belongs to' }),
     holder: z
       .enum(['us', 'peer', 'nobody'])
-      .meta({ description: 'Who spent the output, by a transaction in a block; `nobody` while it is unspent' }),
+      .meta({ description: 'Who spent the output in a confirmed transaction; `nobody` while it is unspent' }),
     account: z.enum(['limbo', 'recovered', 'lost', 'none']).meta({
       description:
-        '`limbo`: due to us and not yet in the wallet. `recovered`: in the wallet. `lost`: was due to us. ' +
-        '`none`: not ours',
+        '`limbo`: due to us and not yet in the wallet. `recovered`: in the wallet. `lost`: due to us, but not ' +
+        'recovered. `none`: not ours',
     }),
     isContested: z
       .boolean()
       .optional()
-      .meta({ description: 'For an output in limbo: whether the peer may take it before we do' }),
+      .meta({ description: 'For an output in limbo: whether the peer may claim it before we do' }),
     waitsFor: z.enum(['transaction', 'delay', 'expiry', 'preimage', 'block', 'depth', 'nothing']).meta({
       description:
-        'What must happen next. `transaction`: its transaction gets into a block. `delay`: its delay ends. ' +
-        '`expiry`: its HTLC expires. `preimage`: the preimage becomes known. `block`: our transaction that spends ' +
-        'it gets into a block. `depth`: the transaction that spent it gets enough confirmations',
+        'What must happen next. `transaction`: the transaction that creates the output confirms. `delay`: the CSV ' +
+        'delay ends. `expiry`: the HTLC expires. `preimage`: the preimage becomes known. `block`: our spending ' +
+        'transaction confirms. `depth`: the spending transaction gets enough confirmations',
     }),
-    untilHeight: blockHeight.optional().meta({ description: 'Block height at which that happens, if known' }),
+    untilHeight: blockHeight.optional().meta({ description: 'Block height at which the wait ends, if known' }),
     blocksLeft: blocksLeft.optional(),
-    deadline: blockHeight.optional().meta({ description: 'Block height from which the peer can take the output' }),
+    deadline: blockHeight.optional().meta({ description: 'Block height from which the peer can claim the output' }),
     transaction: pendingTransaction
       .optional()
-      .meta({ description: 'Our transaction that spends the output, while it waits for a block' }),
-    spendingTxid: txid.optional().meta({ description: 'Transaction in a block that spends the output' }),
-    takenByTower: z.boolean().optional().meta({ description: "Present if that transaction is a tower's penalty" }),
-    what: z.string().meta({ description: 'Name of the output, for people' }),
+      .meta({ description: 'Our unconfirmed transaction that spends the output' }),
+    spendingTxid: txid.optional().meta({ description: 'Confirmed transaction that spends the output' }),
+    takenByTower: z
+      .boolean()
+      .optional()
+      .meta({ description: "Present if a watchtower's penalty transaction spent the output" }),
+    what: z.string().meta({ description: 'Human-readable name of the output' }),
     text,
   })
-  .meta({ id: 'PendingOutput', description: 'An output that a closed channel left on chain' });
+  .meta({ id: 'PendingOutput', description: 'An on-chain output of a closed channel' });
 
 export const pendingTotals = z
   .object({
     limboSat: sat.meta({ description: 'Amount due to us, not yet in the wallet' }),
-    recoveredSat: sat.meta({ description: 'Amount paid to us by transactions in blocks, before `sweepFeesSat`' }),
+    recoveredSat: sat.meta({
+      description: 'Amount paid to us by confirmed transactions, before deducting `sweepFeesSat`',
+    }),
     sweepFeesSat: sat.optional().meta({
-      description:
-        'Fees of our transactions that spend the closing transaction, by which the wallet got less than `recoveredSat`; absent if 0',
+      description: 'Fees of our sweep transactions; the wallet received `recoveredSat` less these fees. Absent if 0',
     }),
     lostSat: sat.meta({ description: 'Amount that was due to us and went to the peer or to miners' }),
-    feesSat: sat.meta({ description: 'Fees that we paid for transactions in blocks, without the value of anchors' }),
+    feesSat: sat.meta({
+      description: 'Fees that we paid for confirmed transactions, excluding the value of anchor outputs',
+    }),
   })
   .meta({ id: 'PendingTotals' });
 
 export const closingKind = z.enum(['mutual', 'local', 'remote', 'remoteNext', 'revoked', 'ahead', 'unknown']).meta({
   id: 'ClosingKind',
   description:
-    'Transaction that spends the funding output. `mutual`: signed by both sides. `local`: our commitment. ' +
-    "`remote`: the peer's commitment. `remoteNext`: its next one. `revoked`: an old one that it had revoked. " +
-    '`ahead`: a newer one than this node knows. `unknown`: none of these',
+    'Kind of transaction that spends the funding output. `mutual`: a cooperative close. `local`: our commitment. ' +
+    "`remote`: the peer's commitment. `remoteNext`: the peer's next commitment. `revoked`: a revoked commitment. " +
+    "`ahead`: a commitment that is newer than this node's stored state. `unknown`: none of these",
 });
 
 export const pendingClosing = z
@@ -155,20 +161,20 @@ export const pendingClosing = z
     confirmationsNeeded: count,
     blocksLeft,
     ...withIso({
-      sinceMs: unixMs.optional().meta({ description: 'Unix time in milliseconds when it began to wait for a block' }),
+      sinceMs: unixMs
+        .optional()
+        .meta({ description: 'Unix time in milliseconds since which the transaction has been waiting to confirm' }),
     }),
     feeSat: sat.optional(),
     toOtherWallet: z
       .literal(true)
       .optional()
       .meta({ description: "Present if a cooperative close pays our balance to an address outside the node's wallet" }),
-    ownFeeSat: sat
-      .optional()
-      .meta({ description: 'Part of the fee of a cooperative close that comes out of our balance' }),
+    ownFeeSat: sat.optional().meta({ description: 'Our share of the cooperative close fee' }),
     feeratePerKw: integer(0, 0xffff_ffff).optional(),
     bump: pendingTransaction
       .optional()
-      .meta({ description: 'Transaction that spends an output of it to raise its fee' }),
+      .meta({ description: 'CPFP transaction that fee-bumps the closing transaction' }),
     text,
   })
   .meta({ id: 'PendingClosing', description: 'The transaction that closes a channel' });
@@ -177,29 +183,38 @@ const feerate = integer(0, 0xffff_ffff);
 
 export const fundingAttempt = z.object({
   txid,
-  feeratePerKw: feerate.meta({ description: 'Feerate in sat per 1,000 weight units' }),
+  feeratePerKw: feerate.meta({ description: 'Feerate in sat/kw' }),
   feeSat: sat.meta({ description: 'Fee that both sides pay together' }),
 });
 
 export const dualFunding = z
   .object({
-    localContributionSat: sat.meta({ description: 'Amount that this node has put into the channel' }),
-    remoteContributionSat: sat.meta({ description: 'Amount that the peer has put into the channel' }),
-    ownFeeSat: sat.meta({ description: 'Part of the fee of the funding transaction that this node pays' }),
+    localContributionSat: sat.meta({ description: "This node's contribution to the channel" }),
+    remoteContributionSat: sat.meta({ description: "The peer's contribution to the channel" }),
+    ownFeeSat: sat.meta({ description: "This node's share of the funding transaction's fee" }),
   })
-  .meta({ id: 'DualFunding', description: 'The opening of a channel by a transaction that both sides could fund' });
+  .meta({ id: 'DualFunding', description: 'Contributions and fee of a dual-funded channel' });
 
 const pendingDualFunding = dualFunding
   .extend({
-    txid: txid.meta({ description: 'Attempt that a block holds, or else the last one that this node has signed' }),
+    txid: txid.meta({
+      description:
+        'Txid of the confirmed attempt, or of the latest attempt that this node signed if none has confirmed',
+    }),
     attempts: z
       .array(fundingAttempt)
-      .meta({ description: 'The funding transaction and its replacements, oldest first. Any one of them may confirm' }),
+      .meta({ description: 'The funding transaction and its RBF attempts, oldest first. Any one of them may confirm' }),
     leastFeeratePerKw: feerate
       .optional()
-      .meta({ description: 'Lowest feerate of a replacement; absent if `bumpfee` cannot replace the funding' }),
+      .meta({
+        description:
+          'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the funding transaction',
+      }),
   })
-  .meta({ id: 'PendingDualFunding', description: 'The funding of a dual-funded channel that is not open yet' });
+  .meta({
+    id: 'PendingDualFunding',
+    description: 'The funding transaction of a dual-funded channel that is not open yet',
+  });
 
 export const pendingChannel = z
   .object({
@@ -220,12 +235,12 @@ export const pendingChannel = z
     totals: pendingTotals,
     contestedSat: sat.optional().meta({
       description:
-        'Part of `limboSat` that the peer may still take, since it belongs to HTLCs that we offered; absent if 0',
+        'Part of `limboSat` that the peer may still claim, since it belongs to HTLCs that we offered; absent if 0',
     }),
     reason: z
       .object({ by: z.enum(['local', 'remote']), code: z.string(), text: z.string() })
       .optional()
-      .meta({ description: 'Why the channel ended, and which side ended it' }),
+      .meta({ description: 'Why the channel was closed, and by which side' }),
   })
   .meta({ id: 'PendingChannel' });
 
@@ -250,7 +265,7 @@ export const waitingHtlcs = z
     numHtlcs: count,
     amountMsat: msat,
     peerOnline: z.boolean(),
-    cltvExpiry: blockHeight.meta({ description: 'Height at which the first of them expires' }),
+    cltvExpiry: blockHeight.meta({ description: 'Height at which the earliest of these HTLCs expires' }),
     blocksLeft,
   })
   .meta({ id: 'WaitingHtlcs', description: 'The HTLCs of one open channel that are neither settled nor failed' });

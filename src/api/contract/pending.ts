@@ -22,7 +22,7 @@ const exampleChannel = {
   nodeId: BOB,
   alias: 'bob',
   state: 'closing',
-  text: 'closing by our commitment transaction: 2 of 100 confirmations, 1 output of ours open',
+  text: 'closing by our commitment transaction: 2 of 100 confirmations, 1 output of ours unresolved',
   numHtlcs: 0,
   closing: {
     kind: 'local',
@@ -47,32 +47,32 @@ const exampleChannel = {
       untilHeight: 251,
       blocksLeft: 142,
       what: 'our balance',
-      text: '142 blocks until its delay ends, at height 251',
+      text: '142 blocks until its CSV delay ends, at height 251',
     },
   ],
   totals: exampleTotals,
   reason: {
     by: 'local',
     code: 'force_close',
-    text: 'ended by us: this node was told to close the channel without its peer',
+    text: 'closed by us: this node was told to close the channel without its peer',
   },
 } satisfies z.input<typeof pendingChannel>;
 
 export const exampleAlarm = {
   code: 'no_fee_coins',
-  message: 'the wallet has no coins for the fee of a transaction that must confirm before height 251',
+  message: 'the wallet has no UTXOs for the fee of a transaction that must confirm before height 251',
   channelId: CHANNEL,
   sinceMs: 1_795_000_000_000,
-  advice: 'send some sat to an address of `runnel newaddress`',
+  advice: 'send some sat to an address from `runnel newaddress`',
 } satisfies z.input<typeof alarm>;
 
 export const pendingMethods = {
   pending: method({
-    summary: 'Show channels that open or close, and when their money arrives',
+    summary: 'Show pending channels, and when their funds become available',
     description:
-      'Lists each channel that is opening, closing or has failed, with what each of its outputs on chain waits ' +
-      'for. Also lists open channels with HTLCs, each HTLC that expires within 24 blocks, and alarms: problems that the node ' +
-      'cannot solve by itself. Splices that are not locked, and withdrawals and deposits that wait for a block, are listed too.',
+      'Lists each channel that is opening, closing or has failed, with the status of its on-chain outputs. Also ' +
+      'lists pending splices, unconfirmed withdrawals and deposits, open channels with HTLCs in flight, HTLCs that ' +
+      'expire within 24 blocks, and alarms.',
     http: { method: 'GET', path: '/v1/pending' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -95,11 +95,11 @@ export const pendingMethods = {
         waitingHtlcs: z.array(waitingHtlcs).optional(),
         transactions: z
           .array(waitingTransaction)
-          .meta({ description: 'Other transactions of the on-chain wallet that wait for a block' }),
+          .meta({ description: 'Other unconfirmed transactions of the on-chain wallet' }),
         streams: z
           .array(stream)
           .optional()
-          .meta({ description: 'Stream channels that are not open: their money waits for blocks' }),
+          .meta({ description: 'Stream channels whose funds are waiting for confirmations or for a timelock' }),
         alarms: z.array(alarm),
         totals: pendingTotals,
       })

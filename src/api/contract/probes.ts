@@ -23,7 +23,7 @@ import { exampleRoute, failure, learnt, limitFlags, limitsOfPayment, route, toke
 
 export const probeStatus = z.enum(['inFlight', 'arrived', 'failed']).meta({
   id: 'ProbeStatus',
-  description: '`arrived`: a payment would reach the payee. `failed`: no route was found on which it would',
+  description: '`arrived`: the probe reached the payee. `failed`: no working route was found',
 });
 
 const target = z
@@ -36,19 +36,20 @@ const target = z
 const held = z
   .object({
     shortChannelId: shortChannelId.meta({ description: 'Our channel through which the probe left' }),
-    nodeId: nodeId.meta({ description: 'Peer of that channel' }),
-    amountMsat: msat.meta({ description: 'Amount that is locked meanwhile' }),
+    nodeId: nodeId.meta({ description: 'Peer of the outgoing channel' }),
+    amountMsat: msat.meta({ description: 'Amount that is locked while the probe is in flight' }),
     cltvExpiry: blockHeight.meta({
       description:
-        'Block height at which the HTLC expires; the money is back by then, or the node recovers it on chain',
+        'Block height at which the HTLC expires. If the HTLC has not failed back by then, the node recovers the ' +
+        'funds on chain',
     }),
-    blocksLeft: count.meta({ description: 'Blocks until then' }),
+    blocksLeft: count.meta({ description: 'Blocks until the HTLC expires' }),
     isWithPeer: z
       .boolean()
       .meta({ description: 'Whether the probe has left our channel, so that the peer or a later node holds it' }),
-    text: z.string().meta({ description: 'The same in words' }),
+    text: z.string().meta({ description: 'Human-readable summary' }),
   })
-  .meta({ id: 'HeldProbe', description: 'The HTLC of a probe that got no answer yet' });
+  .meta({ id: 'HeldProbe', description: 'The HTLC of a probe that is still in flight' });
 
 export const probe = z
   .object({
@@ -72,15 +73,15 @@ export const probe = z
       z.object({
         status: z.enum(['inFlight', 'arrived', 'stopped', 'notSent']).meta({
           description:
-            '`stopped`: a node on the route refused it. `notSent`: our own channel could not take it, so the route ' +
-            'was not tested',
+            '`stopped`: a node on the route failed the probe. `notSent`: our own channel could not add the HTLC, so ' +
+            'the route was not tested',
         }),
         route,
         failure: failure.optional(),
         failedHop: count
           .optional()
-          .meta({ description: 'Index in `route.hops` of the hop whose node refused it, if known' }),
-        text: z.string().meta({ description: 'How far the probe came, in words' }),
+          .meta({ description: 'Index in `route.hops` of the hop whose node failed the probe, if known' }),
+        text: z.string().meta({ description: 'Human-readable result of the attempt' }),
         learnt: z.array(learnt),
       }),
     ),
@@ -111,7 +112,7 @@ const exampleProbe = {
       text: 'stopped at alice, hop 1 of 2: its channel 104x1x0 to bob cannot carry it now (temporary_channel_failure)',
       learnt: [],
     },
-    { status: 'arrived', route: exampleRoute, text: 'came to bob, the payee, over 2 hops', learnt: [] },
+    { status: 'arrived', route: exampleRoute, text: 'reached bob, the payee, over 2 hops', learnt: [] },
   ],
 } satisfies z.input<typeof probe>;
 
@@ -119,17 +120,17 @@ export const probesMethods = {
   probe: method({
     summary: 'Test whether a payment would arrive, without paying',
     description:
-      'Sends an HTLC with a random payment hash, which nobody can settle. If the payee refuses it, a payment would ' +
-      'have arrived. If another node refuses it, the node learns from that and tries the next route. Each probe ' +
-      'carries the whole amount in one part.\n\n' +
-      'Waits for the outcome. If the time is up while a node still holds the HTLC, `runnel probes <payment hash>` ' +
-      'shows how it ends. Nothing is paid in any case.',
+      'Sends an HTLC with a random payment hash, so nobody can settle it and nothing is paid. If the payee rejects ' +
+      'the HTLC, the route works. If an intermediate node fails it, this node records the failure and tries the next ' +
+      'route. Probes do not use MPP: each carries the whole amount.\n\n' +
+      'The command waits for the outcome. If it times out while the HTLC is in flight, check later with `runnel ' +
+      'probes <payment hash>`.',
     http: { method: 'POST', path: '/v1/probes', onlyReads: false, needsChain: true },
     waitsFor: 'probe',
     needs: ['pay'],
     input: z.strictObject({
       target,
-      amountMsat: msat.optional().meta({ description: 'Amount to test; not needed if the invoice names one' }),
+      amountMsat: msat.optional().meta({ description: 'Amount to test; not needed if the invoice has an amount' }),
       maxFeeMsat: limitsOfPayment.maxFeeMsat,
       maxCltvExpiryDelta: limitsOfPayment.maxCltvExpiryDelta,
       timeoutSeconds: limitsOfPayment.timeoutSeconds,
@@ -151,9 +152,7 @@ export const probesMethods = {
     http: { method: 'GET', path: '/v1/probes' },
     needs: ['read'],
     input: z.strictObject({
-      paymentHash: paymentRef
-        .optional()
-        .meta({ description: 'Only the probe with this payment hash, or these first digits' }),
+      paymentHash: paymentRef.optional().meta({ description: 'Only the probe with this payment hash or hash prefix' }),
       status: probeStatus.optional().meta({ description: 'Only probes with this status' }),
       ...paging,
     }),

@@ -18,20 +18,22 @@ export const challenge = z
 /** A payer sets these limits for itself. They count its purchases and its allowances together. */
 export const dayLimits = {
   perDayMsat: msat.optional().meta({
-    description: 'Most that all purchases with this token may cost in any 24 hours, fees included',
+    description: 'Maximum that all purchases with this token may cost in any 24 hours, fees included',
   }),
   perHostDayMsat: msat.optional().meta({
-    description: 'Most that its purchases from this host may cost in any 24 hours, fees included',
+    description: "Maximum that this token's purchases from this host may cost in any 24 hours, fees included",
   }),
 };
 
 export const purchaseTerms = z
   .strictObject({
-    url: url.meta({ description: 'What is bought. The node keeps origin and path, and not the query' }),
+    url: url.meta({
+      description: 'URL of the purchased resource. The node stores its origin and path, but not its query',
+    }),
     challenge: challenge.meta({
       description:
-        'What the payer needs, with the preimage, to use what it pays for. The node keeps it as it is and does not ' +
-        'read it',
+        'Payment challenge, which the payer presents together with the preimage to access the resource. The node ' +
+        'stores it without parsing it',
     }),
     ...dayLimits,
   })

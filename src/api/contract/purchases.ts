@@ -13,15 +13,15 @@ import { challenge, dayLimits, url } from './purchase-terms.ts';
 
 /** A payer reports this about the credit that a payment gave it. */
 const usage = {
-  requests: count.meta({ description: 'Number of requests that were paid from it' }),
-  spentMsat: msat.meta({ description: 'What the server has taken of it' }),
-  leftMsat: msat.meta({ description: 'What is left of it at the server' }),
+  requests: count.meta({ description: 'Number of requests paid from the purchased credit' }),
+  spentMsat: msat.meta({ description: 'Credit that the server has charged' }),
+  leftMsat: msat.meta({ description: 'Credit that remains at the server' }),
 };
 
 /** The fields of a purchase that the list and the events share. */
 export const bought = {
-  url: z.string().meta({ description: 'Origin and path of what was bought' }),
-  host: z.string().meta({ description: 'Host of the URL, with its port unless that is the usual one' }),
+  url: z.string().meta({ description: 'Origin and path of the purchased resource' }),
+  host: z.string().meta({ description: 'Host of the URL, with its port unless it is the default port' }),
   status: paymentStatus,
   amountMsat: msat.meta({ description: 'Amount that the server received, or is to receive' }),
   feeMsat: msat.meta({ description: 'Fee of the payment, once it has succeeded' }),
@@ -33,7 +33,7 @@ export const purchase = z
     paymentHash,
     tokenId,
     ...bought,
-    closed: z.boolean().meta({ description: 'Whether the payer buys nothing more from it' }),
+    closed: z.boolean().meta({ description: 'Whether the payer has stopped using this credit' }),
     ...withIso({ createdAt: unixSeconds, finishedAt: unixSeconds.optional() }),
     challenge: challenge
       .optional()
@@ -52,15 +52,15 @@ const purchaseSum = z
     feeMsat: msat.meta({ description: 'Fees of the payments' }),
     ...usage,
   })
-  .meta({ id: 'PurchaseSum', description: 'The purchases that succeeded and have the same host, URL or day' });
+  .meta({ id: 'PurchaseSum', description: 'Totals of the successful purchases for one host, URL or day' });
 
 const standing = z
   .strictObject({
     totalMsat: msat.meta({ description: 'Highest total that was signed' }),
-    spentMsat: msat.meta({ description: 'What the server has taken of it' }),
-    unservedMsat: msat.meta({ description: 'What it has taken without serving anything' }),
+    spentMsat: msat.meta({ description: 'Part of the signed total that the server has charged' }),
+    unservedMsat: msat.meta({ description: 'Amount that the server has charged without serving anything' }),
   })
-  .meta({ id: 'StreamStanding', description: 'How far a program has come in a stream channel' });
+  .meta({ id: 'StreamStanding', description: "A paying program's running totals in a stream channel" });
 
 const examplePurchase = {
   paymentHash: HASH,
@@ -90,14 +90,14 @@ const text = (max: number) =>
     .regex(/^\P{Cc}*$/u, { error: 'expected a text without line breaks and other control characters' });
 
 export const shop = text(64).meta({ description: 'Name of the shop, such as quotes' });
-const route = text(256).meta({ description: 'What was sold, such as GET /quote' });
+const route = text(256).meta({ description: 'Route that was sold, such as GET /quote' });
 
 /** More would take the node long to write at once. */
 const MAX_ROWS = 1_000;
 
 export const sold = {
   requests: count.meta({ description: 'Number of requests that were paid for' }),
-  amountMsat: msat.meta({ description: 'What they cost' }),
+  amountMsat: msat.meta({ description: 'Total price of the requests' }),
 };
 
 export const sale = z
@@ -105,11 +105,11 @@ export const sale = z
     shop,
     route,
     ...withIso({
-      time: unixSeconds.meta({ description: 'Unix time in seconds at which the quarter of an hour began' }),
+      time: unixSeconds.meta({ description: 'Start of the 15-minute interval, in Unix seconds' }),
     }),
     ...sold,
   })
-  .meta({ id: 'Sale', description: 'What a shop sold on one route within a quarter of an hour' });
+  .meta({ id: 'Sale', description: "A shop's sales on one route in a 15-minute interval" });
 
 const saleSum = z
   .object({
@@ -122,27 +122,27 @@ const saleSum = z
 
 export const purchasesMethods = {
   purchases: method({
-    summary: 'List what this node bought by HTTP, or its sums by host, route or day',
+    summary: "List this node's HTTP purchases, or their totals by host, route or day",
     description:
-      'A purchase is a payment that a program made for a URL with `pay`. It gives a credit at the server, from which ' +
-      'requests are paid. Days are those of the time zone in which the node runs.',
+      'A purchase is a payment that a program made for a URL with `pay`. It buys credit at the server, which pays ' +
+      "for later requests. Days follow the node's time zone.",
     http: { method: 'GET', path: '/v1/purchases' },
     needs: ['read', 'pay'],
     input: z.strictObject({
       by: z
         .enum(['host', 'route', 'day'])
         .optional()
-        .meta({ description: 'Show sums instead, the largest first, or the newest day' }),
+        .meta({ description: 'Show totals grouped by this field, largest first (days: newest first)' }),
       host: z.string().max(300).optional().meta({ description: 'Only purchases from this host, such as api.example' }),
       unspent: z
         .boolean()
         .optional()
-        .meta({ description: 'Only purchases of which something is left, and payments in flight' }),
+        .meta({ description: 'Only purchases that have credit left or are still in flight' }),
       ...history,
     }),
     output: z.object({
       total: count,
-      purchases: z.array(purchase).meta({ description: 'Empty if sums are asked for' }),
+      purchases: z.array(purchase).meta({ description: 'Empty if `by` is given' }),
       sums: z.array(purchaseSum).optional().meta({ description: 'Present if `by` is given' }),
       ...pageEnd,
     }),
@@ -172,21 +172,21 @@ export const purchasesMethods = {
     },
   }),
   updatepurchase: methodForPrograms({
-    summary: 'Note what is left of a purchase',
+    summary: "Record how much of a purchase's credit has been used",
     description:
-      'All three numbers are totals, so the same call may be repeated. A call with fewer requests than the node knows ' +
-      'is an older one, and changes nothing. They concern one payment: of what a server holds from several payments, ' +
-      'the node counts at most the amount of this one.',
+      'All three numbers are running totals, so the call is safe to repeat. A call that reports fewer requests than ' +
+      'the node has recorded is ignored as outdated. The numbers refer to a single payment. If the server pools ' +
+      "credit from several payments, the node counts at most this payment's amount.",
     http: { method: 'POST', path: '/v1/purchases/{paymentHash}', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
       paymentHash,
       ...usage,
-      requests: u32.meta({ description: 'Number of requests that were paid from it' }),
+      requests: u32.meta({ description: 'Number of requests paid from the purchased credit' }),
       closed: z
         .boolean()
         .optional()
-        .meta({ description: 'Whether nothing more will be bought from it (default: as it is)' }),
+        .meta({ description: 'Whether the payer has stopped using this credit (default: unchanged)' }),
     }),
     output: purchase,
     example: {
@@ -195,11 +195,12 @@ export const purchasesMethods = {
     },
   }),
   allowance: methodForPrograms({
-    summary: 'Take a part of the limits of a day, to pay it through a stream channel',
+    summary: 'Reserve part of the daily limits for payments through a stream channel',
     description:
-      'The node does not see what a program signs, so the program takes an allowance first. It may sign for 10 minutes ' +
-      'from the first call, and the amount counts as a purchase until 24 hours after that. The amount is a total, so the ' +
-      'same call may be repeated, and a lower one gives back what was not signed.',
+      'The node does not see the stream payments that a program signs, so the program first reserves an allowance. ' +
+      'The program may sign payments for 10 minutes after its first call. The allowance then counts against the ' +
+      'daily limits for another 24 hours. The amount is a running total, so the call is safe to repeat. Call again ' +
+      'with a lower amount to release the unused part.',
     http: { method: 'POST', path: '/v1/allowances', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject({
@@ -207,15 +208,17 @@ export const purchasesMethods = {
         .string()
         .regex(/^[\w-]{1,64}$/, { error: 'expected 1 to 64 letters, digits or hyphens' })
         .meta({ description: 'Name of the allowance, which the program chooses at random' }),
-      url: url.meta({ description: 'Address of the server. The node keeps the host' }),
-      amountMsat: msat.meta({ description: 'Amount that is wanted. It is granted as far as the limits allow' }),
-      leastMsat: msat.optional().meta({ description: 'The call fails if the limits allow less (default: 0)' }),
+      url: url.meta({ description: 'URL of the server. The node stores only the host' }),
+      amountMsat: msat.meta({ description: 'Requested amount. The node grants as much of it as the limits allow' }),
+      leastMsat: msat
+        .optional()
+        .meta({ description: 'Minimum amount: the call fails if the limits allow less (default: 0)' }),
       ...dayLimits,
       channel: outpoint.optional().meta({ description: 'Stream channel that pays' }),
       standing: standing.optional(),
     }),
     output: z.object({
-      amountMsat: msat.meta({ description: 'Amount that the allowance has now' }),
+      amountMsat: msat.meta({ description: 'Total amount granted' }),
       standing: standing.optional(),
     }),
     example: {
@@ -224,23 +227,21 @@ export const purchasesMethods = {
     },
   }),
   sales: method({
-    summary: 'List what your paywalls sold by HTTP, or its sums by route, shop or day',
-    description:
-      'The paywalls report what they sold, by route and quarter of an hour. Days are those of the time zone in which ' +
-      'the node runs.',
+    summary: "List your paywalls' HTTP sales, or their totals by route, shop or day",
+    description: "The paywalls report their sales by route, in 15-minute intervals. Days follow the node's time zone.",
     http: { method: 'GET', path: '/v1/sales' },
     needs: ['read', 'invoice'],
     input: z.strictObject({
       by: z
         .enum(['route', 'shop', 'day'])
         .optional()
-        .meta({ description: 'Show sums instead, the largest first, or the newest day' }),
+        .meta({ description: 'Show totals grouped by this field, largest first (days: newest first)' }),
       shop: shop.optional().meta({ description: 'Only sales of this shop' }),
       ...history,
     }),
     output: z.object({
       total: count,
-      sales: z.array(sale).meta({ description: 'Empty if sums are asked for' }),
+      sales: z.array(sale).meta({ description: 'Empty if `by` is given' }),
       sums: z.array(saleSum).optional().meta({ description: 'Present if `by` is given' }),
       ...pageEnd,
     }),
@@ -257,22 +258,25 @@ export const purchasesMethods = {
   reportsales: methodForPrograms({
     summary: 'Report what a paywall sold',
     description:
-      'Each report has a larger `sequence` than the one before, such as the time in milliseconds, and waits for the ' +
-      'answer to that one. So a report that is repeated counts once.',
+      'Give each report a higher `sequence` than the previous report, such as the time in milliseconds. Wait for the ' +
+      'response before you send the next report. A repeated report is then counted only once.',
     http: { method: 'POST', path: '/v1/sales', bodyLimitBytes: 1_048_576, onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
       shop,
-      source: text(64).optional().meta({
-        description:
-          'Whose `sequence` it is, if several programs report for one shop: a random text that each of them keeps',
-      }),
+      source: text(64)
+        .optional()
+        .meta({
+          description:
+            'Stable random id of the reporting program, if several programs report for one shop. Each source has its ' +
+            'own `sequence`',
+        }),
       sequence: count.meta({ description: 'Number of the report' }),
       rows: z
         .array(
           z.strictObject({
             route,
-            minute: integer(0, 200_000_000).meta({ description: 'When it was sold: Unix time in whole minutes' }),
+            minute: integer(0, 200_000_000).meta({ description: 'Time of the sale, as Unix time in whole minutes' }),
             requests: u32.meta({ description: 'Number of requests that were paid for' }),
             msat: sold.amountMsat,
           }),

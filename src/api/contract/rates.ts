@@ -26,8 +26,8 @@ const decimal = z.string().regex(/^[0-9]{1,30}(\.[0-9]{1,8})?$/, { error: 'expec
 const currency = z
   .string()
   .regex(/^[A-Z]{3}$/)
-  .meta({ description: 'Code of ISO 4217, such as USD' });
-const rate = decimal.meta({ description: 'What one bitcoin costs in the currency' });
+  .meta({ description: 'ISO 4217 currency code, such as USD' });
+const rate = decimal.meta({ description: 'Price of one bitcoin in the currency' });
 const rateFacts = {
   currency,
   rate,
@@ -38,9 +38,14 @@ const rateFacts = {
 export const fiatPrice = z.object({ amount: decimal, currency }).meta({ id: 'Price' });
 export const convertedPrice = z.object({ amount: decimal, ...rateFacts }).meta({ id: 'ConvertedPrice' });
 
-export const convertedAt = z.strictObject({ currency, rate }).optional().meta({
-  description: 'Recent answer of `rate` by which the caller has found `amountMsat`; the invoice records it',
-});
+export const convertedAt = z
+  .strictObject({ currency, rate })
+  .optional()
+  .meta({
+    description:
+      'Exchange rate that the caller used to compute `amountMsat`, from a recent `rate` call. It is stored with the ' +
+      'invoice',
+  });
 
 export const exchangeRate = z.object(rateFacts).meta({ id: 'ExchangeRate' });
 const input = z.strictObject({
@@ -54,7 +59,7 @@ const example = {
 export const ratesMethods = {
   rate: method({
     summary: 'Show the exchange rate at which this node converts prices now',
-    description: 'The rate comes from the setting `rates.sources`. If a sale would be refused, this says why.',
+    description: 'The rate comes from the setting `rates.sources`. If the node has no usable rate, the error says why.',
     http: { method: 'GET', path: '/v1/rates/{currency}' },
     needs: ['read', 'invoice'],
     input,
@@ -64,7 +69,7 @@ export const ratesMethods = {
   }),
   acceptrate: method({
     summary: 'Accept an exchange rate that was refused because it jumped',
-    description: 'The node asks its sources again and forgets the earlier rates. All other checks still apply.',
+    description: 'The node queries its sources again and discards the earlier rates. All other checks still apply.',
     http: { method: 'POST', path: '/v1/rates/{currency}/accept', onlyReads: false, needsChain: true },
     needs: 'all',
     input,

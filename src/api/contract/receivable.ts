@@ -10,24 +10,28 @@ const range = z.object({ minMsat: msat, maxMsat: msat }).meta({ id: 'AmountRange
 export const receivableMethods = {
   receivable: methodForPrograms({
     summary: 'Show the smallest and the largest payment that the node can receive now',
-    description: 'Both are absent if it can receive nothing. Only a token that may read gets the other fields.',
+    description:
+      '`minMsat` and `maxMsat` are absent if the node cannot receive any payment. The other fields require the ' +
+      '`read` permission.',
     http: { method: 'GET', path: '/v1/receivable' },
     needs: ['read', 'invoice'],
     input: z.strictObject({}),
     output: z.object({
       minMsat: msat.optional(),
-      maxMsat: msat.optional().meta({ description: 'Rounded down to two digits' }),
-      channels: range.optional().meta({ description: 'Payments that the present channels take' }),
-      purchase: range.optional().meta({ description: 'Payments that would buy a channel' }),
-      purchaseProblem: z.string().optional().meta({ description: 'Why no payment would buy a channel' }),
+      maxMsat: msat.optional().meta({ description: 'Rounded down to two significant digits' }),
+      channels: range.optional().meta({ description: 'Range of amounts that the existing channels can receive' }),
+      purchase: range
+        .optional()
+        .meta({ description: 'Range of amounts that the node can receive by buying a just-in-time channel' }),
+      purchaseProblem: z.string().optional().meta({ description: 'Why the node cannot buy a just-in-time channel' }),
     }),
     example: { input: {}, output: { minMsat: '1', maxMsat: '480000000' } },
   }),
   renewinvoice: methodForPrograms({
-    summary: 'Give an open invoice other route hints, if it cannot be paid as it is',
+    summary: 'Refresh the route hints of an open invoice that has become unpayable',
     description:
-      'Its amount, expiry and payment hash stay, so it is paid once at most, by either text. The answer has ' +
-      '`unpayable` if no route helps now.',
+      'The amount, expiry and payment hash stay the same, so only one of the old and new invoices can be paid. The ' +
+      'response contains `unpayable` if new route hints do not help.',
     http: { method: 'POST', path: '/v1/invoices/renew', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({ paymentHash: paymentRef }),

@@ -16,10 +16,10 @@ const fitsDns = (address: string): boolean =>
 
 export const receiveMethods = {
   receive: method({
-    summary: 'Make one link with an on-chain address, an invoice and an offer',
+    summary: 'Create one link with an on-chain address, an invoice and an offer',
     description:
-      "The payer's wallet chooses one of the three (BIP 21 and 321). Paying one does not cancel the others. The offer " +
-      'takes one payment, and expires with the invoice.',
+      "The payer's wallet chooses one of the three (BIP 21 and 321). Paying one does not cancel the others. The " +
+      'offer accepts one payment, and expires with the invoice.',
     http: { method: 'POST', path: '/v1/receive', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
@@ -34,7 +34,7 @@ export const receiveMethods = {
       uri: z.string().meta({ description: 'Link to show to the payer: bitcoin:…' }),
       address: z.string().meta({ description: 'On-chain address' }),
       offer: z.string().optional().meta({ description: 'Offer: lno1…' }),
-      offerProblem: z.string().optional().meta({ description: 'Why the node could make no offer' }),
+      offerProblem: z.string().optional().meta({ description: 'Why the node could not create an offer' }),
     }),
     cli: {
       args: ['amountMsat'],
@@ -53,10 +53,10 @@ export const receiveMethods = {
     },
   }),
   dnsrecord: method({
-    summary: 'Print the DNS record by which name@domain pays this node (BIP 353)',
+    summary: 'Print the BIP 353 DNS record that lets others pay this node at name@domain',
     description:
-      'Add the record to the zone of your domain, which must be signed with DNSSEC. The record holds an offer for any ' +
-      'amount. Each call for the same address gives the same offer, until you disable that offer.',
+      'Add the record to the zone of your domain, which must be signed with DNSSEC. The record contains an offer for ' +
+      'any amount. Each call for the same address gives the same offer, until you disable that offer.',
     http: { method: 'POST', path: '/v1/offers/dns-record', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
@@ -66,12 +66,14 @@ export const receiveMethods = {
       public: z
         .boolean()
         .optional()
-        .meta({ description: 'Name this node in a new offer, also if it has no announced channel' }),
+        .meta({ description: "Reveal this node's id in a new offer, even if the node has no public channel" }),
     }),
     output: z.object({
       record: z.string().meta({ description: 'Line for a zone file, with strings of at most 255 bytes' }),
       name: z.string().meta({ description: 'Name of the TXT record' }),
-      text: z.string().meta({ description: 'Its text in one piece, for the form of a DNS provider' }),
+      text: z
+        .string()
+        .meta({ description: "Value of the TXT record as a single string, to paste into your DNS provider's form" }),
       offerId,
     }),
     cli: { args: ['address'], example: 'runnel dnsrecord alice@example.com' },

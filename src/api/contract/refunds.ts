@@ -7,8 +7,8 @@ import { examplePayment, limitFlags, limitsOfPayment, payment } from './payments
 
 const refund = payment
   .extend({
-    refundedMsat: msat.meta({ description: 'What all refunds of the invoice have taken, fees included' }),
-    leftMsat: msat.meta({ description: 'What can still be given back' }),
+    refundedMsat: msat.meta({ description: 'Total of all refunds of the invoice, fees included' }),
+    leftMsat: msat.meta({ description: 'Amount that can still be refunded' }),
   })
   .meta({ id: 'Refund' });
 
@@ -16,23 +16,24 @@ const RETURN_HASH = 'cd'.repeat(32);
 
 export const refundsMethods = {
   refund: method({
-    summary: 'Give back what an invoice received, or part of it',
+    summary: 'Refund a paid invoice, in full or in part',
     description:
-      'The payer makes an invoice, best without an amount. It gets all that is left, less the routing fee. An invoice ' +
-      'with an amount gets exactly that. All refunds of an invoice together, with their fees, never cost more than its ' +
-      '`paidMsat`, which includes the price of a channel that the payment bought.\n\n' +
-      'Repeating a refund with the same invoice of the payer pays once. A refund that failed may be tried again. A ' +
-      'token with limits refunds only invoices that it made.',
+      'Ask the payer for an invoice, preferably without an amount. An invoice without an amount receives the whole ' +
+      'refundable balance, less the routing fee. An invoice with an amount receives exactly that amount. Refunds and ' +
+      "their fees never total more than the original invoice's `paidMsat`, which includes any fee that an LSP " +
+      'deducted.\n\n' +
+      'Repeating a refund to the same invoice does not pay twice. You can retry a failed refund. A restricted token ' +
+      'can refund only invoices that it created.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/refund', onlyReads: false, needsChain: true },
     waitsFor: 'refund',
     spends: { done: 'the payment was made' },
     needs: ['refund'],
     input: z.strictObject({
       paymentHash: paymentRef,
-      invoice: bolt11.meta({ description: 'BOLT 11 invoice that the payer made to get the money back' }),
+      invoice: bolt11.meta({ description: "The payer's BOLT 11 invoice that receives the refund" }),
       amountMsat: msat
         .optional()
-        .meta({ description: 'Most that the refund may take, fee included (default: all that is left)' }),
+        .meta({ description: 'Maximum cost of the refund, fee included (default: the whole refundable balance)' }),
       ...limitsOfPayment,
     }),
     output: refund,

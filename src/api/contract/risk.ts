@@ -4,21 +4,26 @@ import { nodeId, sat } from '../fields.ts';
 
 const details = z.object({
   parts: z.object({
-    fundingsSat: sat.meta({ description: 'Balances and HTLCs that depend on an unconfirmed funding' }),
+    fundingsSat: sat.meta({ description: 'Balances and HTLCs that depend on an unconfirmed funding transaction' }),
     dustSat: sat.meta({ description: 'HTLCs too small for an output, which a force close gives to the miners' }),
     splicesSat: sat.meta({ description: 'HTLCs in channels with a pending splice' }),
     unverifiedSat: sat
       .optional()
-      .meta({ description: 'HTLCs in channels with unverified state, which wait for their peers' }),
-    unbackedSat: sat.meta({ description: 'HTLCs that the wallet could not enforce if the peer pads its commitment' }),
+      .meta({ description: 'HTLCs in unverified channels, whose peers have not yet confirmed the channel state' }),
+    unbackedSat: sat.meta({
+      description:
+        'HTLCs that the wallet could not afford to claim on chain if the peer pads its commitment with other HTLCs',
+    }),
     purchasesSat: sat.meta({ description: 'Prices paid for channels that have not confirmed' }),
-    htlcsSat: sat.meta({ description: 'Other HTLCs, which only an attack on the mempool or a fee spike can take' }),
+    htlcsSat: sat.meta({ description: 'Other HTLCs, which can be lost only through a mempool attack or a fee spike' }),
   }),
   countedSat: sat.meta({ description: 'Part of the total that counts against the limit' }),
-  limitSat: sat.meta({ description: 'The node takes on no risk that brings `countedSat` above this' }),
+  limitSat: sat.meta({ description: 'Limit on `countedSat`: the node rejects any new risk that would exceed it' }),
 });
 
-const totalSat = sat.meta({ description: 'The most that is lost by cheating now, beside on-chain fees' });
+const totalSat = sat.meta({
+  description: 'Maximum that the node could lose now if peers cheat, excluding on-chain fees',
+});
 
 export const risk = z
   .object({
@@ -31,6 +36,6 @@ export const risk = z
     peers: z
       .array(z.object({ nodeId, alias: z.string().optional(), totalSat, ...details.shape }))
       .optional()
-      .meta({ description: 'What each peer could take, the largest first; a forward counts for both of its peers' }),
+      .meta({ description: 'Amount at risk with each peer, largest first; a forward counts for both of its peers' }),
   })
   .meta({ id: 'Risk' });

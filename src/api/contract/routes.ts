@@ -9,17 +9,22 @@ const chancePpm = integer(0, 1_000_000);
 
 const weights = {
   attemptCostMsat: msat.optional().meta({
-    description: 'Fee worth paying to avoid one failed attempt (default: 10 sat, or routing.attempt_cost_msat)',
+    description:
+      'Extra fee that you would pay to avoid one failed attempt (default: 10 sat, or routing.attempt_cost_msat)',
   }),
   attemptCostPpm: integer(0, 1_000_000_000)
     .optional()
-    .meta({ description: 'Added to that, in millionths of the amount (default: 500, or routing.attempt_cost_ppm)' }),
+    .meta({
+      description:
+        'Proportional part of the attempt cost, in millionths of the amount (default: 500, or ' +
+        'routing.attempt_cost_ppm)',
+    }),
   timeValuePpb: integer(0, 1_000_000_000)
     .optional()
     .meta({
       description:
-        'Fee worth paying to lock funds for one block less, in billionths of the amount (default: 15, or ' +
-        'routing.time_value_ppb)',
+        'Extra fee that you would pay to shorten the timelock by one block, in billionths of the amount (default: ' +
+        '15, or routing.time_value_ppb)',
     }),
 };
 const weightFlags = {
@@ -32,11 +37,11 @@ const reason = z
   .object({
     shortChannelId,
     feeMsat: msat,
-    lockPriceMsat: msat.meta({ description: 'Price of the time for which this channel locks funds' }),
-    riskPriceMsat: msat.meta({ description: 'Price of the risk that this channel fails the payment' }),
+    lockPriceMsat: msat.meta({ description: "Score penalty for this channel's CLTV delta" }),
+    riskPriceMsat: msat.meta({ description: 'Score penalty for the risk that this channel fails the payment' }),
     chancePpm: chancePpm.meta({ description: 'Probability that this channel can carry the amount, in millionths' }),
-    atLeastMsat: msat.meta({ description: 'Estimated balance on the sending side: at least this' }),
-    lessThanMsat: msat.meta({ description: 'Estimated balance on the sending side: less than this' }),
+    atLeastMsat: msat.meta({ description: 'Estimated lower bound of the balance on the sending side' }),
+    lessThanMsat: msat.meta({ description: 'Estimated upper bound (exclusive) of the balance on the sending side' }),
     learned: z
       .boolean()
       .meta({ description: 'Whether earlier attempts improved the estimate; otherwise only the capacity is known' }),
@@ -46,7 +51,7 @@ const reason = z
 const weighedRoute = route
   .extend({
     costMsat: msat.meta({
-      description: 'Score of the route, lowest is best: fees plus the prices of locked time and of likely failures',
+      description: 'Score of the route, lowest is best: fees plus penalties for the timelock and the risk of failure',
     }),
     chancePpm: chancePpm.meta({
       description: 'Probability that all channels of the route can carry the amount, in millionths',
@@ -75,14 +80,14 @@ export const routesMethods = {
   route: method({
     summary: 'Find the best routes to a node, without paying',
     description:
-      'The best route has the lowest score: its fees, plus a price for the time that funds are locked, plus a ' +
-      'price for the risk that an attempt fails. --why shows what each channel adds. The last three options change ' +
-      'the prices for this search.',
+      'The best route has the lowest score. The score is the sum of the fees, a penalty for the timelock, and a ' +
+      'penalty for the risk of failure. --why shows what each channel adds. --attempt-cost, --attempt-ppm and ' +
+      '--time-ppb change the penalties for this search.',
     http: { method: 'GET', path: '/v1/route' },
     needs: ['read'],
     input: z.strictObject({
       nodeId: nodeRef,
-      amountMsat: msat.meta({ description: 'Amount that the node is to receive' }),
+      amountMsat: msat.meta({ description: 'Amount that the destination receives' }),
       maxFeeMsat: limitsOfPayment.maxFeeMsat,
       maxCltvExpiryDelta: limitsOfPayment.maxCltvExpiryDelta,
       count: integer(1, 10)
@@ -124,7 +129,7 @@ export const routesMethods = {
   rebalance: method({
     summary: 'Move balance from one of our channels to another',
     description:
-      'Pays this node itself: the money leaves through one channel and comes back through another. Name --from, ' +
+      'Makes a circular payment: the money leaves through one channel and comes back through another. Give --from, ' +
       '--to or both. The nodes in between charge their usual fees.',
     http: { method: 'POST', path: '/v1/payments/rebalance', onlyReads: false, needsChain: true },
     waitsFor: 'payment',

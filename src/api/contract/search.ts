@@ -8,10 +8,12 @@ import { CHANNEL, SCID } from './examples.ts';
 const match = z
   .object({
     kind: z.enum(['payment', 'probe', 'invoice', 'forward', 'htlc', 'transaction', 'channel', 'node']).meta({
-      description: '`htlc`: only a channel knows the payment hash, as of a payment that this node refused',
+      description:
+        'Kind of match. `htlc` means that the payment hash appears only in a channel, for example because this node ' +
+        'rejected the payment',
     }),
     id: z.string().meta({ description: 'Payment hash, txid, channel id or node id' }),
-    text: z.string().meta({ description: 'Facts by which a person knows it; strangers may have written some' }),
+    text: z.string().meta({ description: 'Human-readable description of the match; it may contain untrusted text' }),
     channelId: channelId.optional().meta({ description: 'Channel that a transaction belongs to' }),
   })
   .meta({ id: 'Match' });
@@ -27,12 +29,13 @@ export const searchMethods = {
         .max(MAX_TEXT_LENGTH, { error: `expected at most ${MAX_TEXT_LENGTH} characters` })
         .meta({
           description:
-            'Payment hash, txid, channel id or node id, or the first 4 or more digits; invoice, short channel id or alias',
+            'Invoice, short channel id, alias, or the first 4 or more digits of a payment hash, txid, channel id or ' +
+            'node id',
         }),
     }),
     output: z.object({
       matches: z.array(match),
-      hasMore: z.boolean().meta({ description: 'More things match than are listed' }),
+      hasMore: z.boolean().meta({ description: 'Whether there are more matches than are listed' }),
     }),
     cli: { args: ['query'], example: `runnel search ${SCID}` },
     example: {

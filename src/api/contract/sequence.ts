@@ -18,7 +18,9 @@ import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from './examples.ts';
 
-const htlcKey = z.string().meta({ description: 'Names an HTLC of the channel, and is the same at both ends' });
+const htlcKey = z
+  .string()
+  .meta({ description: 'Key that identifies an HTLC in the channel, and is the same for both peers' });
 
 const tracedHtlc = z.object({
   key: htlcKey,
@@ -28,9 +30,9 @@ const tracedHtlc = z.object({
   cltvExpiry: count,
   outcome: z.enum(['inFlight', 'dropped', 'paid', 'failed', 'noOutput', 'claimed', 'timedOut', 'punished']).meta({
     description:
-      '`dropped`: the connection ended before it was signed. `noOutput`: the commitment that a block holds has no ' +
-      'output for it. `claimed`, `timedOut`, `punished`: its output on chain was taken with the preimage, after ' +
-      'its expiry, or as a penalty',
+      '`dropped`: the peer disconnected before the HTLC was committed. `noOutput`: the confirmed commitment has no ' +
+      'output for the HTLC. `claimed`: its output was spent with the preimage. `timedOut`: its output was spent ' +
+      'after the expiry. `punished`: a penalty transaction spent its output',
   }),
 });
 
@@ -38,7 +40,7 @@ const tracedCommitment = z
   .object({
     ownerId: nodeId,
     commitmentNumber,
-    ownerMsat: msat.meta({ description: 'Balance of the owner, before the fee of the transaction' }),
+    ownerMsat: msat.meta({ description: "Balance of the commitment's owner, before the fee of the transaction" }),
     otherMsat: msat.meta({ description: 'Balance of the other node, before the fee of the transaction' }),
     paymentMsat: msat.meta({ description: 'Sum of the HTLCs with this payment hash' }),
     otherHtlcsMsat: msat.meta({ description: 'Sum of all other HTLCs' }),
@@ -46,7 +48,9 @@ const tracedCommitment = z
   .meta({ id: 'TracedCommitment' });
 
 const step = z.object({
-  id: z.string().meta({ description: 'Both ends give a message, or an event on chain, the same id in its channel' }),
+  id: z
+    .string()
+    .meta({ description: 'Id of the message or on-chain event within the channel; it is the same for both peers' }),
   sequence: count.meta({ description: 'Number of the entry in the journal' }),
   ...withIso({ timeMs: unixMs }),
   kind: z.enum([
@@ -65,9 +69,9 @@ const step = z.object({
     'timedOut',
     'punished',
   ]),
-  actorId: nodeId.meta({ description: 'Node that sent the message, made the transaction, or noted the event' }),
-  added: z.array(htlcKey).meta({ description: 'HTLCs whose addition the step carries' }),
-  removed: z.array(htlcKey).meta({ description: 'HTLCs whose removal the step carries' }),
+  actorId: nodeId.meta({ description: 'Node that sent the message, created the transaction, or recorded the event' }),
+  added: z.array(htlcKey).meta({ description: 'HTLCs that this step adds' }),
+  removed: z.array(htlcKey).meta({ description: 'HTLCs that this step removes' }),
   numOtherHtlcs: count.meta({ description: 'HTLCs of other payments that the same message adds or removes' }),
   commitmentNumber: commitmentNumber.optional().meta({ description: 'Commitment that is signed, revoked or mined' }),
   txid: txid.optional(),
@@ -85,8 +89,8 @@ const trace = z
     peerId: nodeId,
     htlcs: z.array(tracedHtlc),
     steps: z.array(step),
-    lacksBeginning: z.boolean().meta({ description: 'The journal has dropped entries about the payment' }),
-    isCut: z.boolean().meta({ description: 'The journal has more about the payment than one answer holds' }),
+    lacksBeginning: z.boolean().meta({ description: 'Whether earlier journal entries about the payment were pruned' }),
+    isCut: z.boolean().meta({ description: 'Whether the trace was truncated to fit the response' }),
   })
   .meta({ id: 'Trace' });
 
@@ -94,21 +98,23 @@ export const sequenceMethods = {
   sequence: method({
     summary: 'Show the messages of a payment in the channels of this node',
     description:
-      'Works for payments that this node made, received, forwarded or refused. It reads the journals from the ' +
-      'checkpoint before the payment. The JSON also has both commitments after each message.',
+      'Works for payments that this node made, received, forwarded or refused. The node replays each journal from ' +
+      'the last checkpoint before the payment. The JSON output also includes both commitments after each message.',
     http: { method: 'GET', path: '/v1/sequences/{paymentHash}' },
     needs: ['read'],
     input: z.strictObject({ paymentHash: paymentRef }),
     output: z.object({
       paymentHash,
       nodeId,
-      isPayer: z.boolean().meta({ description: 'This node made the payment, and `payment` shows its attempts' }),
+      isPayer: z
+        .boolean()
+        .meta({ description: 'Whether this node sent the payment; if so, `payment` shows its attempts' }),
       aliases: z.record(z.string(), z.string()).meta({ description: 'Aliases of the nodes in the traces, by id' }),
-      traces: z.array(trace).meta({ description: 'What each channel that had the payment tells of it' }),
+      traces: z.array(trace).meta({ description: 'One trace for each channel that carried the payment' }),
       isSearchWhole: z.boolean().meta({
         description:
-          'False if older entries were searched only where a payment, an invoice or a forward has this hash. An ' +
-          'old HTLC that failed may then be missing',
+          'False if the search of older journal entries was limited to known payments, invoices and forwards with ' +
+          'this hash. An old failed HTLC may then be missing',
       }),
     }),
     cli: { args: ['paymentHash'], example: `runnel sequence ${HASH.slice(0, 8)}` },

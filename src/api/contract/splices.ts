@@ -18,8 +18,8 @@ import { keyFlag, spendingKey } from './idempotency.ts';
 const options = {
   feeratePerKw: feeratePerKw
     .optional()
-    .meta({ description: 'Feerate in sat per 1,000 weight units (default: an estimate for 6 blocks)' }),
-  maxTotalSat: sat.optional().meta({ description: 'Splice nothing if amount and fee together would exceed this' }),
+    .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
+  maxTotalSat: sat.optional().meta({ description: 'Fail if the amount plus the fee would exceed this limit' }),
   idempotencyKey: spendingKey,
 };
 
@@ -30,14 +30,14 @@ const oneAmount = { error: 'expected either an amount or all, and not both', pat
 const begunSplice = z
   .object({
     channelId,
-    txid: txid.meta({ description: 'Id of the splice. `bumpfee` takes it' }),
+    txid: txid.meta({ description: 'Txid of the splice, which you can pass to `bumpfee`' }),
     spentOutpoint: outpoint.meta({ description: 'Funding output that the splice replaces' }),
     amountSat: sat.meta({ description: 'Amount that goes into the channel or to the address, without the fee' }),
     address: z.string().optional().meta({ description: 'Address that a splice out pays' }),
     feeSat: sat.meta({ description: 'Fee that this node pays' }),
     capacitySat: sat.meta({ description: 'Capacity of the channel once the splice is locked' }),
     warning: z.string().optional().meta({
-      description: 'Present if the connection ended while both sides signed; the splice goes on when the peer is back',
+      description: 'Present if the peer disconnected during signing; the splice continues when the peer reconnects',
     }),
     reserveWarning,
   })
@@ -47,14 +47,15 @@ const flags = { feeratePerKw: '--feerate <feerate>', ...keyFlag };
 const example = { channelId: CHANNEL, txid: HASH, spentOutpoint: OUTPOINT, amountSat: '50000' };
 
 const PENDING =
-  'The command returns once the splice is broadcast. Payments go on meanwhile. The channel has its new size when ' +
-  'both sides have locked the splice, usually after 3 confirmations, and --wait returns only then. `runnel bumpfee` ' +
-  'raises its fee. A channel has one pending splice at a time.';
+  'The command returns once the splice is broadcast, and the channel stays usable while it confirms. The new ' +
+  'capacity applies once both sides have locked the splice, usually after 3 confirmations. With --wait, the command ' +
+  'returns only then. `runnel bumpfee` raises the fee of the splice. A channel can have only one pending splice at a ' +
+  'time.';
 
 export const splicesMethods = {
   spliceIn: method({
     summary: 'Add bitcoin from the on-chain wallet to an open channel',
-    description: `The amount stays yours, and the wallet pays the fee on top of it. ${PENDING}`,
+    description: `The amount is added to our channel balance, and the wallet pays the fee on top. ${PENDING}`,
     http: { method: 'POST', path: '/v1/channels/{channel}/splice-in', onlyReads: false, needsChain: true },
     spends: { done: 'the channel was spliced', shownBy: '`runnel channel <channel>`', survivesStop: true },
     needs: 'all',
@@ -63,8 +64,7 @@ export const splicesMethods = {
         channel: channelRef,
         amountSat: sat.optional().meta({ description: 'Amount by which our balance and the capacity grow' }),
         all: z.boolean().optional().meta({
-          description:
-            'Add the whole confirmed balance, less the fee and what the wallet keeps. The amount `all` means the same',
+          description: 'Add the whole confirmed balance, less the fee and the fee reserve. Same as the amount `all`',
         }),
         ...options,
       })
@@ -77,10 +77,11 @@ export const splicesMethods = {
     },
   }),
   spliceOut: method({
-    summary: 'Take bitcoin out of an open channel, to the on-chain wallet or to an address',
+    summary: 'Move bitcoin from an open channel to the on-chain wallet or to an address',
     description:
-      'Our balance in the channel pays the amount and the fee, and must keep its reserve. On the command line, a ' +
-      `\`bitcoin:\` link gives the amount unless you name one.\n\n${PENDING}`,
+      'Our balance in the channel pays the amount and the fee, and must stay above the channel reserve. On the ' +
+      'command line, a `bitcoin:` link can supply the amount.\n\n' +
+      `${PENDING}`,
     http: { method: 'POST', path: '/v1/channels/{channel}/splice-out', onlyReads: false, needsChain: true },
     spends: { done: 'the channel was spliced', shownBy: '`runnel channel <channel>`', survivesStop: true },
     needs: 'all',
@@ -90,12 +91,12 @@ export const splicesMethods = {
         amountSat: sat.optional().meta({ description: 'Amount that the address receives' }),
         address: bitcoinAddress.optional().meta({ description: "Bitcoin address to pay (default: the node's wallet)" }),
         all: z.boolean().optional().meta({
-          description: 'Take out all that the channel can spare, less the fee. The amount `all` means the same',
+          description: 'Splice out the maximum possible amount, less the fee. Same as the amount `all`',
         }),
         breakLease: z
           .boolean()
           .optional()
-          .meta({ description: 'Shrink a channel that this node has sold, although its lease has not ended' }),
+          .meta({ description: 'Shrink a channel that this node sold, even though its lease has not expired' }),
         ...options,
       })
       .refine(hasOneAmount, oneAmount),
@@ -112,11 +113,12 @@ export const splicesMethods = {
     },
   }),
   quiesce: method({
-    summary: 'Bring a channel to rest for a minute, to test a peer or to watch the protocol',
+    summary: 'Create a channel quiescent for up to a minute, to test a peer or watch the protocol',
     description:
-      'Both sides finish their pending updates and send `stfu` (BOLT 2). Returns once the channel is quiescent. It ' +
-      'then carries no payments until the connection ends: after a minute at the latest, or at once by ' +
-      '`runnel disconnect --force`. The node reconnects by itself, and settles what was held back.',
+      'Both sides finish their pending updates and send `stfu` (BOLT 2). The command returns once the channel is ' +
+      'quiescent. The channel then carries no payments until the node disconnects, which it does within a minute. ' +
+      '`runnel disconnect --force` ends quiescence at once. The node reconnects automatically, and sends the ' +
+      'deferred updates.',
     http: { method: 'POST', path: '/v1/channels/{channel}/quiesce', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ channel: channelRef }),
@@ -124,8 +126,8 @@ export const splicesMethods = {
       channelId,
       initiator: z
         .enum(['local', 'remote'])
-        .meta({ description: 'Side that asked first; the opener of the channel if both asked at once' }),
-      numHtlcs: count.meta({ description: 'Number of HTLCs that rest in both commitments' }),
+        .meta({ description: 'Side that requested quiescence; the channel opener if both requested it at once' }),
+      numHtlcs: count.meta({ description: 'Number of HTLCs that remain in both commitments' }),
     }),
     cli: { args: ['channel'], example: `runnel quiesce ${SCID}` },
     example: { input: { channel: SCID }, output: { channelId: CHANNEL, initiator: 'local', numHtlcs: 0 } },

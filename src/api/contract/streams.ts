@@ -25,17 +25,13 @@ import { shop } from './purchases.ts';
 const publicKey = hex.length(66, { error: 'expected a public key of 66 hex digits' });
 const payeeSalt = hex.length(32).meta({ description: "Salt of the payee's key, 16 bytes in hex" });
 const signature = hex.length(128).meta({ description: "The payer's signature over the total, 64 bytes in hex" });
-const totalMsat = msat.meta({ description: 'All that was paid through the channel' });
+const totalMsat = msat.meta({ description: 'Total amount paid through the channel' });
 const streamRef = z
   .string()
   .min(4)
   .max(100)
   .meta({ description: 'Outpoint of the stream channel, or its first digits' });
-const payee = z
-  .string()
-  .min(1)
-  .max(2_000)
-  .meta({ description: 'Who is paid: an address where a server takes payments' });
+const payee = z.string().min(1).max(2_000).meta({ description: "URL at which the payee's server accepts payments" });
 
 export const PAYER_STATES = [
   'preparing',
@@ -51,15 +47,19 @@ export const PAYEE_STATES = ['funding', 'open', 'closing', 'lost', 'settled', 'r
 
 /** The facts of a stream channel that its events have too. */
 export const streamState = {
-  channel: outpoint.meta({ description: 'Outpoint that holds the money; it names the stream channel' }),
+  channel: outpoint.meta({ description: 'Funding outpoint, which identifies the stream channel' }),
   role: z.enum(['payer', 'payee']).meta({ description: 'Whether this node pays or is paid' }),
-  state: z.enum([...PAYER_STATES, ...PAYEE_STATES]).meta({ description: 'State in the chart of the payer or payee' }),
+  state: z
+    .enum([...PAYER_STATES, ...PAYEE_STATES])
+    .meta({ description: 'State in the statechart of the payer or payee' }),
   peer: z
     .string()
     .optional()
-    .meta({ description: 'Server or node that is paid, shop that is paid for, or node that pays' }),
+    .meta({
+      description: 'For a payer, the server or node that it pays. For a payee, the paying node or the name of the shop',
+    }),
   capacitySat: sat,
-  paidMsat: msat.meta({ description: 'What was paid so far, as far as this node knows' }),
+  paidMsat: msat.meta({ description: 'Total paid so far, as far as this node knows' }),
   reason: z
     .enum(['asked', 'idle', 'usedUp', 'expiring'])
     .optional()
@@ -69,28 +69,33 @@ export const streamState = {
 export const stream = z
   .object({
     ...streamState,
-    leftMsat: msat.meta({ description: 'What can still be paid' }),
+    leftMsat: msat.meta({ description: 'Amount that can still be paid' }),
     confirmations: count,
-    expiryHeight: blockHeight.meta({ description: 'From this height on, the payer can take back what is left' }),
+    expiryHeight: blockHeight.meta({ description: 'Block height from which the payer can reclaim the funds' }),
     ...withIso({ createdAt: unixSeconds }),
     postponed: z
       .boolean()
       .optional()
-      .meta({ description: 'True while to take the money would cost more than it is worth: the node waits' }),
-    closingTxid: txid.optional().meta({ description: 'Transaction that spends the channel' }),
-    descriptor: z.string().optional().meta({
-      description: 'Output descriptor by which another wallet with the seed can take the refund, in `runnel streams`',
-    }),
-    returnedSat: sat.optional().meta({ description: 'What came back to the payer, before the fee of its sweep' }),
+      .meta({ description: 'True while the node delays its claim because the fee would be too high for the amount' }),
+    closingTxid: txid.optional().meta({ description: 'Transaction that spends the funding output' }),
+    descriptor: z
+      .string()
+      .optional()
+      .meta({
+        description:
+          'Output descriptor with which another wallet can claim the refund, given the seed. Only `runnel streams` ' +
+          'returns it',
+      }),
+    returnedSat: sat.optional().meta({ description: 'Amount returned to the payer, before the sweep fee' }),
   })
   .meta({ id: 'Stream' });
 
 /** A paywall with an old copy of its folder learns from these fields what it has forgotten. */
 const paywallStream = stream.extend({
-  spentMsat: msat.optional().meta({ description: 'The most that the paywall has reported as spent' }),
+  spentMsat: msat.optional().meta({ description: 'Highest amount that the paywall has reported as spent' }),
   signature: signature
     .optional()
-    .meta({ description: "The payer's signature over `paidMsat`, if the caller has shown one over a lower total" }),
+    .meta({ description: "The payer's signature over `paidMsat`; present if the caller submitted a lower total" }),
 });
 
 const exampleStream = {
@@ -108,11 +113,11 @@ const exampleStream = {
 
 export const streamsMethods = {
   streams: method({
-    summary: 'List the stream channels: one-way channels in which a payment is one signature',
+    summary: 'List the stream channels, which are unidirectional (Spilman) channels',
     http: { method: 'GET', path: '/v1/streams' },
     needs: ['read'],
     input: z.strictObject({
-      all: z.boolean().optional().meta({ description: 'Show also those that have ended' }),
+      all: z.boolean().optional().meta({ description: 'Include closed stream channels' }),
     }),
     output: z.object({ streams: z.array(stream) }),
     cli: { args: [], example: 'runnel streams' },
@@ -120,13 +125,15 @@ export const streamsMethods = {
   }),
   openstream: methodForPrograms({
     summary: 'Open a stream channel to a node, so that each payment to it is only a signature',
-    description: `The node asks the peer for its terms, and locks the coins for it alone. It can pay once they have the confirmations that the peer wants, usually 3. ${payeeRule}`,
+    description:
+      "The node requests the peer's terms, and funds a channel that can pay only this peer. Payments can start once " +
+      `the funding transaction has the confirmations that the peer requires, usually 3. ${payeeRule}`,
     http: { method: 'POST', path: '/v1/streams/open', onlyReads: false, needsChain: true },
     spends: { done: 'the stream channel was funded', shownBy: '`runnel streams`' },
     needs: ['pay'],
     input: z.strictObject({
       nodeId: nodeRef,
-      capacitySat: sat.meta({ description: 'What can be paid at most' }),
+      capacitySat: sat.meta({ description: 'Capacity of the channel, which limits the total of its payments' }),
       feeratePerKw: feeratePerKw.optional(),
     }),
     output: stream.extend({ reserveWarning }),
@@ -138,8 +145,8 @@ export const streamsMethods = {
   paystream: method({
     summary: 'Pay a node over a stream channel',
     description:
-      'The answer comes when the other node has the payment on disk. If it does not come in time, do not pay again: the ' +
-      'other node gets the payment when it is back, and the total in `runnel streams` includes it.',
+      'Returns once the payee has stored the payment. If the call times out, do not pay again. The payee receives ' +
+      'the payment when it reconnects, and the total in `runnel streams` already includes it.',
     http: { method: 'POST', path: '/v1/streams/{channel}/pay', onlyReads: false, needsChain: true },
     spends: { done: 'the payment was made', shownBy: '`runnel streams`' },
     needs: ['pay'],
@@ -158,7 +165,7 @@ export const streamsMethods = {
       channel: outpoint,
       amountMsat: msat,
       totalMsat,
-      leftMsat: msat.meta({ description: 'What can still be paid' }),
+      leftMsat: msat.meta({ description: 'Amount that can still be paid' }),
     }),
     cli: {
       verb: 'stream pay',
@@ -172,18 +179,18 @@ export const streamsMethods = {
     },
   }),
   closestream: methodForPrograms({
-    summary: 'Close a stream channel that pays this node, or ask the node that is paid to close it',
+    summary: 'Close an incoming stream channel, or ask the payee to close an outgoing one',
     description:
-      'The payee takes what was paid, and the rest goes back to the payer. Only the payee can close. To a server, ' +
-      '`runnel stream close` says so.',
+      'The payee receives the amount paid, and the rest returns to the payer. Only the payee can close the channel. ' +
+      'If the payee is a server, use `runnel stream close` to send it the request.',
     http: { method: 'POST', path: '/v1/streams/{channel}/close', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       channel: streamRef,
       agreedMsat: msat.optional().meta({
         description:
-          'Only for a channel that pays a server: the total with which the server has agreed to close. The node lists ' +
-          'the channel as closing, and gives it to no more programs',
+          'Only for a channel that pays a server: the total with which the server has agreed to close. The node ' +
+          'marks the channel as closing, and no longer offers it to programs',
       }),
     }),
     output: stream,
@@ -193,10 +200,10 @@ export const streamsMethods = {
     },
   }),
   streampurse: method({
-    summary: 'Show the purse of a stream channel to a server, for a page or program that pays without a node',
+    summary: "Export a stream channel's spending key, so that a page or program can pay without a node",
     description:
-      'Whoever has the purse can pay this one server, up to the capacity of the channel, and nothing else. Two programs ' +
-      'must not pay with one purse at the same time.',
+      'Works for stream channels to a server. Anyone with the spending key (the purse) can pay that server up to the ' +
+      "channel's capacity, but cannot pay anyone else. Two programs must not use the same key at the same time.",
     http: { method: 'GET', path: '/v1/streams/{channel}/purse' },
     needs: 'all',
     input: z.strictObject({ channel: streamRef }),
@@ -208,7 +215,7 @@ export const streamsMethods = {
     },
   }),
   streamproof: method({
-    summary: 'Export what a stream channel has paid this node, signed by the payer',
+    summary: "Export the payer's signed proof of the total paid over a stream channel",
     description:
       'One signature covers all payments. `runnel audit verify` checks the file on any machine, without a node.',
     http: { method: 'GET', path: '/v1/streams/{channel}/proof' },
@@ -227,21 +234,23 @@ export const streamsMethods = {
     },
   }),
   streamterms: methodForPrograms({
-    summary: 'Tell a paywall on which terms this node takes stream channels',
+    summary: 'Show the terms on which this node accepts stream channels for a paywall',
     http: { method: 'GET', path: '/v1/streams/terms' },
     needs: ['invoice'],
     input: z.strictObject({}),
     output: z.object({
       network: z.string(),
       blockHeight,
-      payeePoint: publicKey.meta({ description: 'Point from which the payee’s keys derive, each by its salt' }),
+      payeePoint: publicKey.meta({ description: 'Base point from which each payee key is derived with a salt' }),
       minCapacitySat: sat,
-      leastBlocks: integer(1, 100_000).meta({ description: 'A new channel must last at least so many blocks' }),
-      mostBlocks: integer(1, 100_000).meta({ description: 'And at most so many' }),
+      leastBlocks: integer(1, 100_000).meta({ description: 'Minimum lifetime of a new channel, in blocks' }),
+      mostBlocks: integer(1, 100_000).meta({ description: 'Maximum lifetime of a new channel, in blocks' }),
       serviceEndsBlocks: integer(0, 100_000).meta({
-        description: 'So many blocks before its expiry, a channel pays for nothing more',
+        description: 'A channel stops accepting payments this many blocks before its expiry',
       }),
-      confirmations: integer(0, 100).meta({ description: 'Depth of the funding from which on a channel pays' }),
+      confirmations: integer(0, 100).meta({
+        description: 'Confirmations that the funding transaction needs before payments are accepted',
+      }),
     }),
     example: {
       input: {},
@@ -258,10 +267,10 @@ export const streamsMethods = {
     },
   }),
   acceptstream: methodForPrograms({
-    summary: 'Take a stream channel that a customer of a paywall has opened',
+    summary: "Accept a stream channel that a paywall's customer has opened",
     description:
-      'Repeating the call changes nothing. While the funding is not deep enough, the state is `funding`. A channel that ' +
-      'pays another shop, or that a peer has offered to the node, is refused.',
+      'The call is idempotent. The state is `funding` until the funding transaction has enough confirmations. The ' +
+      'node rejects a channel that pays another shop, or that a peer opened directly with the node.',
     http: { method: 'POST', path: '/v1/streams/accept', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -279,8 +288,8 @@ export const streamsMethods = {
         .optional()
         .meta({
           description:
-            'True if the paywall has served for the channel before, and the node has forgotten it: the node then takes it ' +
-            'however soon it expires',
+            'True if the paywall has already served requests for this channel, but the node has lost its record. The ' +
+            'node then accepts the channel even if it expires soon',
         }),
     }),
     output: paywallStream,
@@ -300,11 +309,11 @@ export const streamsMethods = {
     },
   }),
   reportstreams: methodForPrograms({
-    summary: 'Tell the node what stream channels have paid, and hear which of them are closing',
+    summary: 'Report the totals paid over stream channels, and learn which channels are closing',
     description:
-      'A lower total than the node knows changes nothing. `close` has the node close a channel with this total, which is ' +
-      'then what the payer has spent. Channels that the node does not know, that have ended, or that a peer has offered ' +
-      'to the node are left out of the answer and do not change.',
+      'The node ignores a total that is lower than its stored total. With `close`, the node closes the channel at ' +
+      "the reported total, which becomes the payer's final cost. The node ignores channels that are unknown, closed, " +
+      'or opened directly by a peer, and omits them from the response.',
     http: { method: 'POST', path: '/v1/streams/report', onlyReads: false, needsChain: true },
     needs: ['invoice'],
     input: z.strictObject({
@@ -314,7 +323,9 @@ export const streamsMethods = {
             channel: outpoint,
             totalMsat,
             signature,
-            spentMsat: msat.optional().meta({ description: 'What the paywall has served for, at most the total' }),
+            spentMsat: msat
+              .optional()
+              .meta({ description: 'Value of the requests that the paywall has served; at most `totalMsat`' }),
             close: z.boolean().optional(),
           }),
         )
@@ -327,10 +338,10 @@ export const streamsMethods = {
     },
   }),
   fundstream: methodForPrograms({
-    summary: 'Lock coins for a payee whose terms a program has read',
+    summary: 'Fund a stream channel to a payee whose terms the caller has fetched',
     description:
-      'The coins can only go to this payee, as it is paid, and back to this node. If this node has a channel for the same ' +
-      'key already, that one is returned. A token with a budget can lock no more than the budget.',
+      'The funds can only be paid to this payee or returned to this node. If a channel for the same payee key ' +
+      'already exists, the call returns that channel. A token with a budget cannot lock more than its budget.',
     http: { method: 'POST', path: '/v1/streams/fund', onlyReads: false, needsChain: true },
     spends: { done: 'the stream channel was funded', shownBy: '`runnel streams`' },
     needs: ['pay'],
@@ -341,9 +352,13 @@ export const streamsMethods = {
       blocks: integer(1, 100_000).meta({ description: 'Blocks until the expiry' }),
       capacitySat: sat,
       feeratePerKw: feeratePerKw.optional(),
-      network: z.string().max(64).optional().meta({ description: 'Chain of the payee. A node on another one refuses' }),
+      network: z
+        .string()
+        .max(64)
+        .optional()
+        .meta({ description: "The payee's network. The call fails if this node is on a different network" }),
       limits: z.strictObject(dayLimits).optional().meta({
-        description: 'Limits of a day, against which the fees of funding and refund count as an allowance',
+        description: 'Daily limits. The fees of the funding and refund transactions count against them',
       }),
     }),
     output: stream.extend({ purse: z.string() }),
@@ -359,16 +374,16 @@ export const streamsMethods = {
     },
   }),
   findstream: methodForPrograms({
-    summary: 'Find the stream channel by which a program pays a server',
+    summary: 'Find a stream channel with which a program can pay a server',
     description:
-      'Of the channels to a payee of the same origin that are open or still waiting for a block, the answer has the one ' +
-      'with most left. ' +
-      'A token with limits finds only those that it has funded itself, so that nobody spends the money of another token.',
+      "Searches the open and unconfirmed channels to the payee's origin, and returns the channel with the largest " +
+      "remaining balance. A restricted token finds only channels that it funded, so it cannot spend another token's " +
+      'money.',
     http: { method: 'GET', path: '/v1/streams/find' },
     needs: ['pay'],
     input: z.strictObject({ payee }),
     output: z.object({
-      stream: stream.extend({ purse: z.string() }).optional().meta({ description: 'Missing if there is none' }),
+      stream: stream.extend({ purse: z.string() }).optional().meta({ description: 'Absent if no channel matches' }),
     }),
     example: {
       input: { payee: 'https://radio.example' },

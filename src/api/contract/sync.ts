@@ -5,29 +5,29 @@ import { blockHeight, count } from '../fields.ts';
 export const sync = z
   .object({
     text: z.string().meta({
-      description: 'What the daemon does, such as `reads the chain: block 700 of 2016 (34%, about 2 min left)`',
+      description: 'Current sync step, such as `reads the chain: block 700 of 2016 (34%, about 2 min left)`',
     }),
     height: blockHeight
       .optional()
-      .meta({ description: 'Block at which this step is; absent while the daemon only waits' }),
+      .meta({ description: 'Block height that this step has reached; absent while the daemon is only waiting' }),
     targetHeight: blockHeight.optional().meta({ description: 'Block at which this step ends' }),
-    percent: count.optional().meta({ description: 'Share of the blocks of this step that is done' }),
-    secondsLeft: count
-      .optional()
-      .meta({ description: 'Time that this step still takes, at the pace of the last minute' }),
+    percent: count.optional().meta({ description: 'Progress of this step, in percent' }),
+    secondsLeft: count.optional().meta({ description: 'Estimated time left for this step, based on the last minute' }),
   })
   .meta({
     id: 'Sync',
-    description: 'Progress of a daemon that starts, catches up with the chain, or scans it for a restore',
+    description: 'Progress of a daemon that is starting, syncing the chain, or rescanning it for a restore',
   });
 
 export type Sync = z.output<typeof sync>;
 
 export const graphSync = z
   .object({
-    text: z.string().meta({ description: 'What the node does, such as `loads the graph: 500 of 2000 channels (25%)`' }),
-    percent: count.optional().meta({ description: 'Share of the missing or outdated channels that has arrived' }),
+    text: z.string().meta({ description: 'Current sync step, such as `loads the graph: 500 of 2000 channels (25%)`' }),
+    percent: count
+      .optional()
+      .meta({ description: 'Percentage of the missing or outdated channels that have been fetched' }),
   })
-  .meta({ id: 'GraphSync', description: 'Progress of a node that loads the graph from its peers; absent otherwise' });
+  .meta({ id: 'GraphSync', description: 'Progress of the graph sync; absent when no sync is running' });
 
 export type GraphSync = z.output<typeof graphSync>;

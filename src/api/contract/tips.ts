@@ -29,13 +29,13 @@ const waiting = z
     owedMsat: msat.meta({ description: 'Amount that waits to be sent' }),
     inFlightMsat: msat.meta({ description: 'Amount that is being sent' }),
     ...subject,
-    ...withIso({ nextAt: unixSeconds.meta({ description: 'When the node sends it, or looks at it again' }) }),
-    tries: count.meta({ description: 'Number of times in a row that it could not be sent' }),
-    problem: z.string().optional().meta({ description: 'Why it could not be sent the last time' }),
+    ...withIso({ nextAt: unixSeconds.meta({ description: 'When the node next tries to send the tip' }) }),
+    tries: count.meta({ description: 'Number of consecutive failed attempts' }),
+    problem: z.string().optional().meta({ description: 'Why the last attempt failed' }),
   })
   .meta({ id: 'Tip' });
 
-const output = z.object({ tips: z.array(waiting).meta({ description: 'Tips that wait or are in flight' }) });
+const output = z.object({ tips: z.array(waiting).meta({ description: 'Tips that are queued or in flight' }) });
 const exampleTip = {
   nodeId: ALICE,
   owedMsat: '95000',
@@ -47,12 +47,13 @@ const exampleTip = {
 
 export const tipsMethods = {
   tip: method({
-    summary: 'Tip one or more nodes, each with its share',
+    summary: 'Send a tip, split among one or more nodes',
     description:
-      'The payees share the amount by their splits: `alice:95 bob:5`, or `alice bob` for halves. A split with `%` is a ' +
-      'fee, which comes off the whole amount first. The shares add up to the amount to the msat.\n\n' +
-      'The node collects tips for a minute, and then makes one payment to each payee. If a payment fails, or a share is ' +
-      'too small for the fee of its route, the node keeps the share and tries again. `runnel tips` shows such shares.',
+      'The payees share the amount by their splits: `alice:95 bob:5`, or `alice bob` for halves. A split with `%` is ' +
+      'a fee, which is deducted from the amount first. The shares add up to exactly the amount.\n\n' +
+      'The node collects tips for a minute, and then makes one payment to each payee. If a payment fails, or a share ' +
+      'is too small to justify its routing fee, the node keeps the share and tries again. `runnel tips` shows such ' +
+      'shares.',
     http: { method: 'POST', path: '/v1/tips', onlyReads: false, needsChain: true },
     spends: { done: 'the tip was noted', shownBy: '`runnel tips` or `runnel payments`' },
     needs: 'all',
@@ -87,8 +88,8 @@ export const tipsMethods = {
     example: { input: {}, output: { tips: [exampleTip] } },
   }),
   canceltips: method({
-    summary: 'Forget the tips that wait for a node',
-    description: 'A payment that is in flight goes on, and is not repeated if it fails.',
+    summary: 'Cancel the queued tips for a node',
+    description: 'A payment that is already in flight continues, but is not retried if it fails.',
     http: { method: 'DELETE', path: '/v1/tips/{nodeId}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ nodeId: nodeRef }),

@@ -19,19 +19,21 @@ export const tokenName = z
   .regex(/^\P{C}*$/u, { error: 'expected a name without control characters' });
 
 const budget = z.object({
-  budgetSat: sat.meta({ description: 'Most that the token may spend in the period, fees included' }),
-  per: period.meta({ description: 'How long a payment counts after it has ended; `total`: always' }),
-  spentMsat: msat.meta({ description: 'What counts now: payments of the period, and those in flight at their most' }),
-  leftMsat: msat.meta({ description: 'What the token may spend now' }),
+  budgetSat: sat.meta({ description: 'Maximum that the token may spend in the period, fees included' }),
+  per: period.meta({ description: 'How long a completed payment counts against the budget; `total` means forever' }),
+  spentMsat: msat.meta({
+    description: 'Budget used: payments within the period, plus payments in flight with their fee limits',
+  }),
+  leftMsat: msat.meta({ description: 'Remaining budget' }),
 });
 
 export const token = z
   .object({
-    id: count.meta({ description: 'Number of the token; the payments that it made have it as `tokenId`' }),
+    id: count.meta({ description: 'Id of the token, which its payments show as `tokenId`' }),
     name: z.string(),
     can: z.array(z.enum(rights)),
     budget: budget.optional(),
-    topics: z.array(z.string()).optional().meta({ description: 'Topics whose mail it sends and reads' }),
+    topics: z.array(z.string()).optional().meta({ description: 'Mail topics that the token may send and read' }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds.optional() }),
     expired: z.boolean(),
   })
@@ -48,50 +50,50 @@ const exampleToken = {
 
 export const tokensMethods = {
   createtoken: method({
-    summary: 'Make a token with limits, for a program that should not have the whole node',
+    summary: 'Create a restricted token, for a program that should not have full access',
     description:
-      '`read` sees everything but mail, and changes nothing. `invoice` makes invoices and sees how they are paid, and nothing ' +
-      'else. `pay` pays within a budget, and sees its own payments. `refund` gives back what was paid for invoices that ' +
-      'the same token made, and no more. `message` sends and reads the mail of its topics. The answer is the only ' +
-      'place where the token itself is shown: the node keeps a hash of it.\n\n' +
-      'A payment counts against the budget from its start, with the highest fee that it may cost. What it did not ' +
-      'cost comes back when it ends. It counts until the period after its end is over: `--per day` means any 24 ' +
-      'hours, not a calendar day.',
+      'There are five permissions. `read` gives read-only access to everything except mail. `invoice` creates ' +
+      "invoices and shows their status. `pay` makes payments within a budget, and shows the token's own payments. " +
+      '`refund` refunds invoices that the same token created, up to the amount paid. `message` sends and reads mail ' +
+      "in the token's topics. The token is shown only once, since the node stores only its hash.\n\n" +
+      'A payment in flight counts against the budget with its full fee limit. The unused part is released when the ' +
+      'payment completes. The period is a rolling window: with `--per day`, a payment counts for 24 hours after it ' +
+      'completes.',
     http: { method: 'POST', path: '/v1/tokens', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z
       .strictObject({
         name: tokenName.optional().meta({
-          description: 'Name by which to revoke the token, such as `shop` (default: its rights and its number)',
+          description: 'Name by which to revoke the token, such as `shop` (default: its permissions and its id)',
         }),
         can: z
           .array(z.enum(rights))
           .min(1)
-          .meta({ description: 'Rights, with commas between them: read, invoice, pay, refund, message' }),
+          .meta({ description: 'Permissions, separated by commas: read, invoice, pay, refund, message' }),
         budgetSat: sat
           .optional()
-          .meta({ description: 'Most that the token may spend in the period, fees included; needed with `pay`' }),
+          .meta({ description: 'Maximum that the token may spend in the period, fees included; needed with `pay`' }),
         per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
         topics: z
           .array(topic)
           .min(1)
           .max(32)
           .optional()
-          .meta({ description: 'Topics of its mail, with commas between them; needed with `message`' }),
+          .meta({ description: 'Mail topics that the token may use, separated by commas; needed with `message`' }),
         expirySeconds: integer(1, 3_153_600_000)
           .optional()
           .meta({ description: 'Time until the token expires, such as 30d, 12h or seconds (default: never)' }),
       })
       .refine(({ can, budgetSat }) => can.includes('pay') === (budgetSat !== undefined), {
-        error: 'needed for a token that may pay, and only for that',
+        error: 'required with the `pay` permission, and not allowed without it',
         path: ['budgetSat'],
       })
       .refine(({ can }) => !can.includes('refund') || can.includes('invoice'), {
-        error: 'expected `invoice` beside `refund`, since a token refunds only invoices that it made',
+        error: 'expected `invoice` together with `refund`, since a token refunds only invoices that it created',
         path: ['can'],
       })
       .refine(({ can, topics }) => can.includes('message') === (topics !== undefined), {
-        error: 'needed for a token that may message, and only for that',
+        error: 'required with the `message` permission, and not allowed without it',
         path: ['topics'],
       })
       .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
@@ -112,7 +114,7 @@ export const tokensMethods = {
     },
   }),
   tokens: method({
-    summary: 'List the tokens with limits, and what is left of their budgets',
+    summary: 'List the restricted tokens and their remaining budgets',
     http: { method: 'GET', path: '/v1/tokens' },
     needs: 'all',
     input: z.strictObject({}),
@@ -121,20 +123,20 @@ export const tokensMethods = {
     example: { input: {}, output: { tokens: [exampleToken] } },
   }),
   showtoken: method({
-    summary: 'Show what the token in use may do, and what is left of its budget',
+    summary: 'Show the permissions and remaining budget of the token in use',
     http: { method: 'GET', path: '/v1/token' },
     needs: rights,
     input: z.strictObject({}),
     output: z.object({
-      all: z.boolean().meta({ description: 'Whether it is the token that may do all' }),
-      token: token.optional().meta({ description: 'Its limits, if it has any' }),
+      all: z.boolean().meta({ description: 'Whether this is the full-access token' }),
+      token: token.optional().meta({ description: 'Permissions and limits; present for a restricted token' }),
     }),
     cli: { args: [], verb: 'token show', example: 'runnel token show' },
     example: { input: {}, output: { all: false, token: exampleToken } },
   }),
   revoketoken: method({
     summary: 'Revoke a token at once',
-    description: 'Payments that it began go on.',
+    description: 'Payments that are already in flight continue.',
     http: { method: 'DELETE', path: '/v1/tokens/{token}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ token: z.string().min(1).max(64).meta({ description: 'Name or number of the token' }) }),

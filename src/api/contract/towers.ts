@@ -17,16 +17,16 @@ export const towerName = z
 /** A key, the longest host name and a port are shorter than this. */
 const addressText = z.string().min(1).max(400);
 
-const towerRef = addressText.meta({ description: 'Name of the tower, its address, or the key in it' });
+const towerRef = addressText.meta({ description: 'Name, URI or public key of the tower' });
 
 const check = z
   .object({
     ...withIso({ atMs: unixMs }),
     passed: z.boolean(),
-    numChannels: count.meta({ description: 'Channels that were tried; 0 while no peer has revoked a commitment' }),
-    failure: z.string().optional().meta({ description: 'Why it did not pass' }),
+    numChannels: count.meta({ description: 'Number of channels tested; 0 if no peer has revoked a commitment yet' }),
+    failure: z.string().optional().meta({ description: 'Why the check failed' }),
   })
-  .meta({ id: 'TowerCheck', description: 'A proof that a tower would punish a cheater' });
+  .meta({ id: 'TowerCheck', description: 'Result of a test of whether a watchtower would punish a breach' });
 
 const uncovered = z.object({
   numChannels: count,
@@ -36,23 +36,28 @@ const uncovered = z.object({
 const gaps = z
   .object({
     numEarlierStates: count.meta({ description: 'Commitments that were revoked before the tower was added' }),
-    numEarlierChannels: count.meta({ description: 'Channels that have such commitments' }),
-    numLostChannels: count.meta({ description: 'Channels of which the tower has lost states, or never got some' }),
+    numEarlierChannels: count.meta({
+      description: 'Channels with commitments that were revoked before the tower was added',
+    }),
+    numLostChannels: count.meta({ description: 'Channels for which the tower has lost or never received some states' }),
   })
-  .meta({ description: "States of open channels that somebody else's tower will never have" });
+  .meta({ description: 'Revoked states of open channels that a third-party tower cannot cover' });
 
 const tower = z
   .object({
     name: z.string(),
     address: z.string(),
-    own: z.boolean().meta({ description: "Whether it is a tower of the node's owner, which has the revocation keys" }),
+    own: z.boolean().meta({ description: 'Whether this is your own tower, which has the revocation keys' }),
     state: z.enum(['connecting', 'covering', 'away', 'refused']),
-    problem: z.string().optional().meta({ description: 'Why it is away or refuses, or what it lags behind with' }),
+    problem: z
+      .string()
+      .optional()
+      .meta({ description: 'Why the tower is offline, is rejecting this node, or is behind' }),
     ...withIso({
-      coveredAtMs: unixMs.optional().meta({ description: 'When it last confirmed that it has everything' }),
+      coveredAtMs: unixMs.optional().meta({ description: 'When the tower last confirmed that it was up to date' }),
       awaySinceMs: unixMs.optional(),
     }),
-    uncovered: uncovered.meta({ description: 'Channels with revoked commitments that it is not known to have' }),
+    uncovered: uncovered.meta({ description: 'Channels with revoked commitments that the tower has not acknowledged' }),
     gaps: gaps.optional(),
     lastCheck: check.optional(),
   })
@@ -62,20 +67,24 @@ export const cover = z
   .object({
     covered: z.boolean().meta({
       description:
-        'Whether a tower that is reached and works watches every channel, and no stream channel has earnings',
+        'True if a reachable, working tower protects every channel, and no stream channel has unclaimed earnings',
     }),
-    text: z.string().meta({ description: 'The same in one line, for people' }),
-    uncovered: uncovered.meta({ description: 'Channels that no such tower watches' }),
+    text: z.string().meta({ description: 'Human-readable summary in one line' }),
+    uncovered: uncovered.meta({ description: 'Channels that no reachable, working tower protects' }),
     streams: z
       .object({
         numChannels: count,
         earnedSat: sat,
-        onlineFromHeight: blockHeight.meta({ description: 'From this height on, the node must run to take the first' }),
+        onlineFromHeight: blockHeight.meta({
+          description: 'Block height from which the node must be online to claim the stream channel that expires first',
+        }),
       })
       .optional()
-      .meta({ description: 'Stream channels with earnings, which no tower can take. Missing if there are none' }),
+      .meta({
+        description: 'Stream channels with earnings, which a watchtower cannot claim. Absent if there are none',
+      }),
   })
-  .meta({ id: 'Cover', description: 'Whether the node may be away' });
+  .meta({ id: 'Cover', description: 'Whether the node can safely be offline' });
 
 const EXAMPLE_MS = 1_795_000_000_000;
 const exampleCheck = { atMs: EXAMPLE_MS, passed: true, numChannels: 2 };
@@ -98,7 +107,7 @@ const exampleTower = {
 
 export const towersMethods = {
   towers: method({
-    summary: 'List the towers of the watchtower client, and what each protects',
+    summary: "List this node's watchtowers, and what each protects",
     http: { method: 'GET', path: '/v1/towers' },
     // The address of a tower is a ticket to it.
     needs: 'all',
@@ -108,20 +117,21 @@ export const towersMethods = {
     example: { input: {}, output: { towers: [exampleTower], cover: exampleCover } },
   }),
   addtower: method({
-    summary: 'Have a watchtower punish peers that cheat while this node is away',
+    summary: 'Add a watchtower, which punishes breaches while this node is offline',
     description:
-      'With `--own` the tower gets the revocation key of each channel. It then covers all earlier states and HTLCs too, ' +
-      'and sets the fee on the day. But whoever controls it can take the money of a channel together with its peer. ' +
-      'Use it only for a machine of your own.\n\n' +
-      "Without `--own` the tower may be anybody's, Runnel's or lnd's. It gets signed penalties that it cannot read or " +
-      'change. It cannot cover states that were revoked before it was added, nor HTLCs.\n\n' +
-      'The tower must answer now, or it is not added. If a tower has moved, add it again with its new host or port.',
+      'With `--own`, the tower receives the revocation key of each channel. It can then cover HTLCs and all earlier ' +
+      "states, and chooses the penalty's fee at the time of the breach. However, anyone who controls the tower could " +
+      "collude with a peer to steal that channel's funds. Use `--own` only for a machine that you control.\n\n" +
+      'Without `--own`, you can use any third-party Runnel or lnd tower. The tower receives encrypted, pre-signed ' +
+      'penalty transactions that it cannot read or change. It does not cover HTLCs, or states that were revoked ' +
+      'before you added it.\n\n' +
+      'The tower must be reachable when you add it. If a tower has moved, add it again with its new host or port.',
     http: { method: 'POST', path: '/v1/towers', onlyReads: false, needsChain: true },
     notInPlayground: 'reach a tower',
     needs: 'all',
     input: z.strictObject({
       address: addressText.meta({
-        description: '`<key>@<host>:<port>`, as `runnel tower invite` or `lncli tower info` prints it',
+        description: 'Tower URI, `<key>@<host>:<port>`, as printed by `runnel tower invite` or `lncli tower info`',
       }),
       name: towerName
         .optional()
@@ -137,11 +147,11 @@ export const towersMethods = {
     example: { input: { address: exampleTower.address, name: 'attic', own: true }, output: exampleTower },
   }),
   checktowers: method({
-    summary: 'Have the towers show that they would punish a cheater',
+    summary: 'Test whether the watchtowers would punish a breach',
     description:
-      'For each channel, an own tower signs the penalty of a made-up commitment, and the node runs it through the ' +
-      "script. Nothing reaches the chain. Somebody else's tower can show only that it remembers the node's sessions. " +
-      'The node does this by itself once a day.',
+      'Your own tower signs a penalty transaction for a dummy commitment of each channel, and the node verifies it ' +
+      'against the output script. Nothing is broadcast. For a third-party tower, the node can check only that its ' +
+      'sessions still exist. The node runs this test automatically once a day.',
     http: { method: 'POST', path: '/v1/towers/check', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ tower: towerRef.optional().meta({ description: 'Check only this tower' }) }),
@@ -150,14 +160,14 @@ export const towersMethods = {
     example: { input: {}, output: { checks: [{ name: 'attic', own: true, ...exampleCheck }] } },
   }),
   removetower: method({
-    summary: 'Stop using a tower, and have it delete what it holds of this node',
+    summary: "Remove a watchtower, and ask it to delete this node's data",
     http: { method: 'POST', path: '/v1/towers/remove', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ tower: towerRef }),
     output: z.object({
       name: z.string(),
       own: z.boolean(),
-      told: z.boolean().meta({ description: 'Whether the tower was reached, and told to delete' }),
+      told: z.boolean().meta({ description: 'Whether the tower was reached and asked to delete the data' }),
     }),
     cli: { args: ['tower'], verb: 'tower remove', example: 'runnel tower remove attic' },
     example: { input: { tower: 'attic' }, output: { name: 'attic', own: true, told: true } },

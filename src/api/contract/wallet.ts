@@ -26,14 +26,17 @@ import { history, pageEnd } from './lists.ts';
 import { risk } from './risk.ts';
 
 export const onchainBalance = z.object({
-  confirmedSat: sat.meta({ description: 'Confirmed balance; `reservedForFeesSat` of it cannot be spent' }),
-  unconfirmedSat: sat.meta({ description: 'Balance in transactions that wait for a block, such as change' }),
+  confirmedSat: sat.meta({ description: 'Confirmed balance, including `reservedForFeesSat`, which cannot be spent' }),
+  unconfirmedSat: sat.meta({ description: 'Balance in unconfirmed transactions, such as change' }),
   immatureSat: sat.meta({ description: 'Balance from mining rewards younger than 100 blocks, not yet spendable' }),
-  reservedSat: sat.meta({ description: 'Balance set aside for transactions that are being made' }),
+  reservedSat: sat.meta({ description: 'Balance locked for transactions that are being built' }),
   reservedForFeesSat: sat.meta({
-    description: 'Part of the confirmed balance that the node keeps to pay fees when channels close',
+    description: 'Fee reserve: the part of the confirmed balance that the node keeps to pay fees when channels close',
   }),
-  warning: z.string().optional().meta({ description: 'Present if the confirmed balance is too small for these fees' }),
+  warning: z
+    .string()
+    .optional()
+    .meta({ description: 'Present if the confirmed balance is below the required fee reserve' }),
 });
 
 const balance = z
@@ -44,7 +47,9 @@ const balance = z
       remoteMsat: msat.meta({ description: "The peers' balance in open channels" }),
       offeredHtlcsMsat: msat.meta({ description: 'Total of the HTLCs in flight that we offered' }),
       receivedHtlcsMsat: msat.meta({ description: 'Total of the HTLCs in flight that were offered to us' }),
-      openingMsat: msat.meta({ description: 'Our balance in channels that are opening, and what pending splices add' }),
+      openingMsat: msat.meta({
+        description: 'Our balance in channels that are opening, plus the amount that pending splices add',
+      }),
       closingMsat: msat.meta({ description: 'Our balance in channels that are closing, not yet in the wallet' }),
     }),
     risk: risk.optional(),
@@ -68,43 +73,44 @@ export const transaction = z
       .enum(['deposit', 'withdrawal', 'channelOpen', 'channelClose', 'sweep', 'fee', 'spliceIn', 'spliceOut'])
       .meta({
         description:
-          '`sweep`: it collected money from a closed channel. `fee`: it only paid fees, for itself or for another ' +
-          'transaction',
+          'Kind of transaction. A `sweep` claims funds from a closed channel. A `fee` transaction only pays fees, ' +
+          'such as a CPFP or a consolidation',
       }),
     byTower: z.boolean().optional().meta({ description: "Present for a sweep that is a tower's penalty" }),
     inSat: sat.meta({ description: 'Amount that the wallet gained' }),
-    outSat: sat.meta({ description: 'Amount that the wallet lost, with the fee and without change' }),
+    outSat: sat.meta({ description: 'Amount that left the wallet, including the fee and excluding change' }),
     feeSat: sat.optional().meta({
-      description: 'Fee that this node paid. `inSat` and `outSat` have taken it into account. Absent if unknown',
+      description: 'Fee that this node paid. `inSat` and `outSat` already reflect it. Absent if unknown',
     }),
     channels: z.array(z.object({ channelId, shortChannelId: shortChannelId.optional() })).meta({
-      description: 'Channels of this node that the transaction opened, spliced or closed, or collected money from',
+      description: 'Channels that the transaction opened, spliced, closed or swept',
     }),
     streams: z
       .array(outpoint)
       .optional()
-      .meta({ description: 'The same for stream channels. Absent if there are none' }),
+      .meta({ description: 'Stream channels that the transaction belongs to. Absent if there are none' }),
     confirmations: count,
     blockHeight: blockHeight.optional(),
     ...withIso({
       time: unixSeconds.optional().meta({
-        description: 'Time of the block, in Unix seconds; absent while no block holds the transaction',
+        description: 'Time of the block, in Unix seconds; absent while the transaction is unconfirmed',
       }),
     }),
-    label: label.optional().meta({ description: 'Name that only you see' }),
+    label: label.optional().meta({ description: 'Private label' }),
   })
   .meta({ id: 'WalletTransaction' });
 
 const warning = z.string().optional().meta({
-  description: 'Present if the chain did not take the transaction yet; the node sends it again with each block',
+  description:
+    'Present if the chain backend has not accepted the transaction yet; the node rebroadcasts it with each block',
 });
 
 export const walletMethods = {
   newaddress: method({
-    summary: 'Make a new on-chain address to receive bitcoin',
+    summary: 'Create a new on-chain address to receive bitcoin',
     description:
-      'After 10,000 addresses in a row that nobody has paid, the node gives these out again, the oldest first. So a ' +
-      'restore from the seed finds every coin.',
+      'After 10,000 consecutive unused addresses, the node reuses them, oldest first. This gap limit ensures that a ' +
+      'restore from the seed finds every UTXO.',
     http: { method: 'POST', path: '/v1/wallet/addresses', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({}),
@@ -123,7 +129,7 @@ export const walletMethods = {
       risk: z
         .boolean()
         .optional()
-        .meta({ description: 'Show the money at risk by its kind and by peer, with the limits' }),
+        .meta({ description: 'Break down the money at risk by kind and by peer, and show the limits' }),
     }),
     output: balance,
     cli: { args: [], example: 'runnel balance' },
@@ -150,7 +156,7 @@ export const walletMethods = {
     },
   }),
   utxos: method({
-    summary: 'List the unspent outputs of the on-chain wallet',
+    summary: 'List the UTXOs of the on-chain wallet',
     http: { method: 'GET', path: '/v1/wallet/utxos' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -164,10 +170,10 @@ export const walletMethods = {
     },
   }),
   transactions: method({
-    summary: 'List what came into the on-chain wallet and what left it',
+    summary: 'List the transactions of the on-chain wallet',
     description:
-      'The sum of what came in, minus the sum of what left, is the balance of the wallet. Replaced transactions and ' +
-      'unconfirmed dual fundings are left out.',
+      'The amounts received minus the amounts sent equal the wallet balance. The list omits replaced transactions, ' +
+      'and unconfirmed funding transactions of dual-funded channels.',
     http: { method: 'GET', path: '/v1/wallet/transactions' },
     needs: ['read'],
     input: z.strictObject({
@@ -199,10 +205,10 @@ export const walletMethods = {
   withdraw: method({
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
-      'Name an amount, or --all for the whole confirmed balance less the fee. The wallet keeps 10000 sat for each ' +
-      'channel (100000 sat at most), or more while HTLCs are in flight, to pay fees when channels close. After ' +
-      '--all this reserve is change, and counts again once it has confirmed. On the command line, the amount may be ' +
-      '`all`, and a `bitcoin:` link gives the amount unless you name one.',
+      'Give an amount, or --all for the whole confirmed balance less the fee. The wallet keeps a fee reserve for ' +
+      'closing channels: 10\u202f000 sat per channel up to 100\u202f000 sat, or more while HTLCs are in flight. With ' +
+      '--all, the reserve returns to the wallet as change, and is available again once it confirms. On the command ' +
+      'line, the amount may be `all`, or come from a `bitcoin:` link.',
     http: { method: 'POST', path: '/v1/wallet/withdraw', onlyReads: false, needsChain: true },
     spends: { done: 'the transaction was sent', shownBy: '`runnel transactions`' },
     needs: 'all',
@@ -213,12 +219,12 @@ export const walletMethods = {
         all: z
           .boolean()
           .optional()
-          .meta({ description: 'Send the whole confirmed balance, less the fee and what the wallet keeps' }),
+          .meta({ description: 'Send the whole confirmed balance, less the fee and the fee reserve' }),
         feeratePerKw: feeratePerKw
           .optional()
-          .meta({ description: 'Feerate in sat per 1,000 weight units (default: an estimate for 6 blocks)' }),
-        label: label.optional().meta({ description: 'Name for the transaction that only you see' }),
-        maxTotalSat: sat.optional().meta({ description: 'Send nothing if amount and fee together would exceed this' }),
+          .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
+        label: label.optional().meta({ description: 'Private label for the transaction' }),
+        maxTotalSat: sat.optional().meta({ description: 'Fail if the amount plus the fee would exceed this limit' }),
         idempotencyKey: spendingKey,
       })
       .refine((input) => (input.amountSat === undefined) === (input.all === true), {
@@ -237,25 +243,26 @@ export const walletMethods = {
     },
   }),
   consolidate: method({
-    summary: 'Merge coins of the on-chain wallet into one',
+    summary: 'Merge UTXOs of the on-chain wallet into one',
     description:
-      'One transaction can spend at most 1,469 coins, and each costs a fee, so merge them while feerates are low. The ' +
-      'smallest confirmed coins go first. Coins that are not worth their fee stay, and so do enough of the largest to ' +
-      'pay fees when channels close. Everybody can see on the chain that the merged coins had one owner.',
+      'A transaction can spend at most 1,469 UTXOs, and each input adds to its fee, so consolidate while feerates ' +
+      'are low. The node merges the smallest confirmed UTXOs first. It skips UTXOs that cost more to spend than they ' +
+      'are worth, and keeps enough large UTXOs for the fee reserve. Consolidating reveals on chain that the UTXOs ' +
+      'have the same owner.',
     http: { method: 'POST', path: '/v1/wallet/consolidate', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
-      belowSat: sat.optional().meta({ description: 'Merge only coins below this amount' }),
+      belowSat: sat.optional().meta({ description: 'Merge only UTXOs below this amount' }),
       feeratePerKw: feeratePerKw
         .optional()
-        .meta({ description: 'Feerate in sat per 1,000 weight units (default: an estimate for 6 blocks)' }),
-      label: label.optional().meta({ description: 'Name for the transaction that only you see' }),
+        .meta({ description: 'Feerate in sat/kw (default: the estimate for a 6-block target)' }),
+      label: label.optional().meta({ description: 'Private label for the transaction' }),
     }),
     output: z.object({
       txid,
-      numMerged: count.meta({ description: 'Number of coins that the transaction spends' }),
-      numLeft: count.meta({ description: 'Number of coins for which the transaction had no room' }),
-      amountSat: sat.meta({ description: 'Amount of the new coin' }),
+      numMerged: count.meta({ description: 'Number of UTXOs that the transaction spends' }),
+      numLeft: count.meta({ description: 'Number of UTXOs that did not fit in the transaction' }),
+      amountSat: sat.meta({ description: 'Amount of the new UTXO' }),
       feeSat: sat,
       rawTransaction: hex,
       warning,
@@ -271,32 +278,33 @@ export const walletMethods = {
     },
   }),
   bumpfee: method({
-    summary: 'Raise the fee of a transaction that waits for a block, by RBF or CPFP',
+    summary: 'Raise the fee of an unconfirmed transaction, by RBF or CPFP',
     description:
-      'A withdrawal is replaced by one that pays a higher fee, taken from its change (or, after --all, from the ' +
-      'amount sent). So are transactions that merge coins, or collect money from a closed channel.\n\n' +
-      'A splice that this node began is replaced together with the peer, which must be online. Its change pays the ' +
-      'higher fee, or else our balance in the channel.\n\n' +
-      'A dual funding is replaced likewise, by either side that has coins in it.\n\n' +
-      'A cooperative close is replaced by one whose whole fee this node pays, if the peer has option_simple_close and ' +
-      'signs it. For other transactions that fund or close a channel the node makes a second transaction, which ' +
-      'spends an output of the first and pays for both (CPFP).',
+      'Withdrawals, consolidations and sweeps are replaced by RBF. The extra fee comes from the change, or from the ' +
+      'amount sent if you used --all.\n\n' +
+      'A splice that this node initiated is replaced by RBF, for which the peer must be online. The extra fee comes ' +
+      "from the splice's change output, or else from our channel balance.\n\n" +
+      'The funding transaction of a dual-funded channel is replaced in the same way, by either side that contributed ' +
+      'inputs.\n\n' +
+      'A cooperative close is replaced by RBF if the peer supports option_simple_close and signs the replacement. ' +
+      'This node then pays the whole fee. Other funding and closing transactions are fee-bumped by CPFP.',
     http: { method: 'POST', path: '/v1/wallet/bumpfee', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       txid: txidRef.meta({
-        description: 'Transaction that waits for a block: its txid, or the first 4 or more digits',
+        description: 'Txid of the unconfirmed transaction, or its first 4 or more digits',
       }),
       feeratePerKw: feeratePerKw
         .optional()
-        .meta({ description: 'New feerate in sat per 1,000 weight units (default: an estimate for 2 blocks)' }),
+        .meta({ description: 'New feerate in sat/kw (default: the estimate for a 2-block target)' }),
     }),
     output: z.object({
       txid: txid.meta({ description: 'Id of the new transaction' }),
       kind: z.enum(['replacement', 'child']),
       bumpedTxid: txid.meta({
         description:
-          'Transaction that the new one replaces or spends: the one named, or the last one that builds on it',
+          'Transaction that was replaced (RBF) or spent (CPFP). This is the requested transaction or its latest ' +
+          'descendant',
       }),
       feeSat: sat.meta({ description: 'Fee of the new transaction' }),
       rawTransaction: hex,

@@ -12,22 +12,25 @@ export const postgresSettings = z
       .regex(/^postgres(ql)?:\/\//, URL_EXPECTED)
       .optional()
       .describe(
-        "PostgreSQL database for the node's log, which lets a standby take over; accepted from the file and the " +
-          'environment only',
+        "PostgreSQL database for the node's replication log, which lets a standby take over; can be set only in the " +
+          'config file or the environment',
       ),
     name: z
       .string({ error: 'expected text in quotes' })
       .regex(/^[\w.:-]{1,64}$/, 'expected up to 64 letters, digits, dots, colons and hyphens')
       .optional()
-      .describe("This machine's name in getinfo and the logs of the others (default: its host name)"),
+      .describe("This machine's name in getinfo and in the other machines' logs (default: its host name)"),
     leaseSeconds: integer(2, 600)
       .default(5)
-      .describe('Time without a sign of the leader after which a standby takes over; the same on all machines'),
+      .describe(
+        'Seconds without a heartbeat from the leader before a standby takes over; must be the same on all machines',
+      ),
     replicatedStorage: z
       .boolean({ error: 'expected true or false' })
       .default(false)
       .describe(
-        "Accept a server without a synchronous replica, since its storage survives the loss of the server's machine",
+        'Accept a PostgreSQL server without a synchronous replica; set this only if its storage survives the loss of ' +
+          'its machine',
       ),
   })
   .describe('Failover with PostgreSQL');

@@ -12,12 +12,12 @@ export const publicSettings = z
       .string({ error: LISTEN_ERROR })
       .refine((text) => fromHostPort(text) !== undefined, { error: LISTEN_ERROR })
       .optional()
-      .describe('Address of a plain HTTP port for payers, as host:port; it has nothing of the API (default: none)'),
-    url: publicUrl.optional().describe('URL at which payers reach that port, such as https://example.com'),
+      .describe('Address of a plain HTTP port for payers, as host:port; it does not expose the API (default: none)'),
+    url: publicUrl.optional().describe('URL at which payers reach the public port, such as https://example.com'),
     names: list(addressName, 1_000, 'alice')
       .default([])
       .describe('Names of your Lightning addresses: alice gives alice@example.com'),
-    behindProxy: toggle.describe("Take each client's IP address from the X-Forwarded-For of a proxy in front"),
+    behindProxy: toggle.describe("Read each client's IP address from the X-Forwarded-For header of a reverse proxy"),
   })
   .describe('The public port');
 

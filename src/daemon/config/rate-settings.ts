@@ -26,21 +26,23 @@ export const rateSettings = z
     sources: list(readableBy(readSource, 'kraken'), MAX_SOURCES, 'kraken')
       .default([])
       .describe(
-        `Sources of exchange rates: ${[...EXCHANGES.keys()].join(', ')}, <URL>#<path in its JSON>, or fixed:100000usd ` +
-          'for trying (default: none, and nothing is fetched)',
+        `Sources of exchange rates: ${[...EXCHANGES.keys()].join(', ')}, <URL>#<path in its JSON>, or ` +
+          'fixed:100000usd for testing (default: none, and nothing is fetched)',
       ),
-    minSources: integer(1, MAX_SOURCES).default(DEFAULTS.minSources).describe('Sources that must answer and agree'),
+    minSources: integer(1, MAX_SOURCES)
+      .default(DEFAULTS.minSources)
+      .describe('Number of sources that must respond and agree'),
     maxAgeSeconds: integer(60, 604_800)
       .default(DEFAULTS.maxAgeSeconds)
       .describe('Seconds after which a rate is too old for a sale'),
     maxSpreadPercent: integer(0, 100)
       .default(DEFAULTS.maxSpreadPercent)
-      .describe("Percent by which two rates may differ and still agree: those of two sources, or yours and a payee's"),
+      .describe("Maximum difference between the rates of two sources, or between your rate and a payee's, in percent"),
     maxJumpPercent: integer(1, 1_000_000)
       .default(DEFAULTS.maxJumpPercent)
-      .describe('Percent by which a rate may move within an hour; twice as much within four hours'),
+      .describe('Maximum change of a rate within an hour, in percent; twice this change is allowed within four hours'),
     bounds: list(readableBy(readBounds, BOUNDS_EXAMPLE).transform(readBounds), 256, BOUNDS_EXAMPLE)
       .default([])
-      .describe(`Lowest and highest rate to believe for a currency, such as ${BOUNDS_EXAMPLE}`),
+      .describe(`Lowest and highest rate to accept for a currency, such as ${BOUNDS_EXAMPLE}`),
   })
   .describe('Prices in other currencies');

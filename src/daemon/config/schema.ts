@@ -71,7 +71,7 @@ export const configSchema = z.strictObject({
     .describe('Mesh peers to connect to first: <node id>@<multiaddr>'),
   detoursFile: file
     .optional()
-    .describe("File by which a test cluster sends this node's connections to its other nodes through a proxy"),
+    .describe("For test clusters: file that redirects this node's peer connections through a proxy"),
   lightning: z
     .strictObject({
       listen: list(hostPort, 16, LIGHTNING_EXAMPLE)
@@ -90,8 +90,8 @@ export const configSchema = z.strictObject({
         ),
       unlisted: toggle.describe('Announce no Lightning address; the mesh addresses are still announced'),
       noDiscovery: toggle.describe(
-        'Do not look for gossip peers (default: outside regtest the node keeps three, from DNS seeds, a built-in ' +
-          'list and the graph)',
+        'Do not look for gossip peers (default: outside regtest the node keeps three gossip peers, found through DNS ' +
+          'seeds, a built-in list and the graph)',
       ),
       gossipFlushMs: integer(10, 600_000)
         .default(defaultNetworkLimits.gossipFlushMs)
@@ -101,28 +101,33 @@ export const configSchema = z.strictObject({
   tor: torSettings,
   relay: z
     .strictObject({
-      disabled: toggle.describe('Relay for nobody (default: for the peers of confirmed channels that ask for it)'),
+      disabled: toggle.describe(
+        'Do not relay connections (default: relay on request for peers that have a confirmed channel)',
+      ),
       for: list(nodeId, defaultNetworkLimits.maxReservations, '<node id>')
         .default([])
-        .describe('Node ids of peers without a channel for which this node relays too'),
+        .describe('Node ids of additional peers that may use this node as a relay without a channel'),
       bytesPerSecond: integer(100_000, 10_000_000_000)
         .default(defaultNetworkLimits.relayBytesPerSecond)
-        .describe('Bytes that this node relays in a second, at most; the connections to one peer get half of it'),
+        .describe('Maximum bytes per second that this node relays; a single peer may use half of this'),
       count: integer(0, 4)
         .default(DEFAULT_RELAY_COUNT)
-        .describe('Relays through which this node is reached while it has no public address; 0 uses none'),
+        .describe('Number of relays to use while this node has no public address; 0 uses none'),
       via: list(peer, 4, `<node id>@${MESH_EXAMPLE}`)
         .default([])
-        .describe('Relays to ask even in a private network, or if this node seems public: <node id>@<multiaddr>'),
+        .describe(
+          'Relays to use even if they are in a private network or this node seems publicly reachable: <node ' +
+            'id>@<multiaddr>',
+        ),
     })
-    .describe('Relays, which pass connections on to nodes behind a NAT'),
+    .describe('Relays for nodes behind a NAT'),
   legacyClose: toggle.describe(
-    'Do not offer option_simple_close: the opener of a channel pays for its cooperative close',
+    'Do not offer option_simple_close: cooperative closes use closing_signed, and the channel opener pays the fee',
   ),
-  apiPort: integer(0, 65_535).default(9737).describe('Port of the API on 127.0.0.1; 0 takes any free port'),
+  apiPort: integer(0, 65_535).default(9737).describe('Port of the API on 127.0.0.1; 0 picks any free port'),
   apiOrigins: list(origin, 64, ORIGIN_EXAMPLE)
     .default([])
-    .describe(`Web pages that may call the API with a token with limits, by their origin, such as ${ORIGIN_EXAMPLE}`),
+    .describe(`Origins of web pages that may call the API with a restricted token (CORS), such as ${ORIGIN_EXAMPLE}`),
   remote: z
     .strictObject({
       listen: z
@@ -134,11 +139,11 @@ export const configSchema = z.strictObject({
         .array(hostName)
         .max(64)
         .default([])
-        .describe('Names by which other machines call this one; the certificate has them'),
+        .describe('Host names under which other machines reach this node; they are added to the TLS certificate'),
       certificateFile: file
         .optional()
-        .describe('Certificate of your own, as PEM (default: the node makes one and keeps it in tls.cert)'),
-      keyFile: file.optional().describe('Private key of that certificate, as PEM'),
+        .describe('Your own TLS certificate, as PEM (default: the node generates one in tls.cert)'),
+      keyFile: file.optional().describe('Private key of your own TLS certificate, as PEM'),
     })
     .describe('The API for other machines'),
   public: publicSettings,
@@ -149,12 +154,12 @@ export const configSchema = z.strictObject({
         .enum(['p2p', 'bitcoind'], { error: 'expected p2p or bitcoind' })
         .optional()
         .describe(
-          "Source of the chain: p2p for Bitcoin's network, or bitcoind (default: p2p with chain.peers, and on signet " +
-            'and mainnet if no bitcoind is configured)',
+          "Chain backend: p2p (a light node on Bitcoin's network) or bitcoind (default: p2p if chain.peers is set, " +
+            'or on signet and mainnet if no bitcoind is configured)',
         ),
       peers: list(hostPort, 32, '192.168.1.5:8333')
         .default([])
-        .describe('Bitcoin nodes that the p2p backend uses, and no others, as host:port (default: it finds eight)'),
+        .describe('Connect the p2p backend only to these Bitcoin nodes, as host:port (default: discover eight peers)'),
       signetChallenge: z
         .string()
         .regex(/^([0-9a-f]{2}){1,10000}$/i, { error: 'expected a script in hex, as signetchallenge in bitcoin.conf' })
@@ -168,7 +173,7 @@ export const configSchema = z.strictObject({
         .url({ protocol: /^http$/, error: 'expected an http URL such as http://127.0.0.1:18443' })
         .optional()
         .describe("URL of bitcoind's RPC (default: 127.0.0.1 with the usual port of the network)"),
-      rpcCookieFile: file.optional().describe('Cookie file of bitcoind, for the login to its RPC'),
+      rpcCookieFile: file.optional().describe("Cookie file for bitcoind's RPC authentication"),
       rpcUser: z
         .string()
         .min(1, { error: 'expected a user name' })
@@ -177,8 +182,8 @@ export const configSchema = z.strictObject({
       rpcPassword: z
         .string()
         .optional()
-        .describe("Password for bitcoind's RPC; accepted from the file and the environment only"),
-      pollIntervalMs: integer(10, 600_000).default(1_000).describe('Milliseconds between two requests for new blocks'),
+        .describe("Password for bitcoind's RPC; can be set only in the config file or the environment"),
+      pollIntervalMs: integer(10, 600_000).default(1_000).describe('Milliseconds between polls for new blocks'),
     })
     .describe('Bitcoin chain'),
   log: z
@@ -192,32 +197,30 @@ export const configSchema = z.strictObject({
     .describe('Log'),
   policy: z
     .strictObject({
-      feeBaseMsat: amount(0n, 0xffff_ffffn)
-        .default(1_000n)
-        .describe('Flat fee for each forwarded payment part, in msat'),
+      feeBaseMsat: amount(0n, 0xffff_ffffn).default(1_000n).describe('Base fee for each forwarded HTLC, in msat'),
       feePpm: integer(0, 1_000_000).default(100).describe('Proportional fee, in millionths of the forwarded amount'),
       // BOLT 2, "`cltv_expiry_delta` Selection": the lowest value is 34. The default leaves room beyond
       // `SAFE_CLTV_EXPIRY_DELTA`.
       cltvExpiryDelta: integer(34, 2_016)
         .default(80)
-        .describe('Blocks between the expiries of the incoming and the outgoing HTLC'),
+        .describe('CLTV delta: blocks between the expiries of the incoming and the outgoing HTLC'),
       followMinPpm: integer(0, 1_000_000)
         .optional()
         .describe(
-          'Lowest proportional fee, charged while nearly all of a channel is on our side. With follow_max_ppm, it ' +
-            'replaces fee_ppm by a fee that follows the balance',
+          "Lowest proportional fee, charged when nearly all of a channel's funds are local. Set it with " +
+            'follow_max_ppm to replace fee_ppm with a fee that follows the balance',
         ),
       followMaxPpm: integer(0, 1_000_000)
         .optional()
         .describe(
-          'Highest proportional fee, charged while nearly nothing of a channel is on our side; needs follow_min_ppm',
+          "Highest proportional fee, charged when nearly all of a channel's funds are remote; needs follow_min_ppm",
         ),
       followIntervalSeconds: integer(1, 31_536_000)
         .default(DEFAULT_UPDATE_RATE.intervalMs / 1_000)
-        .describe('Seconds between two changes of a fee that follows the balance, on average'),
+        .describe('Rate limit for a fee that follows the balance: average seconds between two changes'),
       followBurst: integer(1, 10)
         .default(DEFAULT_UPDATE_RATE.burst)
-        .describe('Number of such changes that may come in quick succession'),
+        .describe('Number of fee changes allowed in a burst before follow_interval_seconds applies'),
     })
     .describe('Fees for forwarding payments'),
   jamming: z
@@ -225,75 +228,83 @@ export const configSchema = z.strictObject({
       slotsPercent: integer(1, 100)
         .default(DEFAULT_PEER_SHARES.slotsPercent)
         .describe(
-          "Share of a channel's free HTLC slots that forwards from one peer may take, in percent; further ones wait " +
-            'up to 30 seconds; 100 sets no limit',
+          "Percentage of a channel's free HTLC slots that forwards from one peer may use; further forwards wait up " +
+            'to 30 seconds; 100 sets no limit',
         ),
       liquidityPercent: integer(1, 100)
         .default(DEFAULT_PEER_SHARES.liquidityPercent)
         .describe(
-          'Share of what a channel can send, in percent, at which forwards from one peer stop while one of them is ' +
-            'held; 100 sets no limit',
+          "Percentage of a channel's outbound liquidity that forwards from one peer may use while any of them is " +
+            'held (see held_seconds); 100 sets no limit',
         ),
       heldSeconds: integer(1, 1_209_600)
         .default(DEFAULT_PEER_SHARES.heldSeconds)
-        .describe('Seconds after which a forward counts as held'),
+        .describe('Seconds after which an unresolved forward counts as held'),
     })
     .describe('Limits against jamming'),
   routing: z
     .strictObject({
       attemptCostMsat: amount(0n, 1_000_000_000n)
         .default(10_000n)
-        .describe('Fee worth paying to avoid one failed attempt, in msat'),
+        .describe('Extra fee that you would pay to avoid one failed attempt, in msat'),
       attemptCostPpm: integer(0, 1_000_000)
         .default(500)
-        .describe('Added to attempt_cost_msat, in millionths of the amount'),
+        .describe('Proportional part of the attempt cost, in millionths of the amount; added to attempt_cost_msat'),
       timeValuePpb: integer(0, 1_000_000)
         .default(15)
-        .describe('Fee worth paying to lock funds for one block less, in billionths of the amount'),
+        .describe('Extra fee that you would pay to shorten the timelock by one block, in billionths of the amount'),
     })
-    .describe('Choice of routes for payments'),
+    .describe('Pathfinding'),
   channel: z
     .strictObject({
       private: toggle.describe('Do not announce the channels that this node opens, unless `open` has --public'),
       zeroFee: toggle.describe(
-        'Open channels with zero-fee commitments where possible; a force close then needs coins',
+        'Open channels with zero-fee commitments where possible; a force close then needs a UTXO for CPFP',
       ),
       refuseZeroFee: toggle.describe(
-        'Refuse all zero-fee channels that peers open (default: refuse those of unknown peers while the wallet could not pay for a force close)',
+        'Reject all inbound zero-fee channels (default: reject them only from unknown peers, while the wallet cannot ' +
+          'pay for a force close)',
       ),
       minDepth: integer(1, 144)
         .default(3)
-        .describe('Confirmations that a channel needs before use, if a peer opened it; a large one needs at least 6'),
+        .describe('Confirmations that an inbound channel needs before use; a large channel needs at least 6'),
       minFundingSat: amount(1_000n, MAX_SATOSHIS).default(20_000n).describe('Smallest channel to accept, in sat'),
       maxFundingSat: amount(1_000n, MAX_SATOSHIS)
         .default(16_777_215n)
-        .describe('Largest channel to open or accept, in sat; more than the default allows large channels'),
+        .describe(
+          'Largest channel to open or accept, in sat; a value above the default enables large (wumbo) channels',
+        ),
       zeroConfPeers: list(nodeId, 256, '<node id>')
         .default([])
         .describe(
-          'Node ids of peers whose channels are used before they confirm; such a peer can take back what it pays',
+          'Node ids of peers from which to accept zero-conf channels; such a peer can reverse its payments by ' +
+            'double-spending the funding transaction',
         ),
       splicePeers: list(nodeId, 256, '<node id>')
         .optional()
-        .describe('Node ids of the peers that may begin a splice, or the word all or none (default: all)'),
-      dualFunding: toggle.describe(
-        'Open and accept channels that both sides can fund; channel.contribute turns this on',
-      ),
+        .describe('Node ids of the peers that may initiate a splice, or the word all or none (default: all)'),
+      dualFunding: toggle.describe('Open and accept dual-funded channels; channel.contribute turns this on'),
       contribute: contributions
         .default([])
         .describe(
-          'What this node adds to channels that a peer opens, as <node id>=<sat>; any=<sat> is for other peers',
+          'Amount to contribute to dual-funded channels that a peer opens, as <node id>=<sat>; any=<sat> applies to ' +
+            'all other peers',
         ),
       contributeTotalSat: amount(0n, MAX_SATOSHIS)
         .optional()
-        .describe('Most that this node adds to all open channels of peers, in sat (default: the sum of the amounts)'),
+        .describe(
+          "Limit on this node's total contribution to channels that peers opened, in sat (default: the sum of " +
+            'channel.contribute)',
+        ),
       // BOLT 2, "The open_channel Message": a dust_limit_satoshis below 354 is refused.
       dustLimitSat: amount(354n, 100_000n)
         .default(354n)
-        .describe('Smallest output in our commitment transactions, in sat; smaller amounts go to the fee'),
+        .describe(
+          'Dust limit: the smallest output in our commitment transactions, in sat; smaller amounts go to the fee',
+        ),
       reservePpm: integer(0, 100_000)
         .default(10_000)
-        .describe('Balance that the peer must always keep, in millionths of the capacity (10000 is 1 %)'),
+        .describe('Channel reserve that the peer must keep, in millionths of the capacity (10000 is 1 %)'),
       htlcMinimumMsat: amount(0n, 100_000_000_000n).default(1n).describe('Smallest HTLC to accept, in msat'),
       maxInFlightPpm: integer(10_000, 1_000_000)
         .default(1_000_000)
@@ -302,27 +313,33 @@ export const configSchema = z.strictObject({
       maxAcceptedHtlcs: integer(1, 483)
         .default(483)
         .describe(
-          'Maximum number of HTLCs that the peer of a new channel has in flight; fewer need a smaller fee reserve',
+          'Maximum number of HTLCs that the peer of a new channel may have in flight; a lower limit needs a smaller ' +
+            'fee reserve',
         ),
       maxUnbackedSat: amount(0n, MAX_SATOSHIS)
         .default(250_000n)
         .describe(
-          'HTLCs in flight that the node takes although it could not enforce them against a dishonest peer, for lack of UTXOs or during a splice, in sat',
+          'Limit on HTLCs in flight that the node could not enforce on chain against a dishonest peer, in sat. This ' +
+            'applies when the wallet lacks UTXOs for fees, and during a splice',
         ),
       maxPeerRiskSat: amount(0n, MAX_SATOSHIS)
         .optional()
         .describe(
-          'Limit on the money at risk with one peer, in sat; ordinary HTLCs do not count (default: 100000 more than the largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat, not counting one zero-conf channel that you allow)',
+          'Limit on the money at risk with one peer, in sat; ordinary HTLCs do not count (default: 100000 plus the ' +
+            'largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat. The default ' +
+            'exempts one zero-conf channel that you allowed)',
         ),
       maxRiskSat: amount(0n, MAX_SATOSHIS)
         .optional()
         .describe(
-          'Limit on the money at risk with all peers together, in sat (default: ten times channel.max_peer_risk_sat, or ten times the default of that setting if this is more)',
+          'Limit on the money at risk with all peers together, in sat (default: ten times channel.max_peer_risk_sat, ' +
+            "but at least ten times that setting's default)",
         ),
       toSelfDelay: integer(6, 2_016)
         .optional()
         .describe(
-          'Blocks that the peer must wait for its money after it force closes (default: 144, a day; light node: 1008)',
+          'CSV delay: blocks that the peer must wait for its funds after it force closes (default: 144, a day; light ' +
+            'node: 1008)',
         ),
     })
     .describe('Terms of new channels'),
@@ -330,7 +347,7 @@ export const configSchema = z.strictObject({
     .strictObject({
       minDepth: integer(1, 100)
         .optional()
-        .describe('Confirmations that a stream channel needs before it pays this node (default: 3, on regtest 1)'),
+        .describe('Confirmations that an incoming stream channel needs before use (default: 3, or 1 on regtest)'),
     })
     .describe('Terms of stream channels'),
   rates: rateSettings,
@@ -341,16 +358,17 @@ export const configSchema = z.strictObject({
       resolver: resolver
         .optional()
         .describe(
-          'DNS resolver through which `pay` looks up name@domain and LNURLs, as IP address or IP address:port, ' +
-            "or the word system for the machine's own, which Tor's strict mode never asks " +
-            '(default: none, and nothing is looked up)',
+          'DNS resolver for Lightning addresses and LNURLs, as IP address or IP address:port. The word system ' +
+            "selects the system resolver, which Tor's strict mode never uses (default: none, which disables lookups)",
         ),
       privateHosts: list(hostName.toLowerCase(), 64, 'pay.example')
         .default([])
-        .describe('Servers of LNURL-pay that may be in a private network, by name; no other is asked there'),
+        .describe(
+          'Host names of LNURL-pay servers that may have private IP addresses; all other private hosts are blocked',
+        ),
       trustAnchors: list(trustAnchor, 8, '20326 8 2 E06D44B8…')
         .default([])
-        .describe("Keys of the DNS root, as the data of DS records (default: the Internet's of 2017 and 2024)"),
+        .describe('DNSSEC trust anchors, as DS record data (default: the root keys of 2017 and 2024)'),
     })
     .describe('Lightning addresses'),
   tower: z
@@ -360,13 +378,12 @@ export const configSchema = z.strictObject({
       listen: hostPort.default(`0.0.0.0:${TOWER_PORT}`).describe('Address at which the tower listens, as host:port'),
       announce: hostPort
         .optional()
-        .describe(
-          "Address to put into invitations, as host:port (default: this machine's own, with the port listened on)",
-        ),
+        .describe("Address to put in tower URIs, as host:port (default: this machine's address and the tower's port)"),
       minGainSat: amount(0n, MAX_SATOSHIS)
         .default(0n)
         .describe(
-          "Send a revoked state to somebody else's tower only once it would give the peer this much more than it has, in sat; 0 sends every state",
+          'Send a revoked state to third-party towers only once the peer would gain this much by broadcasting it, in ' +
+            'sat; 0 sends every state',
         ),
     })
     .describe('Watchtowers'),
@@ -377,7 +394,7 @@ export const configSchema = z.strictObject({
         .describe('Journal entries from one checkpoint of a channel to the next'),
       keepEntries: integer(0, 1_000_000_000)
         .default(defaultJournalLimits.keepEntries)
-        .describe('Journal entries to keep for each channel, at least, so that it can be audited; 0 keeps all'),
+        .describe('Minimum number of journal entries to keep per channel for audits; 0 keeps all'),
     })
     .describe('Journals of channels'),
 });

@@ -50,10 +50,10 @@ export const torSettings = z
       ),
     cookieFile: file
       .optional()
-      .describe("Cookie file for the login to Tor's control port (default: the one that Tor names)"),
+      .describe("Cookie file for authentication at Tor's control port (default: the file that Tor reports)"),
     password: z
       .string({ error: 'expected text in quotes' })
       .optional()
-      .describe("Password for Tor's control port; accepted from the file and the environment only"),
+      .describe("Password for Tor's control port; can be set only in the config file or the environment"),
   })
   .describe('Tor');

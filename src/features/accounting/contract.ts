@@ -29,13 +29,13 @@ const amount = (description: string): z.ZodCodec<z.ZodString, z.ZodType<Msat, Ms
     .meta({ description, examples: ['1000'], 'x-unit': 'msat' satisfies Unit });
 
 const period = {
-  since: since.optional().meta({ description: "First moment of the period (default: the node's beginning)" }),
-  until: until.optional().meta({ description: 'Last moment of the period (default: now)' }),
+  since: since.optional().meta({ description: 'Start of the period (default: when the node was created)' }),
+  until: until.optional().meta({ description: 'End of the period, inclusive (default: now)' }),
 };
 
 const cursor = z
   .string()
-  .regex(/^[0-9]{1,16}(\.[0-9]{1,16}){2,3}$/, { error: 'expected a cursor of an earlier answer' });
+  .regex(/^[0-9]{1,16}(\.[0-9]{1,16}){2,3}$/, { error: 'expected a cursor of an earlier response' });
 
 const account = z.string().meta({
   description: '`wallet`, a channel id, a stream channel as `<outpoint>/<payer or payee>`, or `unassigned`',
@@ -46,27 +46,25 @@ const party = {
   counterparty: z.string().optional().meta({
     description: "Payee of a payment, otherwise the channel's peer or shop; absent for deposits and withdrawals",
   }),
-  alias: z.string().optional().meta({ description: 'The name that this node gives itself today' }),
+  alias: z.string().optional().meta({ description: 'Current alias of the node' }),
 };
 
 const sums = z
-  .array(z.object({ kind, count, inMsat: amount('Sum of what came in'), outMsat: amount('Sum of what went out') }))
-  .meta({ description: 'Entries added up by their kind' });
+  .array(z.object({ kind, count, inMsat: amount('Total inflow'), outMsat: amount('Total outflow') }))
+  .meta({ description: 'Totals by kind of entry' });
 
 const balances = {
-  openingMsat: amount('Balance at the beginning, from journals and coins'),
+  openingMsat: amount('Opening balance, computed from channel journals and UTXOs'),
   sums,
-  remainderMsat: amount(
-    'What the closing balance has beyond the opening balance and the entries; 0 if all is explained',
-  ),
-  closingMsat: amount('Balance at the end, from journals and coins'),
+  remainderMsat: amount('Closing balance minus the opening balance and the entries; 0 if the account reconciles'),
+  closingMsat: amount('Closing balance, computed from channel journals and UTXOs'),
 };
 
 export const bookEntry = z.object({
   ...withIso({ timeMs: unixMs }),
   account,
   kind,
-  amountMsat: amount('Positive if it came into the account, negative if it left'),
+  amountMsat: amount('Positive for an inflow to the account, negative for an outflow'),
   ...party,
   reference: hash32.meta({
     description:
@@ -75,11 +73,13 @@ export const bookEntry = z.object({
   blockHeight: blockHeight.optional(),
   description: z.string().optional(),
   label: z.string().optional(),
-  price: fiatPrice.optional().meta({ description: 'Price of the invoice; of several parts only the first has it' }),
-  exchangeRate: exchangeRate.optional().meta({ description: 'Rate at which that price was converted' }),
+  price: fiatPrice
+    .optional()
+    .meta({ description: 'Price of the invoice; for a multi-part payment, only the first entry has it' }),
+  exchangeRate: exchangeRate.optional().meta({ description: 'Rate at which `price` was converted' }),
   numArchived: count
     .optional()
-    .meta({ description: 'Present if this is the sum of so many archived entries. Its `reference` is all zeros' }),
+    .meta({ description: 'Number of archived entries that this entry sums up, if any. `reference` is then all zeros' }),
 });
 
 const exampleBalances = {
@@ -92,10 +92,11 @@ const QUARTER = { since: 1_767_225_600_000, until: 1_775_001_599_999 };
 
 export const methods = {
   books: methodForPrograms({
-    summary: 'Add up the accounts of a period: balances, payments, fees and on-chain costs',
+    summary: 'Summarize the ledger for a period: balances, payments, fees and on-chain costs',
     description:
-      'The balances at both ends come from the journals and the coins, and the entries from payments and ' +
-      'transactions. What the entries do not explain is the remainder. `runnel audit report` shows this answer.',
+      'The opening and closing balances come from channel journals and UTXOs. The entries come from payments and ' +
+      'transactions. Any difference that the entries do not explain is reported as the remainder. `runnel audit ' +
+      'report` displays this response.',
     http: { method: 'GET', path: '/v1/books' },
     needs: ['read'],
     input: z.strictObject(period),
@@ -107,10 +108,11 @@ export const methods = {
       ...withIso({
         archivedBeforeMs: unixMs.optional().meta({
           description:
-            'Present if the period has archived history. Before this time, payments, receipts and forwards are sums of a quarter of an hour, with the counterparty `archived`',
+            'Present if the period has archived history. Before this time, payments, receipts and forwards appear as ' +
+            '15-minute totals, with the counterparty `archived`',
         }),
       }),
-      isBalanced: z.boolean().meta({ description: 'Whether no account has a remainder' }),
+      isBalanced: z.boolean().meta({ description: 'Whether all accounts reconcile without a remainder' }),
       ...balances,
       accounts: z.array(
         z.object({
@@ -119,14 +121,18 @@ export const methods = {
           shortChannelId: shortChannelId.optional(),
           ...party,
           ...balances,
-          isChecked: z.boolean().meta({ description: 'False if a balance is not known apart from the entries' }),
-          notes: z.array(z.string()).meta({ description: 'What was under way or cannot be known, for people' }),
+          isChecked: z
+            .boolean()
+            .meta({ description: 'False if a balance could not be determined independently of the entries' }),
+          notes: z.array(z.string()).meta({ description: 'Human-readable notes on pending or unknown amounts' }),
         }),
       ),
       counterparties: z
         .array(z.object({ ...party, sums }))
-        .meta({ description: 'Largest first. All after the first 1,000 are added up as `others`' }),
-      cursor: cursor.meta({ description: 'With it, `bookentries` lists exactly the entries of these sums' }),
+        .meta({ description: 'Largest first. Counterparties after the first 1,000 are combined as `others`' }),
+      cursor: cursor.meta({
+        description: 'Pass this to `bookentries` to list exactly the entries behind these totals',
+      }),
     }),
     example: {
       input: QUARTER,
@@ -153,7 +159,7 @@ export const methods = {
     },
   }),
   bookdays: methodForPrograms({
-    summary: 'Add up the accounting entries of each day of a period',
+    summary: "Show the ledger's daily totals for a period",
     description: 'The days add up to the `sums` of `books`. Days without an entry are left out.',
     http: { method: 'GET', path: '/v1/books/days' },
     needs: ['read'],
@@ -172,8 +178,8 @@ export const methods = {
     },
   }),
   bookentries: methodForPrograms({
-    summary: 'List the accounting entries of a period, oldest first',
-    description: 'A page has some hundred entries. Give the same `since` and `until` with each cursor.',
+    summary: 'List the ledger entries of a period, oldest first',
+    description: 'A page has a few hundred entries. Give the same `since` and `until` with each cursor.',
     http: { method: 'GET', path: '/v1/books/entries' },
     needs: ['read'],
     input: z.strictObject({

@@ -20,36 +20,40 @@ import { method } from '../../api/method.ts';
 export { optionsOf, settings } from './settings.ts';
 
 const named = { provider: nodeId, alias: z.string().optional() };
-const leaseBlocks = count.meta({ description: 'Blocks for which the provider promises to keep the channel open' });
+const leaseBlocks = count.meta({ description: 'Blocks for which the LSP promises to keep the channel open' });
 
 const quote = z
   .object({
     ...named,
-    priceSat: sat.optional().meta({ description: 'Price of the channel; absent if the provider takes no order' }),
+    priceSat: sat.optional().meta({ description: 'Price of the channel; absent if the LSP does not accept the order' }),
     leaseBlocks: leaseBlocks.optional(),
     refusal: z.string().optional().meta({ description: 'Why there is no price' }),
     jit: z
       .object({ minFeeMsat: msat, feePpm: count, minPaymentMsat: msat, maxPaymentMsat: msat, leaseBlocks })
       .optional()
-      .meta({ description: 'Its cheapest terms for a just-in-time channel that this node can take' }),
+      .meta({ description: "The LSP's cheapest terms for a just-in-time channel that this node can accept" }),
     jitRefusal: z
       .string()
       .optional()
-      .meta({ description: 'Why there are no such terms, although it sells such channels' }),
-    numChannels: count.meta({ description: 'Number of its public channels' }),
-    capacitySat: sat.meta({ description: 'Capacity of its public channels' }),
-    ageBlocks: count.meta({ description: 'Age of its oldest public channel' }),
-    numDelivered: count.meta({ description: 'Channels that it has delivered to this node' }),
+      .meta({ description: 'Why the LSP has no acceptable just-in-time terms, although it sells such channels' }),
+    numChannels: count.meta({ description: "Number of the LSP's public channels" }),
+    capacitySat: sat.meta({ description: "Capacity of the LSP's public channels" }),
+    ageBlocks: count.meta({ description: "Age of the LSP's oldest public channel, in blocks" }),
+    numDelivered: count.meta({ description: 'Channels that the LSP has delivered to this node' }),
     cheated: z
       .string()
       .optional()
-      .meta({ description: 'How it broke its word; the node does not choose it by itself' }),
+      .meta({
+        description: 'How the LSP broke an earlier agreement; the node never selects such an LSP automatically',
+      }),
   })
   .meta({ id: 'LiquidityQuote' });
 
 const purchase = z
   .object({
-    paymentHash: paymentHash.meta({ description: 'Hash of the payment that buys the channel; it names the purchase' }),
+    paymentHash: paymentHash.meta({
+      description: 'Hash of the payment that buys the channel; it identifies the purchase',
+    }),
     kind: z.enum(['order', 'jit']),
     ...named,
     state: z.enum([
@@ -66,22 +70,22 @@ const purchase = z
       'unpaid',
       'cheated',
     ]),
-    text: z.string().meta({ description: 'The state in words, with the problem if there is one' }),
-    automatic: z.boolean().meta({ description: 'Whether it counts against the monthly budget' }),
+    text: z.string().meta({ description: 'Human-readable state, including any problem' }),
+    automatic: z.boolean().meta({ description: 'Whether the purchase counts against the monthly budget' }),
     priceMsat: msat,
-    feePaidMsat: msat.meta({ description: 'What this node has paid the provider; 0 if another wallet paid' }),
+    feePaidMsat: msat.meta({ description: 'Amount that this node has paid the LSP; 0 if another wallet paid' }),
     capacitySat: sat.optional(),
     leaseBlocks,
     leaseEndHeight: blockHeight.optional(),
     channelId: channelId.optional(),
-    invoice: z.string().optional().meta({ description: 'Present while an order waits for any wallet to pay this' }),
+    invoice: z.string().optional().meta({ description: 'Invoice of an unpaid order, which any wallet can pay' }),
     ...withIso({ createdAt: unixSeconds, expiresAt: unixSeconds }),
   })
   .meta({ id: 'LiquidityPurchase' });
 
 const wanted = {
   amountSat: sat.meta({ description: 'Capacity of the channel' }),
-  provider: nodeRef.optional().meta({ description: 'Ask only this provider: its node id, first digits or alias' }),
+  provider: nodeRef.optional().meta({ description: 'Ask only this LSP: its node id, first digits or alias' }),
 };
 
 const examplePurchase = {
@@ -102,9 +106,8 @@ const examplePurchase = {
 
 export const methods = {
   liquidityQuotes: method({
-    summary: 'Ask providers what a channel to this node costs',
-    description:
-      'The node finds providers by gossip and connects to them. The best quote comes first. Nothing is paid.',
+    summary: 'Get quotes from LSPs for an inbound channel',
+    description: 'The node finds LSPs by gossip and connects to them. The best quote comes first. Nothing is paid.',
     http: { method: 'POST', path: '/v1/liquidity/quotes', onlyReads: false, needsChain: true },
     needs: ['pay'],
     input: z.strictObject(wanted),
@@ -128,11 +131,11 @@ export const methods = {
     },
   }),
   liquidityBuy: method({
-    summary: 'Buy a channel to this node, so that it can receive',
+    summary: 'Buy an inbound channel from an LSP, so that this node can receive',
     description:
-      'The node takes the best quote and pays from its channels. If they cannot pay, the answer has an invoice for any ' +
-      'other wallet. The command asks before it pays, unless you name a highest price, and follows the order to its ' +
-      'end. The API answers as soon as the order is placed.',
+      'The node selects the best quote and pays over its channels. If it cannot pay, the response contains an ' +
+      'invoice for another wallet. The command asks for confirmation unless you set --max-price, and waits until the ' +
+      'order completes. The API returns as soon as the order is placed.',
     http: { method: 'POST', path: '/v1/liquidity/purchases', onlyReads: false, needsChain: true },
     spends: { done: 'the channel was ordered', shownBy: '`runnel liquidity list`' },
     needs: ['pay'],
@@ -160,7 +163,7 @@ export const methods = {
     input: z.strictObject({
       paymentHash: paymentRef
         .optional()
-        .meta({ description: 'Only the purchase with this payment hash, or these first digits' }),
+        .meta({ description: 'Only the purchase with this payment hash or hash prefix' }),
     }),
     output: z.object({
       purchases: z.array(purchase).meta({ description: 'Newest first' }),
@@ -169,12 +172,12 @@ export const methods = {
           maxPriceSat: sat,
           keepInboundSat: sat,
           monthlyBudgetSat: sat,
-          spentMsat: msat.meta({ description: 'What counts against the monthly budget now' }),
+          spentMsat: msat.meta({ description: 'Amount that counts against the monthly budget now' }),
           maxTrustedSat: sat,
-          trustedMsat: msat.meta({ description: 'What counts against `maxTrustedSat` now' }),
+          trustedMsat: msat.meta({ description: 'Amount that counts against `maxTrustedSat` now' }),
         })
         .optional()
-        .meta({ description: 'Present if the token may read' }),
+        .meta({ description: 'Present if the token has the `read` permission' }),
     }),
     cli: {
       verb: 'liquidity list',
@@ -205,8 +208,11 @@ export const methods = {
 export const alarms = {
   /** A provider has not delivered a channel that was paid for, or closed it within the lease. */
   provider_cheated:
-    '`runnel liquidity list` shows the purchase; ask the provider for the channel or a refund, and buy from another one meanwhile: the node avoids this one by itself',
+    '`runnel liquidity list` shows the purchase; ask the LSP for the channel or a refund, and buy from another LSP ' +
+    'meanwhile; the node no longer selects this LSP automatically',
   /** The node has turned a payer away, or can receive less than its owner wants and cannot buy a channel. */
   inbound_low:
-    'order a channel with `runnel liquidity buy <sat>`, which another wallet can pay; `runnel liquidity quotes <sat>` shows the prices, and for the node to buy by itself, liquidity.max_price_sat and liquidity.monthly_budget_sat must cover them',
+    'order a channel with `runnel liquidity buy <sat>`, which you can pay from another wallet; `runnel liquidity ' +
+    'quotes <sat>` shows the prices; for automatic purchases, liquidity.max_price_sat and ' +
+    'liquidity.monthly_budget_sat must cover the price',
 };

@@ -51,27 +51,28 @@ const liquidity = z
   .strictObject({
     maxPriceSat: sat
       .default(0n)
-      .describe('Highest price at which the node buys a channel by itself, in sat; with 0 it buys none'),
+      .describe('Highest price at which the node buys a channel automatically, in sat; 0 disables automatic purchases'),
     monthlyBudgetSat: sat
       .default(50_000n)
-      .describe('Most that the node spends in any 30 days on channels that it buys by itself, in sat'),
+      .describe('Maximum that the node spends in any 30 days on channels that it buys automatically, in sat'),
     keepInboundSat: sat.default(0n).describe('The node orders a channel when it can receive less than this, in sat'),
     maxTrustedSat: sat
       .default(250_000n)
-      .describe('Most that the node receives over just-in-time channels before they confirm, in sat'),
+      .describe('Maximum that the node receives over just-in-time channels before they confirm, in sat'),
     providers: list(provider, 16, '<node id>')
       .default([])
       .describe(
-        'The only providers to ask, as <node id> or <node id>@<address>; without any, the node finds providers by gossip',
+        'Use only these LSPs, as <node id> or <node id>@<address>; if the list is empty, the node finds LSPs through ' +
+          'gossip',
       ),
     providerTokens: list(providerToken, 16, '<node id>=<token>')
       .default([])
-      .describe('Tokens that providers demand, as <node id>=<token>; accepted from the file and the environment only'),
+      .describe(
+        'Access tokens that LSPs require, as <node id>=<token>; can be set only in the config file or the environment',
+      ),
     providerDelays: list(providerDelay, 16, '<node id>=<blocks>')
       .default([])
-      .describe(
-        'Delays that replace channel.to_self_delay in new channels with these providers, as <node id>=<blocks>',
-      ),
+      .describe('CSV delays that override channel.to_self_delay for specific LSPs, as <node id>=<blocks>'),
   })
   .describe('Buying inbound liquidity');
 

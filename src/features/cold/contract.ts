@@ -23,14 +23,16 @@ export { optionsOf, settings } from './settings.ts';
 export const MAX_PSBT_BYTES = 8 * 1024 * 1024;
 
 const psbtText = z.string().min(1, 'expected a PSBT, got nothing');
-const FORMS = 'in base64 or hex; the command also takes a file, binary too, or - for standard input';
+const FORMS = 'in base64 or hex; the command also accepts a text or binary file, or - for standard input';
 
 const opening = z.object({
   fundingTxid: txid,
   state: z.enum(['awaitingOwner', 'published', 'cancelled']).meta({
-    description: 'The transaction waits for your signature, is broadcast, or must not be broadcast any more',
+    description:
+      '`awaitingOwner`: the transaction needs your signature. `published`: it was broadcast. `cancelled`: it must ' +
+      'not be broadcast',
   }),
-  reason: z.string().optional().meta({ description: 'Why the opening is cancelled' }),
+  reason: z.string().optional().meta({ description: 'Why the channel open was cancelled' }),
   channels: z.array(
     z.object({
       nodeId,
@@ -42,7 +44,9 @@ const opening = z.object({
   ),
   feeSat: sat,
   confirmations: count,
-  expiresAtHeight: blockHeight.optional().meta({ description: 'The node cancels the opening at this block' }),
+  expiresAtHeight: blockHeight
+    .optional()
+    .meta({ description: 'Block height at which the node cancels the channel open' }),
 });
 
 const toSign = opening.extend({ psbt: z.string().meta({ description: 'The PSBT to sign, in base64' }) });
@@ -61,13 +65,14 @@ const TXID = FUNDING_TXID.slice(0, 8);
 
 export const methods = {
   psbtOpen: method({
-    summary: 'Open channels with the coins of an outside wallet',
+    summary: 'Open channels funded by an external wallet, using a PSBT',
     description:
-      "In that wallet, make an unsigned PSBT that pays each channel's capacity to an address of `runnel newaddress`. " +
-      'Its inputs must be native segwit. The node puts the funding outputs in the place of those outputs, stores the ' +
-      'signatures of the peers, and only then returns the PSBT for you to sign. Give that to `runnel psbt send`, or ' +
-      `let the wallet broadcast it, within ${SIGNING_BLOCKS} blocks. Never change or replace it: its money would be lost.\n\n` +
-      `Each channel is <node id>=<amount>, as for \`runnel open --many\`. ${payeeRule}`,
+      "In the external wallet, create an unsigned PSBT that pays each channel's capacity to an address from `runnel " +
+      'newaddress`. All inputs must be native segwit. The node replaces those outputs with the funding outputs, ' +
+      `stores the peers' commitment signatures, and then returns the PSBT for you to sign. Within ${SIGNING_BLOCKS} ` +
+      'blocks, pass the signed PSBT to `runnel psbt send`, or broadcast it from the wallet. Never modify the ' +
+      'transaction or replace it by RBF: the funds would be lost.\n\n' +
+      `Give each channel as <node id>=<amount>, as for \`runnel open --many\`. ${payeeRule}`,
     http: { method: 'POST', path: '/v1/psbts', bodyLimitBytes: MAX_PSBT_BYTES, onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
@@ -85,8 +90,8 @@ export const methods = {
     example: { input: { psbt: PSBT, channels: [{ nodeId: BOB, amountSat: '1000000' }] }, output: exampleToSign },
   }),
   psbtSend: method({
-    summary: 'Broadcast the signed funding of `psbt open`',
-    description: 'The node refuses any other transaction than the one for which the peers have signed.',
+    summary: 'Broadcast the signed funding transaction from `psbt open`',
+    description: 'The node accepts only the exact transaction for which the peers have signed commitments.',
     http: {
       method: 'POST',
       path: '/v1/psbts/send',
@@ -97,13 +102,13 @@ export const methods = {
     needs: 'all',
     input: z.strictObject({ psbt: psbtText.meta({ description: `Signed PSBT or transaction ${FORMS}` }) }),
     output: opening.extend({
-      warning: z.string().optional().meta({ description: 'Present if the chain did not answer' }),
+      warning: z.string().optional().meta({ description: 'Present if the chain backend did not respond' }),
     }),
     cli: { verb: 'psbt send', args: ['psbt'], example: 'runnel psbt send signed.psbt' },
     example: { input: { psbt: PSBT }, output: { ...example, state: 'published' } },
   }),
   psbtList: method({
-    summary: 'List the openings by PSBT that are not final yet',
+    summary: 'List the pending PSBT channel opens',
     http: { method: 'GET', path: '/v1/psbts' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -112,7 +117,7 @@ export const methods = {
     example: { input: {}, output: { openings: [{ ...example, expiresAtHeight: 1_111 }] } },
   }),
   psbtShow: method({
-    summary: 'Show again the PSBT that waits for your signature',
+    summary: 'Show the unsigned PSBT of a pending channel open',
     http: { method: 'GET', path: '/v1/psbts/{txid}' },
     // The PSBT shows coins and keys of the outside wallet.
     needs: 'all',
@@ -122,10 +127,10 @@ export const methods = {
     example: { input: { txid: TXID }, output: exampleToSign },
   }),
   psbtCancel: method({
-    summary: 'Give up an opening by PSBT that is not broadcast',
+    summary: 'Cancel a PSBT channel open that has not been broadcast',
     description:
-      'The node closes the channels, but keeps their commitments: if the transaction confirms after all, the money ' +
-      'comes back by a force close. It forgets them once one of the coins is spent otherwise.',
+      'The node closes the channels but keeps their commitments. If the funding transaction confirms anyway, a force ' +
+      'close recovers the funds. The node forgets the channels once a funding input is double-spent.',
     http: { method: 'DELETE', path: '/v1/psbts/{txid}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({ txid: txidRef }),
@@ -134,8 +139,9 @@ export const methods = {
     example: { input: { txid: TXID }, output: { ...example, state: 'cancelled', reason: 'its owner gave it up' } },
   }),
   cold: method({
-    summary: 'Show what is hot, what went to cold storage, and what the next move waits for',
-    description: 'The table [cold] of runneld.toml names cold storage, and has the rule by which the node moves money.',
+    summary: 'Show hot funds, funds moved to cold storage, and the status of the next transfer',
+    description:
+      'The [cold] table of runneld.toml sets the cold storage descriptor and the rule for automatic transfers.',
     http: { method: 'GET', path: '/v1/cold' },
     needs: ['read'],
     input: z.strictObject({}),
@@ -144,16 +150,18 @@ export const methods = {
         .object({ address: z.string(), index: count })
         .optional()
         .meta({ description: 'The next address of cold storage; absent without a descriptor' }),
-      walletSat: sat.meta({ description: 'Hot in the wallet, with the moves to cold storage that wait for a block' }),
+      walletSat: sat.meta({ description: 'Hot funds in the wallet, including unconfirmed transfers to cold storage' }),
       channelsSat: sat.meta({
-        description: 'Hot in open channels, with the splices out to others that wait for a block',
+        description: 'Hot funds in open channels, including unconfirmed splices out to external addresses',
       }),
-      movedSat: sat.meta({ description: 'What blocks have paid to the cold addresses that this node has used' }),
+      movedSat: sat.meta({ description: 'Confirmed total paid to the cold storage addresses that this node has used' }),
       rule: z.object({ keepHotSat: sat, keepWalletSat: sat, minMoveSat: sat, maxFeeratePerKw: count }).optional(),
       moves: z
         .array(z.object({ txid, channelId: channelId.optional(), amountSat: sat, feeratePerKw: count }))
-        .meta({ description: 'Withdrawals and splices to cold storage that wait for a block' }),
-      waitsFor: z.array(z.string()).meta({ description: 'What the rule waits for, for people' }),
+        .meta({ description: 'Unconfirmed withdrawals and splices to cold storage' }),
+      waitsFor: z
+        .array(z.string())
+        .meta({ description: 'Human-readable conditions that the next transfer is waiting for' }),
     }),
     cli: { args: [], example: 'runnel cold' },
     example: {
@@ -174,5 +182,6 @@ export const methods = {
 export const alarms = {
   /** More than the owner wants has been hot for days. */
   cold_waiting:
-    'see in `runnel cold` what the rule waits for; raise cold.max_feerate or cold.keep_hot_sat, or close a channel that cannot be spliced',
+    '`runnel cold` shows why the transfer is delayed; raise cold.max_feerate or cold.keep_hot_sat, or close a ' +
+    'channel that cannot be spliced',
 };

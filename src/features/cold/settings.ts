@@ -30,25 +30,26 @@ const cold = z
     descriptor: z
       .string({ error: 'expected a descriptor in quotes' })
       .optional()
-      .describe('Watch-only descriptor, wpkh, tr or multisig in wsh, to which closes, sweeps and penalties pay'),
+      .describe(
+        'Watch-only descriptor (wpkh, tr, or multisig in wsh) that receives the funds from closes, sweeps and ' +
+          'penalties',
+      ),
     keepHotSat: amount(0n, MAX_SATOSHIS)
       .optional()
-      .describe('Most to keep in the wallet and in open channels, in sat; the node moves the rest (default: no limit)'),
+      .describe(
+        'Maximum to keep in the wallet and open channels, in sat; the rest moves to cold storage (default: no limit)',
+      ),
     maxFeerate: z
       .string(wrongFeerate)
       .refine((text) => /[a-z]/i.test(text) && feerateProblem(parseFeerate(text) ?? 0) === undefined, wrongFeerate)
       .default('5sat/vB')
-      .describe('Highest feerate of such a move'),
-    minMoveSat: amount(10_000n, MAX_SATOSHIS).default(100_000n).describe('Smallest move, in sat'),
+      .describe('Highest feerate for a transfer to cold storage'),
+    minMoveSat: amount(10_000n, MAX_SATOSHIS).default(100_000n).describe('Smallest transfer to cold storage, in sat'),
     keepWalletSat: amount(0n, MAX_SATOSHIS)
       .default(100_000n)
-      .describe('Moves leave this much in the wallet, or the fee reserve if that is more, in sat'),
-    gapLimit: integer(1, 1_000)
-      .default(20)
-      .describe('Unused addresses in a row that the wallet which watches the descriptor looks at'),
-    firstIndex: integer(0, 1_000_000)
-      .default(0)
-      .describe("Index of the descriptor's first address that has never been paid"),
+      .describe('Minimum that transfers leave in the wallet, in sat; they also never spend the fee reserve'),
+    gapLimit: integer(1, 1_000).default(20).describe('Address gap limit of the wallet that watches the descriptor'),
+    firstIndex: integer(0, 1_000_000).default(0).describe("Index of the descriptor's first unused address"),
   })
   .describe('Cold storage');
 

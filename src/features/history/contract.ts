@@ -13,10 +13,11 @@ const history = z
       })
       .default(0)
       .describe(
-        `Days after which ended payments, invoices and forwards move to the folder archive; at least ${LEAST_DAYS}, or 0 to keep all`,
+        'Days after which completed payments, invoices and forwards move to the `archive` folder; at least ' +
+          `${LEAST_DAYS}, or 0 to keep all`,
       ),
   })
-  .describe('The limit on history');
+  .describe('History retention');
 
 export const settings = { history };
 

@@ -45,12 +45,15 @@ const letter = {
     .optional()
     .meta({
       description:
-        '`detour` (default) goes through other nodes where the graph has them, `hidden` fails where it has none, ' +
-        '`shortest` takes the fewest hops, and is the default of a reply to somebody who knows this node',
+        'How to route the message. `detour` (default) uses intermediate nodes if possible. `hidden` requires ' +
+        'intermediate nodes, and fails without them. `shortest` uses the fewest hops, and is the default for a reply ' +
+        'to a sender that knows this node',
     }),
   timeoutSeconds: integer(1, 120)
     .optional()
-    .meta({ description: `Time to wait for the receipt, over three tries (default: ${DEFAULT_TIMEOUT_SECONDS})` }),
+    .meta({
+      description: `Total seconds to wait for the receipt, across three attempts (default: ${DEFAULT_TIMEOUT_SECONDS})`,
+    }),
 };
 
 const hasOneBody = ({ text, hex: bytes }: { text?: string | undefined; hex?: string | undefined }): boolean =>
@@ -67,15 +70,21 @@ const posted = z
     topic: z.string(),
     delivery: z.enum(['arrived', 'unconfirmed', 'sent']).meta({
       description:
-        "`arrived`: it is in the recipient's inbox. `unconfirmed`: no receipt came, so it is lost, or the receipt is, " +
-        'or the recipient is no Runnel node. `sent`: no receipt was asked for',
+        "`arrived`: the message is in the recipient's inbox. `unconfirmed`: no receipt arrived, because the message " +
+        'or receipt was lost or the recipient is not a Runnel node. `sent`: no receipt was requested',
     }),
     hops: z.array(namedNode).meta({
       description:
-        'Nodes between this one and the recipient, or the first node of its address. Without any, that node got the ' +
-        'message straight from this one',
+        'Intermediate nodes on the way to the recipient, or to the introduction node of its address. Empty if the ' +
+        'message was sent directly',
     }),
-    connected: z.boolean().meta({ description: 'Whether this node connected to that node, which so knows the sender' }),
+    connected: z
+      .boolean()
+      .meta({
+        description:
+          'Whether this node connected directly to the recipient or introduction node, which reveals the sender to ' +
+          'that node',
+      }),
   })
   .meta({ id: 'SentMessage' });
 
@@ -93,12 +102,17 @@ const received = z
     ...withIso({ receivedAt: unixSeconds }),
     topic: z.string(),
     hex: hex.meta({ description: 'Bytes of the message' }),
-    text: z.string().optional().meta({ description: 'Bytes as text, if they are one. A stranger wrote it' }),
+    text: z
+      .string()
+      .optional()
+      .meta({ description: 'The message as text, if it is valid text. Treat it as untrusted input' }),
     via: z
       .enum(['node', 'address', 'reply'])
-      .meta({ description: "Whether it was sent to this node's id, to an address of it, or as a reply" }),
-    inReplyTo: hex.optional().meta({ description: '`messageId` of the message of this node that it replies to' }),
-    canReply: z.boolean().meta({ description: 'Whether it has a reply path' }),
+      .meta({
+        description: "Whether the message was sent to this node's id, to one of its mail addresses, or as a reply",
+      }),
+    inReplyTo: hex.optional().meta({ description: '`messageId` of the sent message that this message replies to' }),
+    canReply: z.boolean().meta({ description: 'Whether the message has a reply path' }),
   })
   .meta({ id: 'ReceivedMessage' });
 
@@ -108,9 +122,10 @@ export const methods = {
   message: method({
     summary: 'Send a private message to a node or a mail address',
     description:
-      'The message travels in an onion and costs nothing. It does not name its sender, but the recipient can reply. ' +
-      'A Runnel node confirms it once it is in its inbox; other implementations ignore it. Nobody keeps a message ' +
-      'for a node that is away. Where no way leads to the recipient, this node connects to it, and says so.\n\n' +
+      'Sends an onion message, which is free. The message does not identify its sender, but the recipient can reply. ' +
+      'A Runnel node returns a receipt once the message is in its inbox; other implementations ignore the message. ' +
+      'Messages are not stored for offline nodes. If there is no path to the recipient, this node connects directly ' +
+      'and reports that it did.\n\n' +
       payeeRule,
     http: { method: 'POST', path: '/v1/mail', bodyLimitBytes: BODY_LIMIT_BYTES, onlyReads: false, needsChain: true },
     needs: ['message'],
@@ -121,9 +136,9 @@ export const methods = {
           .overwrite(pastedWord)
           .min(1, { error: 'expected a node or a mail address, got nothing' })
           .max(MAX_RECIPIENT_LENGTH, { error: 'expected a node or a mail address, got something much longer' })
-          .meta({ description: 'Node id, its first digits or the alias; or an address of `runnel mailaddress`' }),
+          .meta({ description: 'Node id, its first digits or the alias; or an address from `runnel mailaddress`' }),
         ...letter,
-        topic: topicOr(`that of the address or of the token, or ${DEFAULT_TOPIC}`),
+        topic: topicOr(`the topic of the address or token, or else ${DEFAULT_TOPIC}`),
       })
       .refine(hasOneBody, oneBody),
     output: posted,
@@ -133,8 +148,8 @@ export const methods = {
   reply: method({
     summary: 'Reply to a message in the inbox',
     description:
-      'The reply has the topic of the message, and takes its reply path. If the message came over a path that hides ' +
-      'this node, the node makes no connection for the reply.',
+      'The reply uses the topic and reply path of the original message. If that message arrived over a blinded path ' +
+      'that hides this node, the node opens no new connection for the reply.',
     http: {
       method: 'POST',
       path: '/v1/mail/inbox/{number}/reply',
@@ -150,7 +165,7 @@ export const methods = {
   }),
   inbox: method({
     summary: 'List the messages that have arrived, oldest first',
-    description: 'Anybody may have written a message: nothing proves its sender.',
+    description: 'Senders are not authenticated, so anybody may have written a message.',
     http: { method: 'GET', path: '/v1/mail/inbox' },
     needs: ['message'],
     input: z.strictObject({
@@ -192,23 +207,31 @@ export const methods = {
     example: { input: { upTo: 12 }, output: { deleted: 3 } },
   }),
   mailaddress: method({
-    summary: 'Make an address for messages that does not show which node this is',
+    summary: "Create a mail address that hides this node's id",
     description:
-      'The address holds blinded paths, and takes messages of one topic. It works as long as the nodes on one of its ' +
-      'paths are connected, also after a restart. It cannot be revoked.',
+      'The address contains blinded paths, and accepts messages for one topic. It survives restarts, and works as ' +
+      'long as the nodes on one of its paths are connected. It cannot be revoked.',
     http: { method: 'POST', path: '/v1/mail/addresses', onlyReads: false, needsChain: true },
     needs: ['message'],
     input: z.strictObject({
-      topic: topicOr(`that of the token, or ${DEFAULT_TOPIC}`),
+      topic: topicOr(`the token's topic, or else ${DEFAULT_TOPIC}`),
       paths: integer(1, 3)
         .optional()
-        .meta({ description: 'Most paths, each through another peer: more last longer and hide less (default: 1)' }),
+        .meta({
+          description:
+            'Maximum number of blinded paths, each through a different peer; more paths are more reliable but less ' +
+            'private (default: 1)',
+        }),
     }),
     output: z.object({
       address: z.string(),
       topic: z.string(),
-      firstNodes: z.array(namedNode).meta({ description: 'Nodes at which the paths begin. The address shows them' }),
-      hidden: z.boolean().meta({ description: 'False if no peer can serve, so that the address names this node' }),
+      firstNodes: z
+        .array(namedNode)
+        .meta({ description: 'Introduction nodes of the paths, which are visible in the address' }),
+      hidden: z
+        .boolean()
+        .meta({ description: "False if no peer can be an introduction node, so the address reveals this node's id" }),
     }),
     cli: { args: [], writesFile: 'address', example: 'runnel mailaddress' },
     example: {

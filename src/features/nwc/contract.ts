@@ -26,12 +26,12 @@ export const relayUrl = z
 const connection = token
   .omit({ topics: true })
   .extend({
-    walletPubkey: hash32.meta({ description: 'Nostr key under which the node answers this connection' }),
+    walletPubkey: hash32.meta({ description: 'Nostr public key that the node uses for this connection' }),
     relays: z.array(
       z.object({
         url: z.string(),
         connected: z.boolean().meta({ description: 'Whether the app can reach the node through this relay now' }),
-        problem: z.string().optional().meta({ description: 'What went wrong last. It may quote the relay' }),
+        problem: z.string().optional().meta({ description: 'Latest error, which may quote the relay' }),
       }),
     ),
   })
@@ -52,10 +52,11 @@ export const methods = {
   createnwc: method({
     summary: 'Connect a wallet app by Nostr Wallet Connect',
     description:
-      'The app scans the QR code, or takes the text. Both are shown only once, and whoever has them can spend the ' +
-      'budget. Without a budget the app can only receive. It sees only its own transactions, unless it may `read`.\n\n' +
-      'Node and app meet at a Nostr relay, so the node needs no open port. The connection is made only if one of ' +
-      'its relays works.',
+      'Scan the QR code with the app, or paste the connection URI. Both are shown only once, and anyone who has them ' +
+      'can spend the budget. Without a budget, the app can only receive. The app sees only its own transactions, ' +
+      'unless it has the `read` permission.\n\n' +
+      'The node and the app communicate through a Nostr relay, so the node needs no open port. The command fails ' +
+      'unless at least one relay works.',
     http: { method: 'POST', path: '/v1/nwc', onlyReads: false, needsChain: true },
     notInPlayground: 'reach Nostr relays',
     needs: 'all',
@@ -64,7 +65,7 @@ export const methods = {
         name: tokenName.optional().meta({
           description: 'Name by which to revoke the connection, such as `phone` (default: nwc and its number)',
         }),
-        budgetSat: sat.optional().meta({ description: 'Most that the app may spend in the period, fees included' }),
+        budgetSat: sat.optional().meta({ description: 'Maximum that the app may spend in the period, fees included' }),
         per: period.optional().meta({ description: 'Period of the budget (default: total)' }),
         can: z
           .array(z.enum(['read', 'invoice', 'pay']))
@@ -72,27 +73,27 @@ export const methods = {
           .optional()
           .meta({
             description:
-              'Rights, with commas between them: read, invoice, pay (default: invoice, and pay with a budget)',
+              'Permissions, separated by commas: read, invoice, pay (default: invoice, plus pay if a budget is set)',
           }),
         relays: z
           .array(relayUrl)
           .min(1)
           .max(MAX_NWC_RELAYS, { error: `expected at most ${MAX_NWC_RELAYS} relays` })
           .optional()
-          .meta({ description: 'Nostr relays, with commas between them (default: the setting nwc.relays)' }),
+          .meta({ description: 'Nostr relays, separated by commas (default: the setting nwc.relays)' }),
         expirySeconds: integer(1, 3_153_600_000)
           .optional()
           .meta({ description: 'Time until the connection expires, such as 30d, 12h or seconds (default: never)' }),
       })
       .refine(({ can, budgetSat }) => can === undefined || can.includes('pay') === (budgetSat !== undefined), {
-        error: 'needed for a connection that may pay, and only for that',
+        error: 'required with the `pay` permission, and not allowed without it',
         path: ['budgetSat'],
       })
       .refine(({ budgetSat, per }) => per === undefined || budgetSat !== undefined, {
         error: 'expected together with a budget',
         path: ['per'],
       }),
-    output: connection.extend({ uri: z.string().meta({ description: 'The text for the app: keep it secret' }) }),
+    output: connection.extend({ uri: z.string().meta({ description: 'Connection URI for the app: keep it secret' }) }),
     cli: {
       args: ['name'],
       verb: 'nwc create',
@@ -125,7 +126,7 @@ export const methods = {
   }),
   revokenwc: method({
     summary: 'Revoke the connection of a wallet app at once',
-    description: 'Payments that it began go on.',
+    description: 'Payments that are already in flight continue.',
     http: { method: 'DELETE', path: '/v1/nwc/{connection}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({
@@ -142,10 +143,14 @@ export const settings = {
     .strictObject({
       relays: list(relayUrl, MAX_NWC_RELAYS, 'wss://relay.example.com')
         .default([])
-        .describe('Nostr relays for new connections of wallet apps; none is dialled before there is a connection'),
+        .describe(
+          'Default Nostr relays for new wallet connections; the node contacts no relay until you create a connection',
+        ),
       clockAheadSeconds: wholeNumber(0, 4_000_000_000)
         .default(0)
-        .describe("For test clusters: seconds by which a warp has set this node's clock ahead of the apps' clocks"),
+        .describe(
+          "For test clusters: seconds by which a time warp has set this node's clock ahead of the apps' clocks",
+        ),
     })
     .describe('Wallet apps (Nostr Wallet Connect)'),
 };

@@ -20,14 +20,16 @@ const sale = z
     priceMsat: msat,
     paid: z.boolean(),
     chainFeesSat: sat.meta({
-      description: 'Fees of the funding and of the close; until a block holds that, of a cooperative close by estimate',
+      description:
+        'On-chain fees of the open and the close. Until the close confirms, this uses the estimated fee of a ' +
+        'cooperative close',
     }),
-    lostSat: sat.meta({ description: 'Our money that the close gave to the miners as dust, or to the buyer' }),
+    lostSat: sat.meta({ description: 'Our funds that were lost in the close, either as dust or to the buyer' }),
     routingFeesMsat: msat.meta({ description: 'Fees of the forwards to the buyer over this channel' }),
     leaseBlocks: count,
     leaseBlocksLeft: count,
     ...withIso({ createdAt: unixSeconds }),
-    problem: z.string().optional().meta({ description: 'Why the sale came to nothing' }),
+    problem: z.string().optional().meta({ description: 'Why the sale failed' }),
   })
   .meta({ id: 'LiquiditySale' });
 
@@ -45,16 +47,21 @@ export const methods = {
       capitalInUseSat: sat.meta({ description: 'Capacity of the sold channels that are not closed' }),
       unpaidBudgetSat: sat,
       unpaidBudgetUsedSat: sat.meta({
-        description: 'Losses of the last 24 hours, and what unpaid openings and dust in flight may cost',
+        description:
+          'Losses of the last 24 hours, plus possible losses from unpaid channel opens and dust HTLCs in flight',
       }),
       pricesMsat: msat.meta({ description: 'Sum of the prices that buyers have paid' }),
       routingFeesMsat: msat,
       chainFeesSat: sat,
       lostSat: sat,
-      yieldPercent: z.number().optional().meta({
-        description:
-          'Income in a year as a percentage of the capital in use; an open channel counts for its whole lease',
-      }),
+      yieldPercent: z
+        .number()
+        .optional()
+        .meta({
+          description:
+            "Annualized income as a percentage of the capital in use; an open channel's capital counts as used for its " +
+            'whole lease',
+        }),
       total: count,
       sales: z.array(sale),
     }),
@@ -99,5 +106,6 @@ export const methods = {
 export const alarms = {
   /** This provider turns buyers away, for lack of coins, or because of unpaid channels or losses. */
   sale_refused:
-    '`runnel liquidity sales` shows what is in use: send coins to the wallet, raise provider.unpaid_budget_sat, or wait until the unpaid channels are closed',
+    '`runnel liquidity sales` shows the capital and budget in use: send funds to the wallet, raise ' +
+    'provider.unpaid_budget_sat, or wait until the unpaid channels are closed',
 };

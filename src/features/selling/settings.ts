@@ -10,9 +10,11 @@ const provider = z
   .strictObject({
     capitalSat: sat
       .default(0n)
-      .describe('Total capacity of the channels that the node offers to sell, in sat; with 0 it sells none'),
-    feeBaseSat: sat.default(500n).describe('Price of each channel beyond its on-chain fees, in sat'),
-    feePpm: integer(0, 200_000).default(3_000).describe("Price for each million sat of a channel's capacity, in sat"),
+      .describe('Total capacity of the channels that the node offers to sell, in sat; 0 disables selling'),
+    feeBaseSat: sat.default(500n).describe('Base price of a channel, on top of its on-chain fees, in sat'),
+    feePpm: integer(0, 200_000)
+      .default(3_000)
+      .describe('Proportional price of a channel, in millionths of its capacity'),
     minChannelSat: capacity.default(100_000n).describe('Smallest channel that can be ordered, in sat'),
     maxChannelSat: capacity.default(10_000_000n).describe('Largest channel on sale, in sat'),
     jitChannelSat: capacity
@@ -24,11 +26,12 @@ const provider = z
     unpaidBudgetSat: sat
       .default(100_000n)
       .describe(
-        'What the node may lose in any 24 hours on unpaid channels, or on dust and force closes of sold ones, in sat; both together can cost half as much again',
+        'Limit on losses in any 24 hours, in sat. It applies to unpaid channels, and to dust and force closes of ' +
+          'sold channels. Both kinds together can reach 1.5 times the limit',
       ),
     batchSeconds: integer(0, 300)
       .default(5)
-      .describe('Seconds for which a paid order waits for others that can share its funding transaction'),
+      .describe('Seconds that a paid order waits to be batched with other orders in one funding transaction'),
   })
   .describe('Selling inbound liquidity');
 

@@ -16,7 +16,7 @@ const updates = integer(1, 100_000_000).optional();
 const days = integer(1, 3_650).optional();
 const priceMsat = msat
   .optional()
-  .meta({ description: 'Price that the guest must pay first, by an invoice of this node; 0 is free' });
+  .meta({ description: 'Price that the client must pay in advance, through an invoice from this node; 0 is free' });
 const offerFlags = { updates: '--updates <n>', days: '--days <n>', priceMsat: '--price <sat>' };
 
 const allowance = z.object({
@@ -24,7 +24,8 @@ const allowance = z.object({
   days: count,
   status: z.enum(['free', 'paid', 'open', 'void']).meta({
     description:
-      'It counts if `free` or `paid`. `open`: its invoice can be paid. `void`: that has expired or was canceled',
+      'The allowance is active if it is `free` or `paid`. `open`: its invoice is unpaid. `void`: its invoice has ' +
+      'expired or was canceled',
   }),
   priceMsat: msat.optional(),
   invoice: z.string().optional(),
@@ -32,25 +33,31 @@ const allowance = z.object({
 
 const account = z.object({
   standing: z.enum(['unpaid', 'active', 'grace', 'lapsed']).meta({
-    description: 'Only `active` gets new sessions. In `grace` the days are over; once `lapsed`, the states are deleted',
+    description:
+      'Only an `active` client can create sessions. `grace`: the service period has expired, but the states are ' +
+      'still stored. `lapsed`: the states are deleted',
   }),
-  quotaUpdates: count.meta({ description: 'States that the sessions may hold together' }),
-  grantedUpdates: count.meta({ description: 'States that the sessions have room for; this counts against the quota' }),
-  storedUpdates: count.meta({ description: 'States that the tower holds' }),
+  quotaUpdates: count.meta({ description: 'Quota: the maximum number of channel states across all sessions' }),
+  grantedUpdates: count.meta({ description: 'Number of states allocated to sessions, which counts against the quota' }),
+  storedUpdates: count.meta({ description: 'Number of states that the tower stores' }),
   numSessions: count,
   ...withIso({ untilMs: unixMs.optional(), heardAtMs: unixMs.optional() }),
-  lapseHeight: blockHeight.optional().meta({ description: 'Block at which the grace ends' }),
-  allowances: z.array(allowance).meta({ description: 'The invitation itself and its renewals, oldest first' }),
+  lapseHeight: blockHeight.optional().meta({ description: 'Block height at which the grace period ends' }),
+  allowances: z.array(allowance).meta({ description: 'The initial allowance and its renewals, oldest first' }),
 });
 
 const invitation = z
   .object({
     name: z.string(),
-    own: z.boolean().meta({ description: "Whether it is for nodes of the tower's owner" }),
-    address: z.string().meta({ description: 'Whoever has this address can use the tower: keep it from others' }),
-    otherAddresses: z.array(z.string()).meta({ description: "The same at the machine's other IP addresses" }),
+    own: z.boolean().meta({ description: "Whether the tower URI is for the operator's own nodes" }),
+    address: z.string().meta({ description: 'Tower URI. Anyone who has it can use the tower, so keep it secret' }),
+    otherAddresses: z
+      .array(z.string())
+      .meta({ description: "The tower URI for each of the machine's other IP addresses" }),
     ...withIso({ createdAtMs: unixMs }),
-    account: account.optional().meta({ description: 'What the guests may use and have used; absent for own nodes' }),
+    account: account
+      .optional()
+      .meta({ description: 'Quota and usage of a third-party client; absent for your own nodes' }),
   })
   .meta({ id: 'TowerInvitation' });
 
@@ -65,11 +72,11 @@ const ownNode = z.object({
 
 const breach = z
   .object({
-    victim: z.string().meta({ description: 'Alias of the node that was cheated, or the name of its invitation' }),
+    victim: z.string().meta({ description: 'Alias of the node that was cheated, or the name of its tower URI' }),
     state: z.enum(['punishing', 'punished', 'missed']),
     txid: txid.meta({ description: 'The revoked commitment' }),
     blockHeight,
-    amountSat: sat.meta({ description: 'What the cheater would get' }),
+    amountSat: sat.meta({ description: 'Amount that the cheater would receive without a penalty' }),
     penaltyTxids: z.array(txid),
   })
   .meta({ id: 'TowerBreach' });
@@ -103,25 +110,26 @@ const exampleGuestInvitation = {
 
 export const methods = {
   towerinvite: method({
-    summary: 'Make an address at which a node can use this tower',
+    summary: 'Create a tower URI with which a client can use this watchtower',
     description:
-      'With `--own` the address is for your own nodes, any number of them. Asking again for the same name shows the ' +
-      'same address. Without `--own` it is for a guest, which may be a Runnel node or an lnd. With a price, the second ' +
-      'line is the invoice, and the days count from its payment.',
+      'With `--own`, any number of your own nodes can use the URI, and repeating the command with the same name ' +
+      'shows the same URI. Without `--own`, the URI is for a third-party client, which may run Runnel or lnd. If you ' +
+      'set a price, the command prints an invoice on the second line, and the service period starts when the invoice ' +
+      'is paid.',
     http: { method: 'POST', path: '/v1/tower/invitations', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
       name: towerName
         .optional()
-        .meta({ description: 'Name of the invitation (default: `own`, or `guest` and a number)' }),
+        .meta({ description: 'Name of the tower URI (default: `own`, or `guest` and a number)' }),
       own: z
         .boolean()
         .optional()
-        .meta({ description: 'It is for your own nodes, which hand over their revocation keys' }),
+        .meta({ description: 'Create the URI for your own nodes, which give the tower their revocation keys' }),
       updates: updates.meta({
-        description: `Channel states that the guest may store (default: ${DEFAULT_GUEST_UPDATES})`,
+        description: `Channel states that the client may store (default: ${DEFAULT_GUEST_UPDATES})`,
       }),
-      days: days.meta({ description: `Days for which the guest is served (default: ${DEFAULT_GUEST_DAYS})` }),
+      days: days.meta({ description: `Days for which the client is served (default: ${DEFAULT_GUEST_DAYS})` }),
       priceMsat,
     }),
     output: invitation,
@@ -129,16 +137,16 @@ export const methods = {
     example: { input: { own: true }, output: exampleInvitation },
   }),
   towerrenew: method({
-    summary: "Give a guest's invitation more states or days, at the same address",
+    summary: "Add states or days to a watchtower client's quota, keeping its URI",
     description:
-      'Without `--updates` and `--days` it adds as much as the invitation gave at first, at that price unless ' +
-      'another is given. With a price it counts once its invoice is paid.',
+      'Without `--updates` and `--days`, the renewal adds the original number of states and days, at the original ' +
+      'price unless you set another. A renewal with a price takes effect once its invoice is paid.',
     http: { method: 'POST', path: '/v1/tower/invitations/{name}/renewals', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
-      name: towerName.meta({ description: 'Name of the invitation' }),
+      name: towerName.meta({ description: 'Name of the tower URI' }),
       updates: updates.meta({ description: 'Channel states to add to the quota' }),
-      days: days.meta({ description: 'Days to add to those that are left' }),
+      days: days.meta({ description: 'Days to add to the remaining service period' }),
       priceMsat,
     }),
     output: invitation,
@@ -146,17 +154,17 @@ export const methods = {
     example: { input: { name: 'carol', days: 30 }, output: exampleGuestInvitation },
   }),
   towerguests: method({
-    summary: 'Show who uses this tower, and the cheaters that it punishes',
+    summary: "Show this watchtower's clients, and the breaches that it is handling",
     http: { method: 'GET', path: '/v1/tower' },
     needs: 'all',
     input: z.strictObject({}),
     output: z.object({
       listen: z.string().meta({ description: 'Where the tower listens, as host:port' }),
-      blockHeight: blockHeight.meta({ description: 'The last block that the tower has looked at' }),
+      blockHeight: blockHeight.meta({ description: 'The last block that the tower has scanned' }),
       sync: sync.optional(),
       invitations: z.array(invitation),
       ownNodes: z.array(ownNode),
-      breaches: z.array(breach).meta({ description: 'Revoked commitments that the tower still follows' }),
+      breaches: z.array(breach).meta({ description: 'Breaches that the tower is still tracking' }),
       alarms: z.array(alarm).meta({ description: 'All alarms of the daemon' }),
     }),
     cli: { args: [], verb: 'tower guests', example: 'runnel tower guests' },
@@ -182,15 +190,12 @@ export const methods = {
     },
   }),
   toweruninvite: method({
-    summary: 'Withdraw an invitation, and delete all that its nodes have left at this tower',
+    summary: "Revoke a tower URI, and delete its clients' data",
     http: { method: 'DELETE', path: '/v1/tower/invitations/{name}', onlyReads: false, needsChain: true },
     needs: 'all',
     input: z.strictObject({
-      name: towerName.meta({ description: 'Name of the invitation' }),
-      force: z
-        .boolean()
-        .optional()
-        .meta({ description: 'Withdraw it even if that gives up a penalty which is under way' }),
+      name: towerName.meta({ description: 'Name of the tower URI' }),
+      force: z.boolean().optional().meta({ description: 'Revoke the URI even if this abandons a penalty in progress' }),
     }),
     output: z.object({ name: z.string() }),
     cli: { args: ['name'], verb: 'tower uninvite', example: 'runnel tower uninvite carol' },

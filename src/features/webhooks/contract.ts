@@ -30,9 +30,11 @@ const webhook = z
     types: z
       .array(feedType)
       .optional()
-      .meta({ description: 'Absent if it gets all types but order.expired and channel.lost' }),
+      .meta({ description: 'Absent if the webhook receives all types except order.expired and channel.lost' }),
     delivered: count.meta({ description: 'Number of events that the receiver has acknowledged' }),
-    waiting: count.meta({ description: 'Number of events that wait; of those not tried yet, the next 100,000 count' }),
+    waiting: count.meta({
+      description: 'Number of undelivered events. At most 100,000 events that were never attempted are counted',
+    }),
     lastError: z.string().optional().meta({ description: 'Latest failure; absent once no event waits for a retry' }),
     ...withIso({
       createdAt: unixSeconds,
@@ -54,10 +56,10 @@ const exampleWebhook = {
 
 export const methods = {
   createwebhook: method({
-    summary: 'Have events about money posted to a URL',
+    summary: 'Create a webhook, which posts payment and other money events to a URL',
     description:
-      'Each event from now on is signed by the Standard Webhooks scheme, and repeated until the receiver answers with ' +
-      'a status of 2xx. A second call with the same URL sets the types, and gives the same secret.',
+      'Each new event is signed according to Standard Webhooks, and retried until the receiver returns a 2xx status. ' +
+      'Calling again with the same URL updates the event types, and returns the same secret.',
     http: { method: 'POST', path: '/v1/webhooks', onlyReads: false, needsChain: false },
     notInPlayground: 'send webhooks',
     needs: 'all',
@@ -76,7 +78,7 @@ export const methods = {
     },
   }),
   webhooks: method({
-    summary: 'List the webhooks, with what waits and what failed',
+    summary: 'List the webhooks, with their undelivered events and latest errors',
     http: { method: 'GET', path: '/v1/webhooks' },
     needs: 'all',
     input: z.strictObject({}),
@@ -87,23 +89,23 @@ export const methods = {
   testwebhook: method({
     summary: 'Post one signed test event to a webhook',
     description:
-      'Its type is `webhook.test`. It is not repeated, and the call fails unless the receiver acknowledges it.',
+      'The event has the type `webhook.test` and is not retried. The call fails unless the receiver acknowledges it.',
     http: { method: 'POST', path: '/v1/webhooks/{id}/test', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ id }),
-    output: z.object({ status: count.meta({ description: 'HTTP status of the answer' }) }),
+    output: z.object({ status: count.meta({ description: 'HTTP status of the response' }) }),
     cli: { args: ['id'], verb: 'webhook test', example: 'runnel webhook test 1' },
     example: { input: { id: 1 }, output: { status: 204 } },
   }),
   replaywebhook: method({
-    summary: 'Retry the events that wait now, or post earlier ones again',
-    description: 'An event keeps its `webhook-id`, so a receiver can tell that it has seen it.',
+    summary: 'Retry undelivered events now, or resend earlier events',
+    description: 'A resent event keeps its `webhook-id`, so the receiver can detect duplicates.',
     http: { method: 'POST', path: '/v1/webhooks/{id}/replay', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({
       id,
       event: count.optional().meta({ description: 'Post the event with this id again' }),
-      after: count.optional().meta({ description: 'Post all events after this id again, or the whole feed for 0' }),
+      after: count.optional().meta({ description: 'Resend all events after this id; 0 resends the whole event log' }),
     }),
     output: webhook,
     cli: {
@@ -116,7 +118,7 @@ export const methods = {
   }),
   deletewebhook: method({
     summary: 'Delete a webhook',
-    description: 'Events that wait are not posted any more. They stay in the feed.',
+    description: 'Undelivered events are no longer posted, but stay in the event log.',
     http: { method: 'DELETE', path: '/v1/webhooks/{id}', onlyReads: false, needsChain: false },
     needs: 'all',
     input: z.strictObject({ id }),
@@ -129,5 +131,6 @@ export const methods = {
 export const alarms = {
   /** The receiver of a webhook has not acknowledged an event for ten minutes. */
   webhook_failing:
-    'no event is lost: `runnel webhook list` shows the error, and once the receiver works, `runnel webhook replay` posts what waits at once; `runnel webhook delete` ends the attempts',
+    'no event is lost: `runnel webhook list` shows the error; once the receiver works, `runnel webhook replay` posts ' +
+    'the undelivered events at once; `runnel webhook delete` stops the retries',
 };

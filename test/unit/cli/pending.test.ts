@@ -38,7 +38,7 @@ describe('runnel pending', () => {
       '98745',
       'our balance',
       'waits',
-      '142 blocks until its delay ends, at height 251',
+      '142 blocks until its CSV delay ends, at height 251',
     ]);
     expect(cells(stdout, '104x1x0').slice(1, 5)).toEqual(['received 3', '250', '121', '12']);
     expect(cells(stdout, 'ours, not yet')).toEqual(['ours, not yet in the wallet (sat)', '98745']);
@@ -86,10 +86,10 @@ describe('other verbs', () => {
   it('channel shows what is pending of it, and why it closed', async () => {
     await start({ channel: () => Promise.resolve({ ...exampleOutput('channel'), pending: closing }) });
     const { stdout } = await runnel('channel', '103x1x0');
-    expect(stdout).toContain('142 blocks until its delay ends, at height 251');
+    expect(stdout).toContain('142 blocks until its CSV delay ends, at height 251');
     expect(cells(stdout, 'why')).toEqual([
       'why',
-      'ended by us: this node was told to close the channel without its peer',
+      'closed by us: this node was told to close the channel without its peer',
     ]);
   });
 

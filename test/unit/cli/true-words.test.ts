@@ -149,7 +149,7 @@ describe('without an estimate of fees', () => {
     for (const { node } of [alice, bob])
       node.options.chain.feeratePerKw = (blocks) => Promise.reject(new FeeEstimateUnavailableError(blocks));
   };
-  const HINT = 'name a feerate with --feerate';
+  const HINT = 'set a feerate with --feerate';
 
   it('opens, withdraws and closes with --feerate, and asks for it otherwise', async () => {
     await gather();
