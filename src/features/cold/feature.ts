@@ -12,7 +12,7 @@ export const cold = feature({
   create(node, { options, alarms }) {
     const rule = options.cold?.rule;
     const outsideStore = new OutsideStore(node.options.database);
-    const fundings = new OutsideFundings({ ...node, outsideStore });
+    const psbtOpens = new OutsideFundings({ ...node, outsideStore });
     const mover = new ColdMover(
       {
         ...node,
@@ -24,12 +24,12 @@ export const cold = feature({
     );
     return {
       outsideStore,
-      api: coldApi(node, { outsideFundings: fundings, coldMover: mover, rule }),
+      api: coldApi(node, { outsideFundings: psbtOpens, coldMover: mover, rule }),
       slots: { outsideCoins: outsideStore },
-      loaded: () => fundings.load(),
-      channelChanged: (channel) => fundings.changed(channel),
+      loaded: () => psbtOpens.load(),
+      channelChanged: (channel) => psbtOpens.changed(channel),
       chainCurrent() {
-        void fundings.look();
+        void psbtOpens.look();
         mover.look();
       },
     };

@@ -81,10 +81,10 @@ async function connect(address: Multiaddr, openSocket: OpenSocket, signal: Abort
 
 /** Returns an upgrader that patches each connection first, and closes it if the upgrade fails. */
 function mending(upgrader: Upgrader): Upgrader {
-  const mended =
+  const patched =
     <Options, Result>(upgrade: (connection: MultiaddrConnection, options: Options) => Promise<Result>) =>
     async (connection: MultiaddrConnection, options: Options): Promise<Result> => {
-      mend(connection);
+      patch(connection);
       try {
         return await upgrade(connection, options);
       } catch (error) {
@@ -93,12 +93,12 @@ function mending(upgrader: Upgrader): Upgrader {
       }
     };
   return Object.create(upgrader, {
-    upgradeInbound: { value: mended(upgrader.upgradeInbound.bind(upgrader)) },
-    upgradeOutbound: { value: mended(upgrader.upgradeOutbound.bind(upgrader)) },
+    upgradeInbound: { value: patched(upgrader.upgradeInbound.bind(upgrader)) },
+    upgradeOutbound: { value: patched(upgrader.upgradeOutbound.bind(upgrader)) },
   }) as Upgrader;
 }
 
-function mend(connection: MultiaddrConnection): void {
+function patch(connection: MultiaddrConnection): void {
   const inside = connection as unknown as InsideConnection;
   const { websocket } = inside;
   inside.maxMessageSize = MAX_SENT_BYTES;

@@ -48,8 +48,10 @@ export async function closeBooks(
   const mined: Transaction[] = [];
   const tip = await heightOf(room.rpc);
   for (let height = books.height + 1; height <= tip; height++) mined.push(...(await transactionsAt(room.rpc, height)));
-  const fundings = new Map(channels.map(({ fundingOutpoint = '', capacitySat }) => [fundingOutpoint, capacitySat]));
-  const { gainsSat, feesSat, leftSat } = follow(fundings, mined, books.coins, await coinsIn(room));
+  const fundingOutputs = new Map(
+    channels.map(({ fundingOutpoint = '', capacitySat }) => [fundingOutpoint, capacitySat]),
+  );
+  const { gainsSat, feesSat, leftSat } = follow(fundingOutputs, mined, books.coins, await coinsIn(room));
   for (const amountSat of leftSat) check(amountSat < SMALL_SAT, `an output of ${sat(amountSat)} reaches a wallet`);
   for (const [owner, gainSat] of gainsSat) {
     const dueSat = toSatCeil(sumOf(due.filter(([name]) => name === owner).map(([, amountMsat]) => amountMsat)));
@@ -58,7 +60,7 @@ export async function closeBooks(
   const names = [...new Set(due.map(([name]) => name))];
   const gains = listed(names.map((name) => `${name} ${sat(gainsSat.get(name) ?? 0n)}`));
   const [richest = ''] = names.toSorted((a, b) => Number((gainsSat.get(b) ?? 0n) - (gainsSat.get(a) ?? 0n)));
-  const held = `The ${channels.length === 1 ? 'channel' : 'channels'} held ${sat(sumOf([...fundings.values()]))}`;
+  const held = `The ${channels.length === 1 ? 'channel' : 'channels'} held ${sat(sumOf([...fundingOutputs.values()]))}`;
   const left = leftSat.every((amountSat) => amountSat === ANCHOR_SAT) ? 'anchors' : 'left over';
   const shares = [
     ...names.map((owner) => ({ owner, amount: exactSat(gainsSat.get(owner) ?? 0n) })),
@@ -77,12 +79,12 @@ export async function closeBooks(
 
 /** Follows the funding outputs through these transactions, which are in the order of the chain. */
 export function follow(
-  fundings: ReadonlyMap<string, Sat>,
+  fundingOutputs: ReadonlyMap<string, Sat>,
   transactions: readonly Transaction[],
   before: Coins,
   after: Coins,
 ): Account {
-  const unspent = new Map(fundings);
+  const unspent = new Map(fundingOutputs);
   const gainsSat = new Map<string, Sat>();
   const credit = (owner: string, amountSat: Sat): void => {
     gainsSat.set(owner, (gainsSat.get(owner) ?? 0n) + amountSat);

@@ -103,10 +103,10 @@ export class Links {
     await this.#writeDetours();
     // The new connections are made before the change, which may leave no time for a handshake.
     await this.#move(moved, ([a, b]) => !next.isCut(a.name, b.name));
-    const mended = new Set(next.mendedSince(this.list()).map(({ a, b }) => pairKey(a, b)));
+    const restored = new Set(next.mendedSince(this.list()).map(({ a, b }) => pairKey(a, b)));
     this.#plan.restore(next.state);
     this.#proxy.planChanged();
-    return pairs.filter((pair) => this.#partners.has(keyOf(pair)) && mended.has(keyOf(pair)));
+    return pairs.filter((pair) => this.#partners.has(keyOf(pair)) && restored.has(keyOf(pair)));
   }
 
   async #writeDetours(): Promise<void> {

@@ -100,12 +100,12 @@ const P2WSH_LENGTH = 34;
  */
 export async function chainFaults(rpc: ChainRpc, nodes: readonly Holdings[]): Promise<string[]> {
   const known = nodes.filter(({ own }) => own !== undefined);
-  const fundings = known.flatMap(({ channels }) =>
+  const fundingOutputs = known.flatMap(({ channels }) =>
     channels.flatMap(({ nodeId, fundingOutpoint = [] }) =>
       known.some(({ id }) => id === nodeId) ? fundingOutpoint : [],
     ),
   );
-  const unspent = await unspentCoins(rpc, new Set(fundings));
+  const unspent = await unspentCoins(rpc, new Set(fundingOutputs));
   const faults: string[] = [];
   const inWallets = new Set<string>();
   const check = (what: string, outpoint: string, amountSat: Sat): void => {
@@ -131,14 +131,14 @@ export async function chainFaults(rpc: ChainRpc, nodes: readonly Holdings[]): Pr
   return faults;
 }
 
-async function unspentCoins(rpc: ChainRpc, fundings: ReadonlySet<string>): Promise<Map<string, Coin>> {
+async function unspentCoins(rpc: ChainRpc, fundingOutputs: ReadonlySet<string>): Promise<Map<string, Coin>> {
   const coins = new Map<string, Coin>();
   for (const before of range(0, await heightOf(rpc))) {
     for (const transaction of await transactionsAt(rpc, before + 1)) {
       const spent = transaction.ins.map(({ hash, index }) => `${displayHash(hash)}:${index}`);
       const isOwed = spent.some((outpoint) => {
         const coin = coins.get(outpoint);
-        return fundings.has(outpoint) ? isCommitment(transaction) : coin?.isOwed === true && coin.isScript;
+        return fundingOutputs.has(outpoint) ? isCommitment(transaction) : coin?.isOwed === true && coin.isScript;
       });
       for (const outpoint of spent) coins.delete(outpoint);
       const txid = transaction.getId();

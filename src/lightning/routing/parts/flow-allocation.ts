@@ -116,8 +116,8 @@ export class FlowAllocation {
   }
 
   /** Finds the unit that costs most where it is, given all other units. */
-  dearestPlacement(): Placement | undefined {
-    let dearest: Placement | undefined;
+  costliestPlacement(): Placement | undefined {
+    let costliest: Placement | undefined;
     for (const path of this.paths) {
       const last = path.units.at(-1);
       if (last === undefined) continue;
@@ -125,9 +125,9 @@ export class FlowAllocation {
       const carried = pricePathWithin(this.#graph, this.#limits, path.edges, last.amount);
       const unit = { ...last, cost: carried?.cost ?? Infinity };
       this.add({ path, unit });
-      if (dearest === undefined || unit.cost > dearest.unit.cost) dearest = { path, unit };
+      if (costliest === undefined || unit.cost > costliest.unit.cost) costliest = { path, unit };
     }
-    return dearest;
+    return costliest;
   }
 
   #addLoads({ edges }: AllocatedPath, { sent }: Unit, sign: 1 | -1): void {

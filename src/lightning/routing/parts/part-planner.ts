@@ -76,12 +76,12 @@ export class PartPlanner {
     for (;;) {
       const allocation = this.#allocate(paths);
       if (paths.length >= known.length + this.#maxParts + MORE_PATHS) return allocation;
-      const dearest = this.#isWhole(allocation) ? allocation.dearestPlacement() : undefined;
-      if (dearest !== undefined) allocation.removeLast(dearest.path);
+      const costliest = this.#isWhole(allocation) ? allocation.costliestPlacement() : undefined;
+      if (costliest !== undefined) allocation.removeLast(costliest.path);
       const path = this.#findPath(
-        dearest === undefined ? Infinity : dearest.unit.cost - this.#partPrice / (this.#units * SHARE_OF_PATH),
+        costliest === undefined ? Infinity : costliest.unit.cost - this.#partPrice / (this.#units * SHARE_OF_PATH),
       );
-      if (dearest !== undefined) allocation.add(dearest);
+      if (costliest !== undefined) allocation.add(costliest);
       if (path === undefined || paths.some((other) => other.join() === path.join())) return allocation;
       paths.push(path);
     }
@@ -198,11 +198,11 @@ export class PartPlanner {
       allocation.add(placement);
     }
     for (let left = MOVES; left > 0; left--) {
-      const dearest = allocation.dearestPlacement();
-      if (dearest === undefined) break;
-      allocation.removeLast(dearest.path);
-      const better = this.#cheaperPlacement(allocation, dearest.unit.amount, dearest.unit.cost);
-      allocation.add(better ?? dearest);
+      const costliest = allocation.costliestPlacement();
+      if (costliest === undefined) break;
+      allocation.removeLast(costliest.path);
+      const better = this.#cheaperPlacement(allocation, costliest.unit.amount, costliest.unit.cost);
+      allocation.add(better ?? costliest);
       if (better === undefined) break;
     }
     return this.#splitIntoHtlcs(allocation.parts);

@@ -108,7 +108,7 @@ export class NeighbourLosses {
     const ordered = splices.mined.filter(
       ({ mined }) => !mined.transaction.outs.some(({ script }) => owner.isCold(script)),
     );
-    const dearest = ordered.map((each) => holdings.spliceFeeSat(each)).reduce(maxOf, 0n);
+    const costliest = ordered.map((each) => holdings.spliceFeeSat(each)).reduce(maxOf, 0n);
     const agreedSat = maxOf(splices.agreedFeeSat, owner.orderedFeeSat);
     const isFooled = [...peer.splices].some(
       ([txid, { contribution }]) =>
@@ -120,7 +120,7 @@ export class NeighbourLosses {
     const mayWait = peer.commitments[0]?.isZeroFee === true && peer.context.data.toRemoteMsat < 5_000_000n;
     const isStuck = isPlayedOut && peer.splices.size > 0 && !isClosed && splices.lost.length === 0 && !mayWait;
     return [
-      ...(dearest > agreedSat ? [`${VICTIM} paid ${dearest} sat for a splice, and agreed to ${agreedSat}`] : []),
+      ...(costliest > agreedSat ? [`${VICTIM} paid ${costliest} sat for a splice, and agreed to ${agreedSat}`] : []),
       ...(isFooled ? [`${VICTIM}'s wallet marks a UTXO as spent that only ${peer.name} has put into a splice`] : []),
       ...(isForbidden ? [`${VICTIM} signed a splice that his setting forbids, of ${peer.name}`] : []),
       ...(isStuck ? [`${VICTIM} cannot close his channel with ${peer.name}`] : []),

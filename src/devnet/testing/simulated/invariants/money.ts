@@ -31,7 +31,7 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
   const ledger = new Ledger(mesh);
   const { coins } = ledger;
   const ends = allEnds(channels);
-  const fundings = new Set(ends.flatMap((end) => fundingCoins(end, ledger)));
+  const fundingOutputs = new Set(ends.flatMap((end) => fundingCoins(end, ledger)));
   return [
     ...mesh.nodes.flatMap((node) => [
       ...shareFaults(
@@ -48,24 +48,24 @@ export function moneyFaults(mesh: Mesh, channels: Channels): string[] {
       return [
         ...(channel.opener.snapshot.data.dualFunding
           ? dualFundingFaults(channel, first)
-          : fundingFaults(channel.opener, first, fundings)),
+          : fundingFaults(channel.opener, first, fundingOutputs)),
         ...spliceFaults(channel, line),
         ...endingFaults(channel, last.spentBy),
       ];
     }),
-    ...(mesh.allowsHardship ? [] : strayFaults(coins, fundings)),
+    ...(mesh.allowsHardship ? [] : strayFaults(coins, fundingOutputs)),
   ];
 }
 
 /** Where no owner withdraws and no channel fails, wallets pay only for channels, and closes pay only to wallets. */
-function strayFaults(coins: readonly Coin[], fundings: ReadonlySet<Coin | undefined>): string[] {
+function strayFaults(coins: readonly Coin[], fundingOutputs: ReadonlySet<Coin | undefined>): string[] {
   return coins.flatMap((coin) => {
     if (coin.spentBy === undefined) return [];
     const { txid, outputs } = coin.spentBy;
-    if (outputs.some((output) => fundings.has(output))) return [];
+    if (outputs.some((output) => fundingOutputs.has(output))) return [];
     if (coin.owner !== undefined)
       return [`${txid} spends ${coin.amountSat} sat of ${coin.owner.name}, and funds no channel`];
-    const lostSat = fundings.has(coin) ? totalSat(outputs.filter(({ owner }) => owner === undefined)) : 0n;
+    const lostSat = fundingOutputs.has(coin) ? totalSat(outputs.filter(({ owner }) => owner === undefined)) : 0n;
     return lostSat === 0n ? [] : [`${txid} pays ${lostSat} sat of a channel to no wallet`];
   });
 }
@@ -113,11 +113,11 @@ function walletFaults(node: MeshNode, coins: readonly Coin[]): string[] {
 }
 
 /** The opener alone pays for a channel, and gets the change. One transaction may fund several channels. */
-function fundingFaults(opener: ChannelEnd, funding: Coin, fundings: ReadonlySet<Coin | undefined>): string[] {
+function fundingFaults(opener: ChannelEnd, funding: Coin, fundingOutputs: ReadonlySet<Coin | undefined>): string[] {
   const { inputs, outputs, txid } = funding.madeBy;
   const isSound =
     funding.amountSat === onFirstFunding(opener.snapshot.data).fundingSatoshis &&
-    [...inputs, ...outputs].every((coin) => coin.owner === opener.node || fundings.has(coin));
+    [...inputs, ...outputs].every((coin) => coin.owner === opener.node || fundingOutputs.has(coin));
   return isSound ? [] : [`${txid} moves other money than the capacity of ${endName(opener)} and its change`];
 }
 
@@ -209,8 +209,8 @@ function simpleFeeSat(ends: readonly ChannelEnd[], own: ChannelData): bigint {
 
 /** Returns all funding outputs of a channel, oldest first, with undefined for an unconfirmed one. */
 function fundingCoins({ snapshot: { data } }: ChannelEnd, ledger: Ledger): (Coin | undefined)[] {
-  const fundings = [...(data.formerFundings ?? []), data].map(({ funding }) => funding);
-  return fundings.map((funding) => funding && ledger.coin(funding.txid, funding.outputIndex));
+  const fundingOutputs = [...(data.formerFundings ?? []), data].map(({ funding }) => funding);
+  return fundingOutputs.map((funding) => funding && ledger.coin(funding.txid, funding.outputIndex));
 }
 
 /** Each splice spends the previous funding output, and one node alone pays for it. `line` has the funding outputs. */
