@@ -26,7 +26,7 @@ const valid = ['latest', 'current', 'next'] as const satisfies readonly Closing[
 const whenWords = {
   'in it': 'in the transaction itself',
   'one block later': 'one block later',
-  'after the delay': 'after the delay that the peer asked for',
+  'after the delay': 'after `to_self_delay`',
   'after the expiry': 'after its expiry',
 } as const;
 
@@ -47,9 +47,9 @@ export function endingsDocument(): string {
 
 function introduction(): string[] {
   return [
-    '# How a channel ends',
+    '# How a channel closes',
     '',
-    'This page says who gets what in each case. [Closing a channel](../operating/closing.md) has the commands.',
+    'This page says who receives each output, for every kind of close. [Closing a channel](../operating/closing.md) has the commands.',
     '',
     '## On-chain resolution',
     '',
@@ -58,33 +58,39 @@ function introduction(): string[] {
     ...table(
       ['waits for', 'meaning'],
       [
-        ['*N* blocks until its CSV delay ends', 'It is ours. The node fetches it then.'],
+        [
+          '*N* blocks until its CSV delay ends',
+          'The output is ours. The node sweeps it when the CSV delay has passed.',
+        ],
         [
           'HTLC expires at height *H*',
-          'We offered it. The peer can take it with the preimage until then; afterwards it is ours.',
+          'We offered the HTLC. The peer can claim it with the preimage, and we can time it out from that height.',
         ],
         [
           'preimage unknown',
-          "It was offered to us. It is ours if the node learns the preimage, else the peer's from height *H* on.",
+          'We received the HTLC. The node claims it if it learns the preimage. Otherwise the peer can time it out from height *H*.',
         ],
         [
           'our transaction *txid* is unconfirmed',
-          'The node has broadcast it, and raises its fee as a deadline comes closer.',
+          'The node has broadcast the sweep, and bumps its fee as the deadline approaches.',
         ],
-        ['fees to fall', 'It is ours to take, but [too small](../operating/closing.md#fees) for the fees of the day.'],
+        [
+          'fees to fall',
+          'The output is ours, but [too small](../operating/closing.md#fees) to sweep at current feerates.',
+        ],
         [
           '*N* confirmations left until it is final',
-          'It is spent, by us or by the peer. After 100 confirmations nothing can change that.',
+          'We or the peer have spent the output. The spend counts as final after 100 confirmations.',
         ],
       ],
     ),
     '',
-    'Below are the sums: what is ours and not yet in the wallet, what is in HTLCs that the peer may still take, what came',
-    'back, what was lost, and the fees.',
+    'The command also shows totals: our unswept funds, HTLCs that the peer may still claim, recovered funds, losses and fees.',
     '',
     '## Fees',
     '',
-    'Unasked, the node offers more than 10 sat/vB for a cooperative close only as far as the fee takes at most half of its balance.',
+    'Unless you set a feerate, the node limits the fee that it offers for a cooperative close to half of its balance or to',
+    '10 sat/vB, whichever is more.',
     '',
   ];
 }
@@ -98,25 +104,25 @@ function fees(): string[] {
         ['cooperative close with `option_simple_close`', 'the side that proposed it', 'its balance'],
         ['cooperative close without it', 'the opener', 'its balance'],
         [
-          'commitment, with both anchors (330 sat each) and what is below a satoshi or dust',
-          'the opener (dust: who offered it)',
+          'commitment, including both anchors (330 sat each), dust HTLCs and fractions of a satoshi',
+          'the opener (for a dust HTLC, the side that offered it)',
           'its balance',
         ],
         [
-          'CPFP child of a commitment that waits too long',
+          'CPFP transaction for a commitment that is slow to confirm',
           'the owner of the commitment',
           'its wallet, the anchor included',
         ],
         [
           'HTLC-timeout, HTLC-success (of the owner of the commitment)',
           'the owner',
-          'its wallet: the HTLC goes whole into the second stage',
+          'its wallet, so the second-stage output has the full HTLC amount',
         ],
-        ['any other that takes an output', 'who takes it', 'the output'],
+        ['any other sweep', 'the side that sweeps', 'the output'],
       ],
     ),
     '',
-    'Anchors that nobody needed stay where they are. Anyone can take them after 16 blocks.',
+    'Unused anchors are left unspent. Anyone can sweep them after 16 blocks.',
     '',
   ];
 }
@@ -125,8 +131,8 @@ function mutual(): string[] {
   const rows = shownIn('mutual').map(({ fate, words }) => [
     words,
     isPaid({ closing: 'mutual', by: 'opener', fate, offeredBy: 'opener', reorg: false })
-      ? "its receiver's: settled before the close"
-      : "its offerer's again: failed before the close",
+      ? 'paid to the receiver: the HTLC is fulfilled before the close'
+      : 'returned to the sender: the HTLC is failed before the close',
   ]);
   return [
     '## A cooperative close',
@@ -138,27 +144,27 @@ function mutual(): string[] {
     '### Who pays for it',
     '',
     'With `option_simple_close` each side may propose a transaction whose fee it pays itself (`closing_complete`), and the',
-    'other side signs it (`closing_sig`). The channel is `signingClose` until the first is signed. Any of the signed',
-    'transactions may confirm. `runnel pending` shows the one that a mempool would keep if none were locked, and who pays',
-    'for it.',
+    'other side signs it (`closing_sig`). The channel is `signingClose` until one transaction has both signatures. Any of',
+    'the signed transactions may confirm. `runnel pending` shows the transaction that a mempool would prefer, ignoring lock',
+    'times, and who pays its fee.',
     '',
     '| when | this node |',
     '| --- | --- |',
-    '| its owner asks for the close | proposes, and pays |',
+    '| you request the close | proposes, and pays |',
     '| the peer asks | signs, and pays nothing |',
     '| the peer asks but cannot pay, or proposes nothing for a minute | proposes and pays if it opened the channel |',
-    '| its owner raises the fee, whoever paid so far | proposes a replacement, and pays its whole fee |',
-    '| the peer is offline, or does not sign the replacement within 10 seconds | raises the fee by CPFP |',
-    "| the peer's transaction is locked, or pays too little to be relayed | signs it as BOLT 2 demands, and allows `--force`. The alarm is `close_stuck` if no other is signed |",
+    '| you bump the fee, regardless of who has paid it so far | proposes an RBF attempt, and pays its whole fee |',
+    '| the peer is offline, or does not sign the RBF attempt within 10 seconds | bumps the fee by CPFP |',
+    "| the peer's transaction is time-locked, or pays too little to be relayed | signs it as BOLT 2 demands, and allows `--force`. It raises the alarm `close_stuck` if no other closing transaction is signed |",
     "| a reorg removes our transaction, and the peer's signature for it never came | goes back to `signingClose` |",
-    '| a new connection lacks the feature, and nothing is signed yet | goes on by the old negotiation |',
+    '| the peer reconnects without the feature, and nothing is signed yet | falls back to `closing_signed` negotiation |',
     '',
-    'lnd and eclair also propose a close when they did not ask for it. If theirs confirms, they pay.',
+    'lnd and eclair also propose a close when they did not ask for it. If their transaction confirms, they pay.',
     '',
-    'A peer gets signatures for 20 transactions of a channel, and may change its address 20 times unless it promised one at',
-    "the opening. A balance below the dust limit of its address (294 sat for the wallet's) goes to the miners.",
+    'The node signs at most 20 closing transactions of a channel for the peer. The peer may change its address 20 times,',
+    "unless it set an upfront shutdown script. A balance below the dust limit of its address (294 sat for an address of the node's wallet) goes to the miners.",
     '',
-    '`runneld --legacy-close` turns the feature off. Without it on either side, both agree on one fee (`closing_signed`, state',
+    '`runneld --legacy-close` turns the feature off. If either side lacks it, both agree on one fee (`closing_signed`, state',
     '`negotiatingClose`), and the opener pays it.',
     '',
   ];
@@ -170,19 +176,19 @@ function commitment(): string[] {
   return [
     '## A force close',
     '',
-    'One side, the *owner* of the commitment, publishes it: by `runnel close --force`, at a deadline, or because the peer',
+    'One side, the *owner* of the commitment, broadcasts it: by `runnel close --force`, at a deadline, or because the peer',
     'broke the protocol. The other side is its *peer*.',
     '',
     ...balancesOf('latest'),
     '',
     ...table(
-      ['HTLC', 'offered by', 'its output is taken by', 'second stage, taken by', 'the payment'],
+      ['HTLC', 'offered by', 'its output is claimed by', 'second stage, claimed by', 'the payment'],
       everywhere.flatMap(({ fate, words }) => both.map((offeredBy) => sameRow(fate, offeredBy, words))),
     ),
     '',
-    'While a commitment is being replaced, its owner may publish the older or the newer one: the older one if the signature',
-    'for the newer one never arrived, the newer one if the revocation of the older one never reached the peer. All of the',
-    'above holds for both. They differ in the HTLCs that were being added or removed:',
+    'During an update, the peer must expect either of two commitments. The owner broadcasts the older one if',
+    '`commitment_signed` never reached the owner, and the newer one if only its `revoke_and_ack` was lost. The table above',
+    'applies to both commitments. They differ in the HTLCs that were being added or removed:',
     '',
     ...table(
       ['HTLC', 'offered by', 'in the older commitment', 'in the newer commitment', 'the payment'],
@@ -207,13 +213,13 @@ function revoked(): string[] {
   return [
     '## A revoked commitment',
     '',
-    'Its owner is a *cheater*. The peer, its *victim*, takes all of it by the revocation key before the delay of the cheater',
-    'ends.',
+    'The side that broadcasts a revoked commitment is the *cheater*. The other side, the *victim*, sweeps its own output and',
+    'claims the others with the revocation key, before the cheater’s `to_self_delay` has passed.',
     '',
     ...balancesOf('revoked'),
     '',
     ...table(
-      ['HTLC', 'offered by', 'its output is taken by', 'second stage, taken by', 'the payment'],
+      ['HTLC', 'offered by', 'its output is claimed by', 'second stage, claimed by', 'the payment'],
       shownIn('revoked').flatMap(({ fate, words }) =>
         both.map((offeredBy) => {
           const { output, second, outcome } = htlcRow('revoked', fate, offeredBy);
@@ -230,7 +236,7 @@ const shownIn = (closing: Closing) =>
 
 const balancesOf = (closing: Closing): string[] =>
   takingsOf({ closing, by: 'opener', fate: 'none', offeredBy: undefined, reorg: false }).map(
-    ({ output, by, when }) => `- \`${output}\`: taken by ${roleIn(closing, by)}, ${whenWords[when]}.`,
+    ({ output, by, when }) => `- \`${output}\`: claimed by ${roleIn(closing, by)}, ${whenWords[when]}.`,
   );
 
 interface HtlcRow {
@@ -247,7 +253,7 @@ function htlcRow(closing: Closing, fate: Fate, offeredBy: Who): HtlcRow {
     return taking === undefined ? '' : `${roleIn(closing, taking.by)}, ${whenWords[taking.when]}`;
   };
   return {
-    output: cell('HTLC') || (standsInIt(end) && isDust(fate) ? "nobody: the miner's" : 'nobody: not in it'),
+    output: cell('HTLC') || (standsInIt(end) && isDust(fate) ? 'nobody: it goes to fees' : 'no output'),
     second: cell('second stage'),
     outcome: isPaid(end) ? 'succeeds' : 'fails',
   };
@@ -278,25 +284,25 @@ function roleIn(closing: Closing, who: Who): string {
 
 function forwarder(): string[] {
   return [
-    '## Under a forwarder',
+    '## Forwarded HTLCs',
     '',
-    'A forwarder has offered an HTLC downstream for one that it received upstream. It settles the one upstream exactly as the',
-    'one downstream was settled: with the preimage as soon as the node sees it, also in a block; with a failure only once',
-    'what ended it downstream is 6 blocks deep.',
+    'A forwarding node resolves the upstream (incoming) HTLC in the same way as the downstream (outgoing) HTLC. It fulfills',
+    'the upstream HTLC as soon as it learns the preimage, off chain or on chain. If the downstream HTLC fails on chain, the',
+    'node waits for 6 confirmations before it fails the upstream HTLC.',
     '',
-    'When the channel **downstream** closes, the HTLC upstream is:',
+    'When the channel **downstream** closes, the upstream HTLC is:',
     '',
     ...lineTable('downstream', (end) => (isPaid(end) ? 'fulfilled' : 'failed')),
     '',
-    'When the channel **upstream** closes, the forwarder still pays downstream if the payee shows the preimage. Then it:',
+    'When the channel **upstream** closes, the forwarder still pays downstream if the payee reveals the preimage. The forwarder:',
     '',
     ...lineTable('upstream', (end) => {
       if (isPaid(end)) return 'is paid';
-      return end.fate === 'dust fulfilled' ? 'loses the dust, and says so' : 'pays nothing';
+      return end.fate === 'dust fulfilled' ? 'loses the dust, and reports the loss' : 'pays nothing';
     }),
     '',
-    'When **both** close at once, the preimage goes from one to the other by the chain. An HTLC that expires comes back on',
-    'both sides, upstream later, since it expires later.',
+    'When **both** close at once, the forwarder learns the preimage on chain and uses it to claim the upstream HTLC. Without a',
+    'preimage both HTLCs time out, the downstream one first, since it expires earlier.',
     '',
   ];
 }
@@ -323,31 +329,35 @@ function reorgs(): string[] {
   return [
     '## Reorgs',
     '',
-    'After a reorg the node sees again what comes back, and broadcasts again what does not. Special cases:',
+    'After a reorg the node tracks the transactions that confirm again, and rebroadcasts the others. Special cases:',
     '',
     ...table(
-      ['a reorg takes out', 'and in its place comes', 'then'],
+      ['a reorg removes', 'and replaces it with', 'then'],
       [
         [
           'a commitment',
           "the other side's commitment, which that side then broadcasts too",
-          'each side takes its outputs of the second commitment, and forgets its transactions for the first',
-        ],
-        ["a cooperative close, or a cheater's latest commitment", 'a revoked commitment', 'the victim takes all of it'],
-        [
-          'what took an HTLC after its expiry, less than 6 deep',
-          'what takes it by the preimage',
-          'the HTLC upstream, not failed yet, is fulfilled',
+          'each side sweeps its outputs of the second commitment, and forgets its transactions for the first',
         ],
         [
-          'the same, 6 deep or more',
-          'what takes it by the preimage',
-          'the HTLC upstream has failed: the forwarder has lost the money, and says so (alarm `money_lost`)',
+          "a cooperative close, or a cheater's latest commitment",
+          'a revoked commitment',
+          'the victim claims all outputs',
+        ],
+        [
+          'an HTLC’s timeout spend with fewer than 6 confirmations',
+          'a spend with the preimage',
+          'the upstream HTLC, not failed yet, is fulfilled',
+        ],
+        [
+          'an HTLC’s timeout spend with 6 or more confirmations',
+          'a spend with the preimage',
+          'the upstream HTLC has failed: the forwarder has lost the money, and reports the loss (alarm `money_lost`)',
         ],
         [
           '99 blocks',
-          'the same again, later',
-          'nothing is final before all of it is 100 deep; the nodes make and broadcast again what the new blocks lack',
+          'the same transactions, in later blocks',
+          'the nodes rebuild and rebroadcast the missing transactions; the close is final only when all have 100 confirmations',
         ],
       ],
     ),
@@ -359,11 +369,10 @@ function provenance(): string[] {
   return [
     '## Where these tables come from',
     '',
-    'The tests play each row with whole nodes on one chain, for the transaction of either side, without reorgs and with them:',
-    `${countOf()} cases. In the reorgs the chain loses the commitment, then the funding and the commitment, and each`,
-    'transaction that takes an output one block before it is final. In each case all wallets have to the satoshi what this',
-    'page and BOLT 3 say, every payment, forward and invoice ends, every channel is `closed`, and a replay of its journal',
-    'gives the same.',
+    'The tests run each row with complete Runnel nodes on one chain, for the transaction of either side, without reorgs and with them:',
+    `${countOf()} cases. The reorgs remove the commitment, then both the funding transaction and the commitment, and then each`,
+    'sweep one block before it is final. Each case checks that all wallet balances match this page and BOLT 3 to the satoshi,',
+    'and that every payment, forward and invoice is resolved. Every channel must be `closed`, also in a replay of its journal.',
     '',
     'This page is made from the table of these tests (`test/harness/endings/table.ts`, `test/harness/endings/line-table.ts`).',
     'Do not edit it: `RUNNEL_WRITE_DOCS=1 npx vitest run test/endings/docs.test.ts` writes it again.',

@@ -79,7 +79,7 @@ export const fates: readonly FateRow[] = [
   {
     fate: 'fulfilled after',
     closings: ordinary,
-    words: 'an HTLC whose preimage its receiver learns once a block holds the commitment',
+    words: 'an HTLC whose preimage its receiver learns after the commitment confirms',
   },
   { fate: 'being added', closings: ['current', 'next'], words: 'an HTLC that is being added' },
   { fate: 'being fulfilled', closings: ['current', 'next'], words: 'an HTLC that is being fulfilled' },

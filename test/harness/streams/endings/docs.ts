@@ -1,5 +1,6 @@
 /** Writes docs/reference/stream-endings.md from the table that the tests play, so that the page says what they check. */
 import type { Sat } from '../../../../protocols/units.ts';
+import { formatMsat, formatSat, grouped } from '../../../../src/common/amounts.ts';
 import { CAPACITY_SAT } from '../stream-pair.ts';
 import { changesOf, type Ending } from './ending.ts';
 import { REORGS } from './miner.ts';
@@ -9,7 +10,7 @@ import { FEES_SAT } from './transactions.ts';
 
 const COLUMNS = [
   'what happens',
-  'bought for',
+  'total spent',
   'transactions',
   'payer’s wallet',
   'payee’s wallet',
@@ -19,7 +20,7 @@ const COLUMNS = [
 ];
 
 const row = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-const signed = (amountSat: Sat): string => (amountSat > 0n ? '+' : '') + amountSat.toLocaleString('en-US');
+const signed = (amountSat: Sat): string => (amountSat > 0n ? '+' : '') + grouped(amountSat);
 const code = (name: string): string => (name === 'forgotten' ? name : `\`${name}\``);
 
 function rowOf(ending: Ending): string {
@@ -27,9 +28,9 @@ function rowOf(ending: Ending): string {
   const { payerSat, payeeSat } = changesOf(ending);
   return row([
     name,
-    `${spentMsat.toLocaleString('en-US')} msat`,
+    formatMsat(spentMsat),
     transactions.join(', '),
-    signed(payerSat) + (waitingSat === undefined ? '' : `; ${waitingSat} wait for a cheap return`),
+    signed(payerSat) + (waitingSat === undefined ? '' : `; ${waitingSat} unswept until feerates fall`),
     signed(payeeSat) + (ending.isHurried === true ? '; less after a reorg' : ''),
     states.map(code).join(', '),
     alarms.map(code).join(', '),
@@ -40,19 +41,20 @@ function rowOf(ending: Ending): string {
 const sectionOf = ([heading, endings]: [string, readonly Ending[]]): string =>
   [`## ${heading}`, '', row(COLUMNS), row(COLUMNS.map(() => '---')), ...endings.map(rowOf)].join('\n');
 
-export const streamEndingsDocument = (): string => `# How a stream channel ends, and who gets what
+export const streamEndingsDocument = (): string => `# How a stream channel closes, and who gets what
 
-Each row is a [stream channel](../building/streams.md) of ${CAPACITY_SAT.toLocaleString('en-US')} sat whose payee wants ${MARGINS.confirmations} confirmations. The wallets' changes are in
-satoshis, from before the funding to the end. The states are those of \`runnel streams --all\`.
+A [stream channel](../building/streams.md) is a unidirectional (Spilman) channel. Each row below describes a channel
+of ${formatSat(CAPACITY_SAT)} whose payee requires ${MARGINS.confirmations} confirmations. Fees and wallet columns are in satoshis. The wallet columns show
+the net change from before the channel was funded until it is resolved. The states are those of \`runnel streams --all\`.
 
 | transaction | what it does | fee at 2 sat/vB | paid by |
 | --- | --- | --- | --- |
-| funding | locks the payer's coins | ${FEES_SAT.funding} | payer |
+| funding | locks the payer's funds | ${FEES_SAT.funding} | payer |
 | closing | gives the payee the signed total, rounded up to a satoshi, and the payer the rest | ${FEES_SAT.closing} | payee |
-| return | takes that rest into the payer's wallet | ${FEES_SAT.return} | payer |
-| refund | takes all back after the expiry | ${FEES_SAT.refund} | payer |
+| return | sweeps the payer's remainder into the payer's wallet | ${FEES_SAT.return} | payer |
+| refund | returns all funds to the payer after the expiry | ${FEES_SAT.refund} | payer |
 
-A rival spends the coins of the funding otherwise. Here it gives them back to the payer, for a fee of ${FEES_SAT.rival} sat.
+A *rival* is a transaction that double-spends the funding inputs. Here it returns them to the payer, for a fee of ${FEES_SAT.rival} sat.
 
 ${Object.entries(SECTIONS).map(sectionOf).join('\n\n')}
 
@@ -62,12 +64,12 @@ ${Object.entries(REORGS)
   .map(([name, text]) => `- **${name}**: ${text}`)
   .join('\n')}
 
-The amounts stay the same, but for a closing near the expiry: its fee rises with each block that it waits. They also
-stay the same if either node is killed at any write or broadcast, and started again.
+Reorgs change no amount, except near the expiry, where the closing transaction is fee-bumped at each block until it
+confirms. The amounts also stay the same if either node is killed at any write or broadcast, and started again.
 
 ## Where this page comes from
 
-Two whole nodes play each row in \`test/endings/streams\`, with margins shorter than the main chain's. With
+Two complete Runnel nodes run each row in \`test/endings/streams\`, with shorter safety margins than on mainnet. With
 \`RUNNEL_CHAIN=bitcoind\`, [a bitcoind must agree](../internals/testing.md#with-a-bitcoind) on each transaction, block and reorg.
 
 Do not edit the page: \`RUNNEL_WRITE_DOCS=1 npx vitest run test/endings/docs.test.ts\` writes it again.

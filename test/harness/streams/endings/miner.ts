@@ -4,8 +4,8 @@ import type { Stage } from './stage.ts';
 /** Each ending is played on these chains. The texts go into the page. */
 export const REORGS = {
   none: 'No block is removed.',
-  each: 'Each transaction loses its first block, and waits for another.',
-  deep: 'Funding and closing lose their blocks together, twice. In between, one block has both.',
+  each: 'Each transaction is reorged out once, and confirms again.',
+  deep: 'The funding and closing transactions are reorged out together, twice. In between, both confirm in one block.',
 } as const;
 export type Reorgs = keyof typeof REORGS;
 

@@ -31,7 +31,7 @@ const replaced = { reorgs: ['none'], takenSat: 0n, transactions: ['rival'] } as 
 const usual: readonly Ending[] = [
   {
     ...closed,
-    name: 'The payer asks, and has signed for more than it spent',
+    name: 'The payer requests the close, and has signed for more than it spent',
     reason: 'asked',
     async play(play) {
       await play.open(SPENT_MSAT + 3_000n);
@@ -40,7 +40,7 @@ const usual: readonly Ending[] = [
   },
   {
     ...closed,
-    name: 'The payee’s owner closes',
+    name: 'The payee’s operator closes',
     reason: 'asked',
     async play(play) {
       await play.open(SPENT_MSAT);
@@ -80,7 +80,7 @@ const usual: readonly Ending[] = [
   },
   ...[0n, LITTLE_MSAT].map((spentMsat): Ending => ({
     ...refunded,
-    name: spentMsat === 0n ? 'Nothing was paid' : 'Too little was paid to be worth a closing',
+    name: spentMsat === 0n ? 'Nothing was paid' : 'Too little was paid to be worth a closing transaction',
     spentMsat,
     async play(play) {
       await play.open(spentMsat);
@@ -93,7 +93,7 @@ const usual: readonly Ending[] = [
 const absences: readonly Ending[] = [
   {
     ...closed,
-    name: 'The payer is away until after the expiry',
+    name: 'The payer is offline until after the expiry',
     async play(play) {
       await play.open(SPENT_MSAT);
       play.stage.leave('payer');
@@ -133,7 +133,7 @@ const absences: readonly Ending[] = [
   },
   {
     ...refunded,
-    name: 'The payee is away until after the refund',
+    name: 'The payee is offline until after the refund',
     alarms: ['stream_lost'],
     spentMsat: SPENT_MSAT,
     async play(play) {
@@ -157,7 +157,7 @@ async function forgetPayment(play: Play): Promise<void> {
 const oldData: readonly Ending[] = [
   {
     ...closed,
-    name: 'The payee forgets payments, and hears the total again',
+    name: 'The payee loses payments, and receives the signed total again',
     async play(play) {
       await forgetPayment(play);
       await play.report(SPENT_MSAT);
@@ -166,7 +166,7 @@ const oldData: readonly Ending[] = [
   },
   {
     ...closed,
-    name: 'The payee forgets all but 5,000 sat, and nobody reminds it',
+    name: 'The payee loses all payments after the first 5\u202f000 sat, and the total is not sent again',
     takenSat: 5_000n,
     async play(play) {
       await forgetPayment(play);
@@ -175,7 +175,7 @@ const oldData: readonly Ending[] = [
   },
   ...(['payee', 'payer'] as const).map((side): Ending => ({
     ...closed,
-    name: `The ${side} forgets all since the funding, after the closing`,
+    name: `After the close, the ${side} restores a database from when the channel was funded`,
     async play(play) {
       const putBack = play.copyDatabase(side);
       await play.open(SPENT_MSAT);
@@ -211,7 +211,8 @@ const oldData: readonly Ending[] = [
 const rivals: readonly Ending[] = [
   ...[0, MARGINS.confirmations - 1].map((depth): Ending => ({
     ...replaced,
-    name: depth === 0 ? 'A block takes a rival first' : `A reorg brings a rival after ${depth} confirmations`,
+    name:
+      depth === 0 ? 'A rival confirms first' : `A reorg replaces the funding transaction after ${depth} confirmations`,
     spentMsat: 0n,
     states: ['abandoned', 'forgotten'],
     async play(play) {
@@ -222,7 +223,7 @@ const rivals: readonly Ending[] = [
   })),
   {
     ...replaced,
-    name: `A reorg brings a rival after ${MARGINS.confirmations} confirmations`,
+    name: `A reorg replaces the funding transaction after ${MARGINS.confirmations} confirmations`,
     spentMsat: SPENT_MSAT,
     states: ['abandoned', 'void'],
     alarms: ['stream_late'],
@@ -237,9 +238,9 @@ const rivals: readonly Ending[] = [
 /** The keys are the headings of the page. */
 export const SECTIONS = {
   'Both nodes run': usual,
-  'A node is away': absences,
+  'A node is offline': absences,
   'A node has an old database, or none': oldData,
-  'The coins of the funding are spent otherwise': rivals,
+  'The funding inputs are double-spent': rivals,
 };
 
 export const ENDINGS: readonly Ending[] = Object.values(SECTIONS).flat();
