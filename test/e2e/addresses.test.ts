@@ -81,7 +81,7 @@ describe('Lightning addresses', () => {
 
     const lnurl = `lnurlp://shop.test:${web.port}/bob`;
     expect(await runnel(payer, 'pay', lnurl, '--amount', '34', '--note', 'Hi')).toMatch(/^status +succeeded$/m);
-    expect(await runnel(payer, 'pay', lnurl)).toContain('takes 1 to 1000 sat');
+    expect(await runnel(payer, 'pay', lnurl)).toContain('accepts 1 sat to 1\u202f000 sat');
     expect(await runnel(payer, 'pay', lnurl.replace('shop', 'inside'), '--amount', '1')).toContain('private_hosts');
     expect(web.requests.map(({ search }) => search)).toEqual(['', '?amount=34000&comment=Hi', '']);
     const { invoices } = await payee.client.invoices({ status: 'paid' });

@@ -84,7 +84,7 @@ describe.skipIf(spawnSync('python3', ['--version']).status !== 0)('runnel proxy'
   it('says what it sells', async () => {
     await proxy.says(/Ctrl-C/);
     expect(proxy.said).toMatch(/GET \/dear +5 sat a request\n/);
-    expect(proxy.said).toMatch(/\/\* +0.250 sat a request\n/);
+    expect(proxy.said).toMatch(/\/\* +0\.25 sat a request\n/);
   });
 
   it('passes a paid request on without its credential, and without headers that steer the server', async () => {

@@ -178,7 +178,7 @@ export class Channel {
     const said = { totalMsat: BigInt(totalMsat), spentMsat: BigInt(spentMsat) };
     if (channel === this.name && this.#signer.hasSigned({ totalMsat: said.totalMsat, signature: bytesOf(signature) }))
       return said;
-    const message = `${this.origin} says that the stream channel has paid ${formatMsat(totalMsat)}, which nobody has signed`;
+    const message = `${this.origin} says that the stream channel has paid ${formatMsat(said.totalMsat)}, which nobody has signed`;
     throw this.stop(new PayError('overcharged', message, { hint: 'ask the owner of the server what it charged for' }));
   }
 

@@ -134,10 +134,10 @@ describe('an invoice comes', () => {
 });
 
 it.each<[Wish, string]>([
-  [{}, 'takes 1 to 9 sat: name such an amount'],
-  [{ amountMsat: 999n }, 'takes 1 to 9 sat'],
-  [{ amountMsat: 9_001n }, 'takes 1 to 9 sat'],
-  [{ amountMsat: 1_000n, payerNote: '123456789' }, 'takes a note of at most 8 characters'],
+  [{}, 'accepts 1 sat to 9 sat: specify the amount'],
+  [{ amountMsat: 999n }, 'accepts 1 sat to 9 sat'],
+  [{ amountMsat: 9_001n }, 'accepts 1 sat to 9 sat'],
+  [{ amountMsat: 1_000n, payerNote: '123456789' }, 'accepts a note of at most 8 characters'],
 ])('no invoice is asked for with %o', async (wish, message) => {
   expect(await outcome(undefined, wish)).toContain(`address_refused: shop.test ${message}`);
   expect(asked()).toHaveLength(1);

@@ -47,7 +47,7 @@ describe('an address', () => {
 
   it('is not paid a price that the payer has not seen', async () => {
     const { offer } = await api(shop).offer({ description: 'tips', amountMsat: 50_000_000n });
-    await expect(payAddress(async () => ({ offer, bip353Name: BOB }), {})).rejects.toThrow('asks for 50000 sat');
+    await expect(payAddress(async () => ({ offer, bip353Name: BOB }), {})).rejects.toThrow('asks for 50\u202f000 sat');
   });
 
   it('of LNURL-pay is paid once for one idempotency key, and not after the caller hung up', async () => {

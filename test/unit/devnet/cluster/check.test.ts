@@ -79,7 +79,7 @@ describe('the check', () => {
       }));
     expect(findProblems(holding([590_000n, 400_000n]), holding([590_000n, 400_000n]), [])).toEqual([]);
     expect(findProblems(holding([590_000n, 400_000n]), holding([589_999n, 400_000n]), [])).toContain(
-      'the channel 103x1x0 of alice and bob holds 999999 of 1000000 msat',
+      'the channel 103x1x0 of alice and bob holds 999\u202f999 msat of 1\u202f000 sat',
     );
   });
 
@@ -96,7 +96,7 @@ describe('the check', () => {
     expect(findProblems(before, more, [paid])).toEqual([
       "carol's channels gained 1\u202f002 msat, expected 1 sat",
       'all channels together gained 0.002 sat, but payments must not change their total',
-      'the channel 103x2x0 of bob and carol holds 1000002 of 1000000 msat',
+      'the channel 103x2x0 of bob and carol holds 1\u202f000.002 sat of 1\u202f000 sat',
     ]);
   });
 
@@ -139,9 +139,9 @@ describe('the report', () => {
   it('has tables of nodes, channels and payments', () => {
     const text = renderReport(report);
     expect(text).toContain('alice → bob → carol');
-    expect(text).toMatch(/bob +02bb +1 +2 +7 +900\.01 +0\.010/);
-    expect(text).toMatch(/103x1x0 +alice +bob +1000 +598\.99 +401\.01/);
-    expect(text).toMatch(/alice +carol +invoice +1 +2 +0\.010 +80 +alice → bob → carol/);
+    expect(text).toMatch(/bob +02bb +1 +2 +7 sat +900\.01 sat +0\.01 sat/);
+    expect(text).toMatch(/103x1x0 +alice +bob +1\u202f000 sat +598\.99 sat +401\.01 sat/);
+    expect(text).toMatch(/alice +carol +invoice +1 sat +2 +0\.01 sat +80 +alice → bob → carol/);
   });
 
   it('is plain data for programs', () => {

@@ -136,7 +136,7 @@ channels:
       'line 4: channels[0].capacitySat: expected a whole number of sat without a point',
     ],
     [channel('capacitySat: 250,000'), 'line 4: channels[0].capacitySat: expected digits without a comma'],
-    [channel('capacitySat: 1 btc'), 'line 4: channels[0].capacitySat: a takes at most 16777215 sat'],
+    [channel('capacitySat: 1 btc'), 'line 4: channels[0].capacitySat: a accepts at most 16\u202f777\u202f215 sat'],
     [channel('capacitySat: 5000'), 'b accepts at least 20\u202f000 sat'],
     [channel('pushMsat: 100%'), 'line 4: channels[0].pushMsat: expected less than the capacity'],
     [channel('private: maybe'), 'line 4: channels[0].private: expected true or false'],

@@ -84,7 +84,7 @@ describe('an invoice that the node could not receive', () => {
       [{ maxPriceSat: 0n }, 50_000n, 'or set liquidity.max_price_sat'],
       [{ maxPriceSat: 100n }, 50_000n, 'liquidity.max_price_sat is 100'],
       [{ monthlyBudgetSat: 100n }, 50_000n, '100 sat of liquidity.monthly_budget_sat are left'],
-      [{}, 250_001n, 'liquidity.max_trusted_sat allows only 250000 sat'],
+      [{}, 250_001n, 'liquidity.max_trusted_sat allows only 250\u202f000 sat'],
       [{ maxTrustedSat: 900_000n }, 250_001n, 'channel.max_unbacked_sat'],
       [{ providers: [street.customer.nodeId] }, 50_000n, 'Method not found'],
     ] as const) {

@@ -275,5 +275,5 @@ it('warns of an offer that cannot be paid, and raises the alarm when a payer ask
   const made = await mesh.outcome(street.api.offer({ amountMsat: 900_000_000n, description: 'piano', public: true }));
   expect(made).toMatchObject({ unpayable: true, inboundWarning: expect.stringContaining('this offer cannot be paid') });
   await mesh.outcome(nodeApi(customer.node).fetchinvoice({ offer: made.offer }));
-  expect(lowAlarm(street)?.message).toContain('900000 sat');
+  expect(lowAlarm(street)?.message).toContain('900\u202f000 sat');
 });

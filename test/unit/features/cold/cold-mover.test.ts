@@ -80,8 +80,8 @@ describe('the rule for cold storage', () => {
     const { availableSat, neededSat } = shop.node.wallet.feeReserve();
     expect([availableSat >= neededSat, availableSat < 20_000n]).toEqual([true, true]);
     expect((await status()).waitsFor).toEqual([
-      expect.stringMatching(/^the wallet to have 100000 sat to spare/),
-      expect.stringMatching(/^channel \w+ to have 100000 sat to spare/),
+      expect.stringMatching(/^the wallet to have 100\u202f000 sat to spare/),
+      expect.stringMatching(/^channel \w+ to have 100\u202f000 sat to spare/),
     ]);
   });
 

@@ -1,4 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
+import { formatMsat } from '../../../../src/common/amounts.ts';
 import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { createClient } from '../../../../src/sdk/client/client.ts';
 
@@ -16,7 +17,7 @@ it('warns of an invoice above the inbound liquidity of the channels that are onl
   await mesh.mine(6);
   const { receivableMsat } = await mesh.bob.overview();
   expect(await warning(receivableMsat)).toBeUndefined();
-  expect(await warning(receivableMsat + 1n)).toContain(`can receive only ${receivableMsat / 1_000n} sat`);
+  expect(await warning(receivableMsat + 1n)).toContain(`can receive only ${formatMsat(receivableMsat)}`);
   // A token that may only make invoices hears of it too, but of no amount.
   expect(await till.invoice({ amountMsat: receivableMsat + 1n })).toMatchObject({
     unpayable: true,

@@ -63,6 +63,6 @@ describe('the check of a mixed cluster', () => {
   });
 
   it('still wants the routes of a payer that tells them', () => {
-    expect(problems(['lnd', undefined, undefined], [51_405n, 50_400n], 1_005n)[0]).toContain('deliver 0 msat');
+    expect(problems(['lnd', undefined, undefined], [51_405n, 50_400n], 1_005n)[0]).toContain('deliver 0 sat');
   });
 });

@@ -385,7 +385,7 @@ describe('no route', () => {
     });
     expect(result.message).toBe(
       'No route for 100 sat: every path has a channel that cannot be used for it. ' +
-        'Our channels can send 1000000 sat in total, fees included, but nothing to this payee. ' +
+        'Our channels can send 1\u202f000\u202f000 sat in total, fees included, but nothing to this payee. ' +
         'Of 2 channel directions examined: 1 without a policy, 1 disabled.',
     );
     expect(result.cause).toBe(

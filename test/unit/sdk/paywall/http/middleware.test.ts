@@ -128,7 +128,7 @@ describe.each(Object.entries(apps))('middleware of %s', (_name, make) => {
     const ask = await customer(await listen(await make(shop.pay, () => 'work')), '/api/twice');
     const dear = await ask('/api/dear');
     expect(dear.status).toBe(500);
-    expect(await dear.text()).toContain('two prices, first 250 msat a request and then 5000 msat a request');
+    expect(await dear.text()).toContain('two prices, first 0.25 sat a request and then 5 sat a request');
     expect(dear.headers.get('access-control-allow-origin')).toBe('*');
     expect(receiptOf(await ask('/api/twice')).leftMsat).toBe('999750');
   });

@@ -117,7 +117,7 @@ describe('a file of prices', () => {
     ['JSON', '{ "GET /quote/:symbol": "250msat" }'],
     ['UTF-16 from Windows', Buffer.from('\ufeffGET /quote/:symbol: 250 msat\r\n', 'utf16le')],
   ])('is read as %s', async (_form, content) => {
-    expect(await read(content)).toEqual(['GET /quote/:symbol 0.250 sat a request']);
+    expect(await read(content)).toEqual(['GET /quote/:symbol 0.25 sat a request']);
   });
 
   it.each([
