@@ -13,17 +13,30 @@ export function requireUtf8(args: readonly string[]): void {
 const isCurrencyWord = (word: string): boolean =>
   decimalsOf(word) !== undefined || /^(usd|eur|gbp|chf|jpy|cad|aud|euros?|dollars?|yen|\p{Sc})$/iu.test(word);
 
+const NUMBER = /^(--[a-z-]+=)?[0-9][0-9.,\s]*[kKMGTP]?$/;
+const UNIT = /^(m?sats?|btc|sat\/(vb|kw))$/i;
+const TAKES_PRICE = /^(invoice|holdinvoice|offer|order|payout|receive)$/;
+/** In these commands, free text follows an argument that may be a number. */
+const TAKES_TEXT = /^(label|labeltx|message|reply)$/;
+
 /**
- * Joins the two words of a price or an amount without quotes. Otherwise `runnel offer 2.50 USD` would offer "USD" for
- * 2.5 sat, and `runnel offer 250 msat` would ask for 250 sat.
+ * Joins a number and its unit or currency, which the shell splits when a printed amount is pasted without quotes.
+ * Otherwise `runnel offer 250 msat` would ask for 250 sat, with the description "msat". Throws `NotDoneError` if the
+ * shell may have split the number too.
  */
-export function withPriceJoined(args: readonly string[]): readonly string[] {
-  const verb = args.findIndex((arg) => /^(invoice|holdinvoice|offer|order|payout|receive)$/.test(arg));
-  const [number = '', word = '', next = '-'] = verb === -1 ? [] : args.slice(verb + 1);
-  // As a description, the word `sat` changes no amount, and these two verbs need one.
-  const isDescription = /^sats?$/i.test(word) && /^(offer|payout)$/.test(args[verb] ?? '') && next.startsWith('-');
-  const isUnit = /^(m?sats?|btc)$/i.test(word) && !isDescription;
-  return /^[0-9][0-9.,\s]*[kKMGTP]?$/.test(number) && (isUnit || isCurrencyWord(word))
-    ? args.toSpliced(verb + 1, 2, `${number} ${word}`)
-    : args;
+export function withUnitsJoined(args: readonly string[], verb = ''): readonly string[] {
+  if (TAKES_TEXT.test(verb)) return args;
+  const joined: string[] = [];
+  for (const [index, word] of args.entries()) {
+    const [before = '', number = '', next = '-'] = [joined.at(-2), joined.at(-1), args[index + 1]];
+    // As a description, the word `sat` changes no amount, and these two commands need a description.
+    const isDescription = /^sats?$/i.test(word) && /^(offer|payout)$/.test(before) && next.startsWith('-');
+    const isUnit = UNIT.test(word) ? !isDescription : TAKES_PRICE.test(verb) && isCurrencyWord(word);
+    if (!isUnit || !NUMBER.test(number)) joined.push(word);
+    else if (/^(--[a-z-]+=)?[0-9]{1,3}$/.test(before) && /^[0-9]{3}(\.|$)/.test(number)) {
+      const message = `"${before} ${number} ${word}" could be one amount or two arguments`;
+      throw new NotDoneError(exitStatus.usage, 'usage', message, 'put the amount in quotes, or omit its spaces');
+    } else joined.splice(-1, 1, `${number} ${word}`);
+  }
+  return joined;
 }

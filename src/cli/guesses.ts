@@ -78,11 +78,17 @@ export function adviceFor([first = '', second]: readonly string[]): string | und
   return undefined;
 }
 
-/** Returns a command line with the command that its guess means. Throws `CommanderError` for a guess that gets advice. */
-export function withGuessRead(program: Command, args: readonly string[]): readonly string[] {
+/** Returns the index of the first word after the global options. */
+export function commandIndex(program: Command, args: readonly string[]): number {
   let at = 0;
   while (args[at]?.startsWith('-') === true)
     at += program.options.some(({ long, required }) => required && long === args[at]) ? 2 : 1;
+  return at;
+}
+
+/** Returns a command line with the command that its guess means. Throws `CommanderError` for a guess that gets advice. */
+export function withGuessRead(program: Command, args: readonly string[]): readonly string[] {
+  const at = commandIndex(program, args);
   const advice = adviceFor(args.slice(at));
   if (advice !== undefined) program.error(`error: ${advice}`);
   return [...args.slice(0, at), ...meantWords(args.slice(at))];

@@ -4,11 +4,11 @@ import { packageVersion } from '../adapters/process/version.ts';
 import { abridged } from '../common/input/error-size.ts';
 import { json } from '../common/text.ts';
 import { dataDirectory } from '../daemon/config/data-directory.ts';
-import { requireUtf8, withPriceJoined } from './arguments.ts';
+import { requireUtf8, withUnitsJoined } from './arguments.ts';
 import type { Lookup } from './completion/complete.ts';
 import { addConnectionOptions, findNode, type ConnectionFlags } from './connection.ts';
 import { exitStatus, reportFailure, type ExitStatus } from './exit.ts';
-import { withGuessRead } from './guesses.ts';
+import { commandIndex, withGuessRead } from './guesses.ts';
 import { addHelp } from './help-command.ts';
 import { createProgramVerbs, handOverOptions } from './local/program-verbs.ts';
 import { ReadingCheck } from './reading-check.ts';
@@ -112,7 +112,8 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
 
   try {
     requireUtf8(args);
-    await program.parseAsync(withFlagVerbs(withPriceJoined(withGuessRead(program, args))), { from: 'user' });
+    const words = withUnitsJoined(withGuessRead(program, args), args[commandIndex(program, args)]);
+    await program.parseAsync(withFlagVerbs(words), { from: 'user' });
     check.finish();
     return exitStatus.done;
   } catch (error) {

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
+import { formatSat } from '../common/amounts.ts';
 import { harmless, json } from '../common/text.ts';
 import { contract } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
@@ -123,7 +124,7 @@ async function checkFee(
   if (estimate === undefined || estimate.feeSat * TENTH <= estimate.amountSat) return undefined;
   const { feeSat, amountSat } = estimate;
   const share = feeShare(estimate);
-  const fee = `${feeSat} sat${share === undefined ? '' : `, ${share} of ${amountSat} sat`}`;
+  const fee = `${formatSat(feeSat)}${share === undefined ? '' : `, ${share} of ${formatSat(amountSat)}`}`;
   if (ask === undefined) return `Warning: the fee is ${fee}.\n`;
   const answer = await ask(`The fee is ${fee}. Pay it? [y/N] `);
   if (isYes(answer)) return undefined;

@@ -2,7 +2,7 @@
 import { Argument, Option } from 'commander';
 import { z } from 'zod';
 import { toSatFloor, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { readAmountMsat } from '../../common/input/amounts.ts';
 import { json } from '../../common/text.ts';
 import type { Client, Output } from '../../sdk/client/client.ts';
@@ -61,7 +61,10 @@ export const streamOpenVerb: LocalVerb = {
     const { fundingFor } = await import('../../sdk/pay/stream/funding.ts');
     const { terms } = await offerAt(url);
     if (capacitySat < BigInt(terms.minCapacitySat)) {
-      throw new UsageError(`<sat>: ${url.host} takes no channel below ${terms.minCapacitySat} sat`, OPEN_EXAMPLE);
+      throw new UsageError(
+        `<sat>: ${url.host} takes no channel below ${formatSat(BigInt(terms.minCapacitySat))}`,
+        OPEN_EXAMPLE,
+      );
     }
     const client = spendingOnce(createClient(await findNode()));
     const funding = fundingFor(url.origin + url.pathname, terms, capacitySat);

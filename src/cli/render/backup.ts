@@ -1,3 +1,4 @@
+import { formatSat } from '../../common/amounts.ts';
 /** Renders backups for people. */
 import { harmless, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
@@ -7,12 +8,12 @@ export function renderBackup({ createdAt, nodeId, network, scanFromHeight, chann
   const rows = channels.map((channel) => [
     channel.shortChannelId ?? channel.channelId.slice(0, 16),
     channel.nodeId,
-    channel.capacitySat,
+    formatSat(channel.capacitySat),
     channel.known,
     channel.addresses.join(' '),
   ]);
   return `The backup is valid.\n\n${about}\n\n${table(
-    ['CHANNEL', 'PEER', 'SAT', 'KNOWN HERE', 'ADDRESSES'],
+    ['CHANNEL', 'PEER', 'CAPACITY', 'KNOWN HERE', 'ADDRESSES'],
     rows,
     'It has no channels.',
   )}`;

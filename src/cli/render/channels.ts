@@ -1,12 +1,14 @@
 /** Renders channels and their journals for people. */
 import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { DOUBT_WARNINGS } from '../../common/doubt-warnings.ts';
 import { entryTitle } from '../../common/entry-title.ts';
+import { perVbyte } from '../../common/feerates.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
 import { lifecycleText, renderChanges, renderState } from '../../common/state-text.ts';
 import { list, paragraph, section, table, time, type Cell } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { msatCell, satCell } from './cells.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { renderPendingBody } from './pending.ts';
@@ -23,7 +25,7 @@ export function renderChannels({ channels }: Output<'channels'>): string {
       channel.alias ?? channel.nodeId.slice(0, 12),
       stateOf(channel),
       linkOf(channel),
-      channel.capacitySat,
+      formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),
       formatMsat(channel.spendableMsat),
@@ -70,7 +72,7 @@ export function renderClose(close: Output<'close'>): string {
     channel: channelId,
     state: lifecycleText(isForced ? 'failed' : state),
     'closing transaction': closingTxid,
-    'fee raised by': raisedBy && `${raisedBy.txid}, ${raisedBy.feeSat} sat`,
+    'fee raised by': raisedBy && `${raisedBy.txid}, ${formatSat(raisedBy.feeSat)}`,
   });
   if (raisedBy !== undefined) return facts;
   if (isForced && close.dualFunding !== undefined && close.shortChannelId === undefined && close.limboSat === 0n)
@@ -87,7 +89,7 @@ export function renderClose(close: Output<'close'>): string {
   return (
     `${waiting}\n\nThe peer is offline, or a fault keeps this channel offline. The channel closes when it is online again.\n` +
     `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our money is then locked for ` +
-    `${delayBlocks} blocks,\nand the closing transaction costs ${feeSat} sat, plus a fee to collect our money.` +
+    `${delayBlocks} blocks,\nand the closing transaction costs ${formatSat(feeSat)}, plus a fee to collect our money.` +
     (doubt === undefined ? '' : `\n\n${paragraph(`Warning: ${DOUBT_WARNINGS[doubt]}.`)}`)
   );
 }
@@ -116,12 +118,12 @@ export function renderChannel(channel: Channel): string {
       type: channel.channelType?.join(', '),
       'we close to': channel.closeTo?.local,
       'peer closes to': channel.closeTo?.remote,
-      'capacity (sat)': channel.capacitySat,
-      'local (sat)': formatMsat(channel.localMsat),
-      'remote (sat)': formatMsat(channel.remoteMsat),
-      'spendable (sat)': formatMsat(channel.spendableMsat),
-      'receivable (sat)': formatMsat(channel.receivableMsat),
-      'feerate (sat/kw)': channel.feeratePerKw,
+      capacity: formatSat(channel.capacitySat),
+      local: formatMsat(channel.localMsat),
+      remote: formatMsat(channel.remoteMsat),
+      spendable: formatMsat(channel.spendableMsat),
+      receivable: formatMsat(channel.receivableMsat),
+      feerate: perVbyte(channel.feeratePerKw),
       towers: channel.cover?.text,
       'closing transaction': channel.closingTxid,
     }),
@@ -129,10 +131,7 @@ export function renderChannel(channel: Channel): string {
   if (channel.splice !== undefined) parts.push(section('pending splice', renderSplice(channel.splice)));
   if (channel.formerFundings !== undefined)
     parts.push(
-      section(
-        'former fundings, and the splices that replaced them (sat)',
-        renderFormerFundings(channel.formerFundings),
-      ),
+      section('former fundings, and the splices that replaced them', renderFormerFundings(channel.formerFundings)),
     );
   if (channel.why !== undefined) parts.push(section('why', renderWhy(channel.why)));
   if (channel.pending !== undefined) parts.push(section('pending', renderPendingBody(channel.pending)));
@@ -142,14 +141,14 @@ export function renderChannel(channel: Channel): string {
     section(
       'limits that each side sets for the other',
       sides([
-        ['dust limit (sat)', limits.local.dustLimitSat, limits.remote?.dustLimitSat],
-        ['reserve (sat)', limits.local.channelReserveSat, limits.remote?.channelReserveSat],
+        ['dust limit', formatSat(limits.local.dustLimitSat), satCell(limits.remote?.dustLimitSat)],
+        ['reserve', formatSat(limits.local.channelReserveSat), satCell(limits.remote?.channelReserveSat)],
         [
-          'most in flight (sat)',
+          'most in flight',
           limitOf(limits.local.maxHtlcValueInFlightMsat),
           limitOf(limits.remote?.maxHtlcValueInFlightMsat),
         ],
-        ['smallest HTLC (sat)', formatMsat(limits.local.htlcMinimumMsat), msatOf(limits.remote?.htlcMinimumMsat)],
+        ['smallest HTLC', formatMsat(limits.local.htlcMinimumMsat), msatCell(limits.remote?.htlcMinimumMsat)],
         ['most HTLCs', limits.local.maxAcceptedHtlcs, limits.remote?.maxAcceptedHtlcs],
         ['to_self_delay (blocks)', limits.local.toSelfDelay, limits.remote?.toSelfDelay],
       ]),
@@ -157,7 +156,7 @@ export function renderChannel(channel: Channel): string {
     section(
       'terms for forwarding payments',
       sides([
-        ['base fee (msat)', policies.local.feeBaseMsat, policies.remote?.feeBaseMsat],
+        ['base fee', formatMsat(policies.local.feeBaseMsat), msatCell(policies.remote?.feeBaseMsat)],
         ['fee (ppm)', policies.local.feeProportionalMillionths, policies.remote?.feeProportionalMillionths],
         ['follows the balance', renderFollowing(policies.local) ?? 'no', undefined],
         ['cltv_expiry_delta', policies.local.cltvExpiryDelta, policies.remote?.cltvExpiryDelta],
@@ -184,13 +183,13 @@ const sides = (rows: readonly (readonly Cell[])[]): string => table(['', 'LOCAL'
 export function renderCommitments({ local, remote }: NonNullable<Channel['commitments']>): string[] {
   const rows = sides([
     ['number', local.commitmentNumber, remote.commitmentNumber],
-    ["owner's balance (sat)", formatMsat(local.toLocalMsat), formatMsat(remote.toLocalMsat)],
-    ["other's balance (sat)", formatMsat(local.toRemoteMsat), formatMsat(remote.toRemoteMsat)],
+    ["owner's balance", formatMsat(local.toLocalMsat), formatMsat(remote.toLocalMsat)],
+    ["other's balance", formatMsat(local.toRemoteMsat), formatMsat(remote.toRemoteMsat)],
     ['HTLCs offered by owner', local.numOfferedHtlcs, remote.numOfferedHtlcs],
     ['HTLCs received by owner', local.numReceivedHtlcs, remote.numReceivedHtlcs],
     ['too small for an output', local.numTrimmed, remote.numTrimmed],
-    ['feerate (sat/kw)', local.feeratePerKw, remote.feeratePerKw],
-    ['fee (sat)', local.feeSat, remote.feeSat],
+    ['feerate', perVbyte(local.feeratePerKw), perVbyte(remote.feeratePerKw)],
+    ['fee', formatSat(local.feeSat), formatSat(remote.feeSat)],
   ]);
   return [
     section('commitments', rows),
@@ -203,15 +202,15 @@ function renderCommitmentOutputs({ outputs }: NonNullable<Channel['commitments']
   const rows = outputs.map(({ index, kind, htlcId, amountSat, words }) => [
     index,
     htlcId === undefined ? kind : `${kind} ${htlcId}`,
-    amountSat,
+    formatSat(amountSat),
     words,
   ]);
-  return table(['OUTPUT', 'KIND', 'SAT', 'WHO CAN SPEND IT'], rows, 'no outputs');
+  return table(['OUTPUT', 'KIND', 'AMOUNT', 'WHO CAN SPEND IT'], rows, 'no outputs');
 }
 
 export function renderHtlcs(htlcs: Channel['htlcs']): string {
   return table(
-    ['ID', 'DIRECTION', 'SAT', 'EXPIRY', 'STATE', 'IN LOCAL', 'IN REMOTE', 'PAYMENT HASH'],
+    ['ID', 'DIRECTION', 'AMOUNT', 'EXPIRY', 'STATE', 'IN LOCAL', 'IN REMOTE', 'PAYMENT HASH'],
     htlcs.map((htlc) => [
       htlc.htlcId,
       htlc.direction,
@@ -253,12 +252,9 @@ function renderEntries(entries: readonly JournalEntry[]): string {
   return table(['ENTRY', 'TIME', 'EVENT', 'NEW STATES', 'HASH'], rows, 'empty');
 }
 
-const msatOf = (amountMsat: Msat | undefined): string | undefined =>
-  amountMsat === undefined ? undefined : formatMsat(amountMsat);
-
 /** Nodes declare all bitcoin, or the largest number, where they set no limit. */
 const limitOf = (limitMsat: Msat | undefined): string | undefined =>
-  limitMsat !== undefined && limitMsat >= MAX_MSAT ? 'no limit' : msatOf(limitMsat);
+  limitMsat !== undefined && limitMsat >= MAX_MSAT ? 'no limit' : msatCell(limitMsat);
 
 export const renderQuiescent = ({ initiator }: Output<'quiesce'>): string =>
   `The channel is quiescent, and ${initiator === 'local' ? 'this node' : 'the peer'} is the initiator.\n` +

@@ -1,3 +1,4 @@
+import { formatSat } from '../../common/amounts.ts';
 /** Renders the reason for a channel's end, and the transactions of its end, for people. */
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -31,8 +32,8 @@ function describe({ kind, what, txid, outpoint, amountSat, feeSat, blockHeight, 
   const name = kind === 'transaction' ? txid?.slice(0, 16) : outpoint && `output ${outpoint.slice(65)}`;
   const facts = [
     ...(name === undefined ? [] : [name]),
-    ...(amountSat === undefined ? [] : [`${amountSat} sat`]),
-    ...(feeSat === undefined ? [] : [`fee ${feeSat} sat`]),
+    ...(amountSat === undefined ? [] : [formatSat(amountSat)]),
+    ...(feeSat === undefined ? [] : [`fee ${formatSat(feeSat)}`]),
     ...(kind === 'transaction' && blockHeight !== undefined ? [`block ${blockHeight}`] : []),
     ...(deadline === undefined ? [] : [`deadline ${deadline}`]),
   ];

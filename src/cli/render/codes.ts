@@ -14,7 +14,7 @@ function renderBolt11(decoded: DecodedInvoice): string {
   );
   return list({
     payee: decoded.blindedPaths === undefined ? decoded.payee : 'hidden behind blinded paths',
-    'amount (sat)': anyOr(decoded.amountMsat),
+    amount: anyOr(decoded.amountMsat),
     description: decoded.description,
     'description hash': decoded.descriptionHash,
     'payment hash': decoded.paymentHash,
@@ -49,7 +49,7 @@ function renderBolt12(decoded: DecodedBolt12): string {
     kind: KINDS[decoded.kind],
     payee: decoded.payee,
     issuer: decoded.issuer,
-    'amount (sat)': amountMsat === undefined ? withoutAmount : formatMsat(amountMsat),
+    amount: amountMsat === undefined ? withoutAmount : formatMsat(amountMsat),
     price: price && renderPrice(price),
     'items at a time': quantityMax === 0n ? 'any number' : quantityMax && `up to ${quantityMax}`,
     quantity: decoded.quantity,

@@ -1,3 +1,4 @@
+import { grouped } from '../../common/amounts.ts';
 /** Renders the fields of messages and events for people. */
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -15,7 +16,7 @@ export function renderDecoded({ fields }: Pick<Decoded, 'fields'>): string {
 
 function linesOf(fields: Decoded['fields'], indent: string): [string, string][] {
   return fields.flatMap(({ name, value, unit, fields: inner = [] }): [string, string][] => [
-    [`${indent}${name}`, unit === undefined ? shortened(value) : `${value} ${unit}`],
+    [`${indent}${name}`, unit === undefined ? shortened(value) : `${grouped(value)} ${unit}`],
     ...linesOf(inner, `${indent}  `),
   ]);
 }

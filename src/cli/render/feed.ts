@@ -11,7 +11,7 @@ import type { Output } from '../../sdk/client/client.ts';
 export function renderFeedEvent({ id, type, timestamp, data }: FeedEvent): string {
   const when = time(Math.floor(Date.parse(timestamp) / 1_000));
   const [hash, note = ''] = subjectOf(data);
-  const amount = formatMsat(amountOf(data)).padStart(15);
+  const amount = formatMsat(amountOf(data)).padStart(17);
   return [id, when, type.padEnd(17), amount, hash.slice(0, 12), cut(harmless(note), 30)].join('  ').trimEnd();
 }
 

@@ -1,7 +1,7 @@
 /** Renders a channel as it was at a moment of its journal, for people. */
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
-import { renderChanges, renderState } from '../../common/state-text.ts';
+import { lifecycleText, renderChanges, renderState } from '../../common/state-text.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { renderCommitments, renderHtlcs } from './channels.ts';
@@ -21,13 +21,13 @@ export function renderMoment(moment: Moment): string {
       height: moment.blockHeight,
       story: moment.story,
       'new states': renderChanges(moment.transitions, moment.htlcChanges),
-      state: moment.state,
+      state: lifecycleText(moment.state),
       statechart: renderState(moment.stateValue),
       error: moment.error,
       pending: moment.pending?.text,
-      splice: splice && `${splice.txid} to ${splice.capacitySat} sat, ${splice.state}`,
-      'local (sat)': formatMsat(moment.localMsat),
-      'remote (sat)': formatMsat(moment.remoteMsat),
+      splice: splice && `${splice.txid} to ${formatSat(splice.capacitySat)}, ${splice.state}`,
+      local: formatMsat(moment.localMsat),
+      remote: formatMsat(moment.remoteMsat),
       hash: moment.hash,
     }),
     section(
@@ -44,12 +44,12 @@ export function renderMoment(moment: Moment): string {
   if (outputs.length > 0) {
     const rows = outputs.map(({ outpoint, amountSat, what, chart, state }) => [
       outpoint,
-      amountSat,
+      formatSat(amountSat),
       what,
       chart,
       state,
     ]);
-    parts.push(section('outputs on chain', table(['OUTPUT', 'SAT', 'WHAT', 'STATECHART', 'STATE'], rows, 'none')));
+    parts.push(section('outputs on chain', table(['OUTPUT', 'AMOUNT', 'WHAT', 'STATECHART', 'STATE'], rows, 'none')));
   }
   return parts.join('\n\n');
 }

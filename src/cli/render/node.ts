@@ -1,9 +1,11 @@
 /** Renders the node, its peers and the graph for people. */
 import type { FailoverInfo } from '../../api/contract/failover.ts';
 import { isWithoutNode } from '../../api/without-node.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { isMultiaddr } from '../../common/input/peer-address.ts';
 import { counted, harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
+import { satCell } from './cells.ts';
 import { renderFollowing } from './channels.ts';
 import { renderAlarms } from './pending.ts';
 
@@ -24,10 +26,10 @@ const renderRule = ({ contribute, totalSat }: NonNullable<Output<'getinfo'>['dua
   contribute.length === 0
     ? ['on; adds nothing to the channels of peers']
     : [
-        `on; adds at most ${totalSat} sat to all channels of peers`,
+        `on; adds at most ${formatSat(totalSat)} to all channels of peers`,
         ...contribute.map(
           ({ peer, amountSat }) =>
-            `at most ${amountSat} sat for ${peer === 'any' ? 'each peer that is not named' : peer}`,
+            `at most ${formatSat(amountSat)} for ${peer === 'any' ? 'each peer that is not named' : peer}`,
         ),
       ];
 
@@ -106,10 +108,10 @@ export const renderPeers = ({ peers }: Output<'peers'>): string =>
 
 export const renderPolicies = ({ channels }: Output<'setpolicy'>): string =>
   table(
-    ['CHANNEL', 'BASE FEE (MSAT)', 'PPM', 'CLTV DELTA', 'FOLLOWS THE BALANCE'],
+    ['CHANNEL', 'BASE FEE', 'PPM', 'CLTV DELTA', 'FOLLOWS THE BALANCE'],
     channels.map(({ channelId, shortChannelId, policy }) => [
       shortChannelId ?? channelId,
-      policy.feeBaseMsat,
+      formatMsat(policy.feeBaseMsat),
       policy.feeProportionalMillionths,
       policy.cltvExpiryDelta,
       renderFollowing(policy) ?? 'no',
@@ -130,12 +132,12 @@ export const renderGraph = ({ nodes, channels }: Output<'graph'>): string =>
     section(
       counted(channels.length, 'channel'),
       table(
-        ['CHANNEL', 'NODE 1', 'NODE 2', 'SAT', 'FEE 1', 'FEE 2'],
+        ['CHANNEL', 'NODE 1', 'NODE 2', 'CAPACITY', 'FEE 1', 'FEE 2'],
         channels.map((channel) => [
           channel.spent ? `${channel.shortChannelId} (spent)` : channel.shortChannelId,
           channel.node1.slice(0, 12),
           channel.node2.slice(0, 12),
-          channel.capacitySat,
+          satCell(channel.capacitySat),
           renderFee(channel.policy1),
           renderFee(channel.policy2),
         ]),
@@ -151,7 +153,7 @@ function renderNumPending({ numPendingChannels, numClosingChannels }: Output<'ge
 
 function renderFee(policy: Output<'graph'>['channels'][number]['policy1']): string | undefined {
   if (policy === undefined) return undefined;
-  return policy.disabled ? 'disabled' : `${policy.feeBaseMsat} msat + ${policy.feeProportionalMillionths} ppm`;
+  return policy.disabled ? 'disabled' : `${formatMsat(policy.feeBaseMsat)} + ${policy.feeProportionalMillionths} ppm`;
 }
 
 export function renderLabel({ label }: Output<'label' | 'labeltx'>): string {

@@ -20,11 +20,11 @@ export function renderOffer(offer: Output<'offer'>): string {
     offer: offer.offer,
     id: offer.offerId,
     status: offer.status,
-    ...(offer.price ? { price: formatPrice(offer.price) } : { 'amount (sat)': anyOr(offer.amountMsat) }),
+    ...(offer.price ? { price: formatPrice(offer.price) } : { amount: anyOr(offer.amountMsat) }),
     quantity: maxQuantity === undefined ? undefined : maxQuantity === 0n ? 'any' : `up to ${maxQuantity}`,
     ...codeLines(offer),
     uses: offer.singleUse ? `${offer.uses} of 1` : offer.uses,
-    'received (sat)': formatMsat(offer.receivedMsat),
+    received: formatMsat(offer.receivedMsat),
   });
 }
 
@@ -41,7 +41,7 @@ export function renderOffers({ offers, total }: Output<'offers'>): string {
     cut(offer.description ?? '', DESCRIPTION_WIDTH),
     offer.label,
   ]);
-  const titles = ['OFFER ID', 'STATUS', 'SAT', 'USES', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  const titles = ['OFFER ID', 'STATUS', 'AMOUNT', 'USES', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   const none = 'No such offers; `runnel offer <amount in sat> <description>` makes one.';
   return withTotal(table(titles, rows, none), rows.length, total);
 }
@@ -51,8 +51,8 @@ export const renderPayout = (payout: Output<'payout'>): string =>
     request: payout.request,
     id: payout.payoutId,
     status: payout.status === 'canceling' ? 'canceled, unless the payment in flight succeeds' : payout.status,
-    'amount (sat)': formatMsat(payout.amountMsat),
-    'highest fee (sat)': formatMsat(payout.maxFeeMsat),
+    amount: formatMsat(payout.amountMsat),
+    'highest fee': formatMsat(payout.maxFeeMsat),
     ...codeLines(payout),
     'payment hash': payout.paymentHash,
     problem: payout.problem,
@@ -68,7 +68,7 @@ export function renderPayouts({ payouts, total }: Output<'payouts'>): string {
     cut(payout.description ?? '', DESCRIPTION_WIDTH),
     payout.label,
   ]);
-  const titles = ['PAYOUT ID', 'STATUS', 'SAT', 'EXPIRES', 'DESCRIPTION', 'LABEL'];
+  const titles = ['PAYOUT ID', 'STATUS', 'AMOUNT', 'EXPIRES', 'DESCRIPTION', 'LABEL'];
   const none = 'No such payouts; `runnel payout <amount in sat> <description>` makes one.';
   return withTotal(table(titles, rows, none), rows.length, total);
 }
@@ -77,7 +77,7 @@ export const renderFetched = (fetched: Output<'fetchinvoice'>): string =>
   list({
     invoice: fetched.invoice,
     'payment hash': fetched.paymentHash,
-    'amount (sat)': formatMsat(fetched.amountMsat),
+    amount: formatMsat(fetched.amountMsat),
     description: fetched.description,
     ...requestLines(fetched),
     'signed by': fetched.signedBy,

@@ -1,9 +1,10 @@
 /** Renders the overview of the node and the payments that it forwarded, for people. */
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { localTimeToMs } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { satCell } from './cells.ts';
 import { withTotal } from './payments.ts';
 import { renderAlarms } from './pending.ts';
 
@@ -24,33 +25,33 @@ export function renderOverview(overview: Overview): string {
       towers: overview.cover?.text,
     }),
     section(
-      'liquidity (sat)',
+      'liquidity',
       list({
         'can be sent': formatMsat(overview.spendableMsat),
         'can be received': formatMsat(overview.receivableMsat),
         'ours in channels': formatMsat(overview.localMsat),
         "peers' in channels": formatMsat(overview.remoteMsat),
-        'capacity of channels': overview.capacitySat,
-        'wallet, confirmed': onchain.confirmedSat,
-        'wallet, unconfirmed': onchain.unconfirmedSat,
-        'needed for force close fees': onchain.reservedForFeesSat,
+        'capacity of channels': formatSat(overview.capacitySat),
+        'wallet, confirmed': formatSat(onchain.confirmedSat),
+        'wallet, unconfirmed': formatSat(onchain.unconfirmedSat),
+        'needed for force close fees': formatSat(onchain.reservedForFeesSat),
       }),
     ),
     section(
-      'pending (sat)',
+      'pending',
       list({
         'in channels that open': formatMsat(pending.openingMsat),
         'in channels that close': formatMsat(pending.closingMsat),
-        'on chain, not yet in the wallet': pending.limboSat,
+        'on chain, not yet in the wallet': formatSat(pending.limboSat),
         'in HTLCs offered': formatMsat(pending.offeredHtlcsMsat),
         'in HTLCs received': formatMsat(pending.receivedHtlcsMsat),
-        'locked in stream channels': (streams?.numPaying ?? 0) === 0 ? undefined : streams?.lockedSat,
+        'locked in stream channels': (streams?.numPaying ?? 0) === 0 ? undefined : satCell(streams?.lockedSat),
         'earned in stream channels':
           streams === undefined || streams.numPaid === 0 ? undefined : formatMsat(streams.earnedMsat),
       }),
     ),
     section(
-      'earned by forwarding (sat)',
+      'earned by forwarding',
       list({
         'last 24 hours': formatMsat(fees.dayMsat),
         'last 7 days': formatMsat(fees.weekMsat),
@@ -72,7 +73,7 @@ export function renderOverview(overview: Overview): string {
         '',
       ),
     ),
-    section('channels (sat)', renderLiquidity(overview.liquidity)),
+    section('channels', renderLiquidity(overview.liquidity)),
   ];
   return [...parts, ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : [])].join('\n\n');
 }
@@ -116,7 +117,7 @@ export function renderForwards({ forwards, total, feeMsat, limitedFeeMsat, lostM
     formatMsat(forward.feeMsat),
     forward.paymentHash,
   ]);
-  const titles = ['TIME', 'STATUS', 'FROM', 'TO', 'SAT', 'FEE', 'PAYMENT HASH'];
+  const titles = ['TIME', 'STATUS', 'FROM', 'TO', 'AMOUNT', 'FEE', 'PAYMENT HASH'];
   const shown = withTotal(table(titles, rows, 'No such forwards.'), rows.length, total);
   const lost = lostMsat === 0n ? '' : `, ${formatMsat(lostMsat)} lost`;
   const limited = limitedFeeMsat === undefined ? '' : `${formatMsat(limitedFeeMsat)} earned by these forwards\n`;

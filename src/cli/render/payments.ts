@@ -7,6 +7,7 @@ import { formatPrice } from '../../common/currencies.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
 import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { msatCell } from './cells.ts';
 import { renderRate } from './rates.ts';
 
 type Payment = Output<'payment'>;
@@ -46,14 +47,11 @@ const recordLines = ({ message, records }: Output<'settleinvoice'>) => ({
   records: records?.map(({ type, hex, text }) => `${type}: ${text ?? hex}`),
 });
 
-const satOf = (amountMsat: Msat | undefined): string | undefined =>
-  amountMsat === undefined ? undefined : formatMsat(amountMsat);
-
 export function renderInvoice(invoice: Output<'settleinvoice'>): string {
   return list({
     invoice: invoice.invoice,
     'payment hash': invoice.paymentHash,
-    'amount (sat)': anyOr(invoice.amountMsat),
+    amount: anyOr(invoice.amountMsat),
     price: invoice.price && formatPrice(invoice.price),
     rate: invoice.price && renderRate(invoice.price),
     description: invoice.description,
@@ -67,11 +65,11 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
         : undefined,
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
-    'paid (sat)': invoice.liquidityFeeMsat && satOf(paidMsatOf(invoice)),
-    'channel price (sat)': satOf(invoice.liquidityFeeMsat),
-    'received (sat)': invoice.receivedMsat && formatMsat(invoice.receivedMsat),
-    'given back (sat)': invoice.refundedMsat && formatMsat(invoice.refundedMsat),
-    'held (sat)': invoice.heldMsat && formatMsat(invoice.heldMsat),
+    paid: invoice.liquidityFeeMsat && msatCell(paidMmsatCell(invoice)),
+    'channel price': msatCell(invoice.liquidityFeeMsat),
+    received: msatCell(invoice.receivedMsat),
+    'given back': msatCell(invoice.refundedMsat),
+    held: msatCell(invoice.heldMsat),
     'canceled at': invoice.cancelHeight && `block ${invoice.cancelHeight}, unless you settle it before`,
     preimage: invoice.preimage,
     ...recordLines(invoice),
@@ -93,7 +91,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
     invoice.paymentHash.slice(0, SHOWN_DIGITS),
     invoice.cancelHeight === undefined ? invoice.status : `${invoice.status} until block ${invoice.cancelHeight}`,
     anyOr(invoice.amountMsat),
-    satOf(invoice.receivedMsat),
+    msatCell(invoice.receivedMsat),
     time(invoice.createdAt),
     // The description may hold a payer's comment, which the owner reads by naming the invoice.
     cut(
@@ -110,10 +108,10 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
           invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
         ]
       : []),
-    ...(hasFees ? [satOf(paidMsatOf(invoice)), satOf(invoice.liquidityFeeMsat)] : []),
-    ...(hasRefunds ? [satOf(invoice.refundedMsat)] : []),
+    ...(hasFees ? [msatCell(paidMmsatCell(invoice)), msatCell(invoice.liquidityFeeMsat)] : []),
+    ...(hasRefunds ? [msatCell(invoice.refundedMsat)] : []),
   ]);
-  const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  const titles = ['PAYMENT HASH', 'STATUS', 'AMOUNT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   if (hasFees) titles.push('PAID', 'CHANNEL PRICE');
@@ -135,8 +133,8 @@ function withAttempts(payment: Payment, failure?: string): string {
     'payment hash': payment.paymentHash,
     status: payment.alreadyPaid === true ? 'paid before; nothing was sent now' : payment.status,
     payee: named(payment),
-    'amount (sat)': formatMsat(payment.amountMsat),
-    'fee (sat)': formatMsat(payment.feeMsat),
+    amount: formatMsat(payment.amountMsat),
+    fee: formatMsat(payment.feeMsat),
     description: payment.description,
     ...requestLines(payment),
     label: payment.label,
@@ -165,8 +163,8 @@ function withAttempts(payment: Payment, failure?: string): string {
 
 export const renderRefund = (refund: Output<'refund'>): string =>
   `${renderOutcome(refund)}\n\n${list({
-    'given back in all (sat)': formatMsat(refund.refundedMsat),
-    'left of the invoice (sat)': formatMsat(refund.leftMsat),
+    'given back in all': formatMsat(refund.refundedMsat),
+    'left of the invoice': formatMsat(refund.leftMsat),
   })}`;
 
 function named(payment: Payment): string {
@@ -202,7 +200,7 @@ export function renderPayments({ payments, total }: Output<'payments'>): string 
     payment.label,
     cut(successText(payment) ?? '-', DESCRIPTION_WIDTH),
   ]);
-  const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'FEE', 'TO', 'CREATED', 'DESCRIPTION', 'LABEL'];
+  const titles = ['PAYMENT HASH', 'STATUS', 'AMOUNT', 'FEE', 'TO', 'CREATED', 'DESCRIPTION', 'LABEL'];
   if (payments.some(({ successAction }) => successAction !== undefined)) titles.push("PAYEE'S MESSAGE");
   return withTotal(table(titles, rows, 'No such payments; `runnel pay <invoice>` makes one.'), rows.length, total);
 }
@@ -220,10 +218,10 @@ export function renderRoutes({ routes, parts, weights }: Output<'route'>): strin
 
 function renderRoute(route: Weighed): string {
   const head = list({
-    'amount (sat)': formatMsat(route.amountMsat),
-    'fee (sat)': formatMsat(route.feeMsat),
-    'total (sat)': formatMsat(route.totalMsat),
-    'score (sat)': formatMsat(route.costMsat),
+    amount: formatMsat(route.amountMsat),
+    fee: formatMsat(route.feeMsat),
+    total: formatMsat(route.totalMsat),
+    score: formatMsat(route.costMsat),
     chance: percent(route.chancePpm),
     'first expiry': route.cltvExpiry,
   });
@@ -235,7 +233,7 @@ function renderRoute(route: Weighed): string {
 /** Renders the parts of a route's score. */
 function renderReasons(reasons: NonNullable<Weighed['reasons']>): string {
   return table(
-    ['WHY', 'FEE (SAT)', 'LOCK (SAT)', 'RISK (SAT)', 'CHANCE', 'BALANCE BELIEVED (SAT)', 'KNOWN BY'],
+    ['WHY', 'FEE', 'LOCK', 'RISK', 'CHANCE', 'BALANCE BELIEVED', 'KNOWN BY'],
     reasons.map((reason) => [
       reason.shortChannelId,
       formatMsat(reason.feeMsat),
@@ -258,7 +256,7 @@ const percent = (ppm: number): string => `${(ppm / 10_000).toFixed(2)} %`;
 /** Renders the hops of a route. `failedHop` is the hop at whose end the payment failed. */
 export function renderHops(hops: Weighed['hops'], failedHop?: number): string {
   return table(
-    ['CHANNEL', 'SAT', 'FEE', 'EXPIRY', 'TO NODE'],
+    ['CHANNEL', 'AMOUNT', 'FEE', 'EXPIRY', 'TO NODE'],
     hops.map((hop, index) => [
       hop.shortChannelId,
       formatMsat(hop.amountMsat),

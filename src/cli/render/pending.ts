@@ -1,11 +1,12 @@
 /** Renders pending channels, outputs and alarms for people. */
 import { maxOf, sumOf } from '../../../protocols/units.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { localTime } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { counted, list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { satCell, satIfAny } from './cells.ts';
 import { bumpCommand, contributionFacts, renderAttempts, renderPendingSplices } from './splices.ts';
 import { renderStreams } from './streams.ts';
 
@@ -71,7 +72,7 @@ export function renderPendingBody(channel: PendingChannel): string {
     'closing transaction': closing?.txid,
     'waits since': closing?.sinceMs && localTime(closing.sinceMs),
     'closing fee': closing && renderFee(closing),
-    'fee raised by': bump && `${bump.txid}, ${bump.feeSat} sat, both at ${perVbyte(bump.feeratePerKw)}`,
+    'fee raised by': bump && `${bump.txid}, ${formatSat(bump.feeSat)}, both at ${perVbyte(bump.feeratePerKw)}`,
   });
   const parts = [facts];
   if (dualFunding !== undefined) parts.push(renderAttempts(dualFunding, confirmations));
@@ -98,20 +99,20 @@ function reasonOf({ reason, closing }: PendingChannel): string | undefined {
 
 function renderFee({ feeSat, ownFeeSat, feeratePerKw }: NonNullable<PendingChannel['closing']>): string | undefined {
   if (feeSat === undefined) return undefined;
-  if (ownFeeSat === 0n) return `${feeSat} sat, paid by the peer`;
-  if (ownFeeSat === feeSat) return `${feeSat} sat, paid by us`;
+  if (ownFeeSat === 0n) return `${formatSat(feeSat)}, paid by the peer`;
+  if (ownFeeSat === feeSat) return `${formatSat(feeSat)}, paid by us`;
   if (ownFeeSat !== undefined)
-    return `${feeSat} sat: ${ownFeeSat} from us and ${feeSat - ownFeeSat} from the peer, since dust and millisatoshis go to the fee`;
+    return `${formatSat(feeSat)}: ${formatSat(ownFeeSat)} from us and ${formatSat(feeSat - ownFeeSat)} from the peer, since dust and millisatoshis go to the fee`;
   // A restored channel does not know its feerate, and has 0 in its place.
-  return `${feeSat} sat${feeratePerKw === undefined || feeratePerKw === 0 ? '' : ` (${perVbyte(feeratePerKw)})`}`;
+  return `${formatSat(feeSat)}${feeratePerKw === undefined || feeratePerKw === 0 ? '' : ` (${perVbyte(feeratePerKw)})`}`;
 }
 
 function renderOutputs(outputs: PendingChannel['outputs']): string {
   return table(
-    ['OUTPUT', 'SAT', 'WHAT', 'STATE', 'WAITS FOR'],
+    ['OUTPUT', 'AMOUNT', 'WHAT', 'STATE', 'WAITS FOR'],
     outputs.map(({ outpoint, amountSat, what, state, text }) => [
       outpoint === undefined ? undefined : shortOutpoint(outpoint),
-      amountSat,
+      formatSat(amountSat),
       what,
       stateText[state],
       text,
@@ -136,8 +137,8 @@ const stateText: Readonly<Record<PendingChannel['outputs'][number]['state'], str
 
 const renderTransactions = (transactions: Pending['transactions']): string =>
   table(
-    ['TXID', 'WHAT', 'SAT', 'FEE'],
-    transactions.map(({ txid, kind, amountSat, feeSat }) => [txid, kind, amountSat, feeSat]),
+    ['TXID', 'WHAT', 'AMOUNT', 'FEE'],
+    transactions.map(({ txid, kind, amountSat, feeSat }) => [txid, kind, formatSat(amountSat), satCell(feeSat)]),
     'none',
   );
 
@@ -150,12 +151,12 @@ function renderWaiting(channels: NonNullable<Pending['waitingHtlcs']>): string {
     `in ${counted(each.blocksLeft, 'block')}, at ${each.cltvExpiry}`,
   ]);
   const advice = '`runnel channel <channel>` shows each. The node takes one to the chain if it is not settled in time.';
-  return `${table(['CHANNEL', 'HTLCS', 'SAT', 'PEER', 'FIRST EXPIRY'], rows, 'none')}\n${advice}`;
+  return `${table(['CHANNEL', 'HTLCS', 'AMOUNT', 'PEER', 'FIRST EXPIRY'], rows, 'none')}\n${advice}`;
 }
 
 function renderDeadlines(deadlines: Pending['deadlines']): string {
   return table(
-    ['CHANNEL', 'HTLC', 'SAT', 'EXPIRY', 'BLOCKS LEFT', 'PAYMENT HASH'],
+    ['CHANNEL', 'HTLC', 'AMOUNT', 'EXPIRY', 'BLOCKS LEFT', 'PAYMENT HASH'],
     deadlines.map((htlc) => [
       htlc.shortChannelId ?? htlc.channelId.slice(0, 16),
       `${htlc.direction} ${htlc.htlcId}`,
@@ -175,14 +176,14 @@ function renderTotals(
   const contestedSat = sumOf(channels.map((channel) => channel.contestedSat ?? 0n));
   const paidOutSat = sumOf(channels.map(({ closing, totals }) => (closing?.toOtherWallet ? totals.recoveredSat : 0n)));
   const knownSat = limboSat - contestedSat;
-  const unknown = knownSat === 0n ? 'unknown' : `${knownSat}, and an unknown amount in restored channels`;
+  const unknown = knownSat === 0n ? 'unknown' : `${formatSat(knownSat)}, and an unknown amount in restored channels`;
   return list({
-    'ours, not yet in the wallet (sat)': channels.some(isUnknown) ? unknown : knownSat,
-    'in HTLCs that the peer may still take (sat)': contestedSat === 0n ? undefined : contestedSat,
-    'back in the wallet (sat)': maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat),
-    'paid to another wallet (sat)': paidOutSat === 0n ? undefined : paidOutSat,
-    'lost (sat)': lostSat,
-    'fees paid on chain (sat)': feesSat,
+    'ours, not yet in the wallet': channels.some(isUnknown) ? unknown : formatSat(knownSat),
+    'in HTLCs that the peer may still take': satIfAny(contestedSat),
+    'back in the wallet': formatSat(maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat)),
+    'paid to another wallet': satIfAny(paidOutSat),
+    lost: formatSat(lostSat),
+    'fees paid on chain': formatSat(feesSat),
   });
 }
 

@@ -22,8 +22,8 @@ function withAttempts(probe: Probe, more: Readonly<Record<string, string | undef
   const head = list({
     'would arrive': ANSWERS[status],
     'to node': probe.destination,
-    'amount (sat)': formatMsat(probe.amountMsat),
-    'fee (sat)': feeMsat === undefined ? undefined : formatMsat(feeMsat),
+    amount: formatMsat(probe.amountMsat),
+    fee: feeMsat === undefined ? undefined : formatMsat(feeMsat),
     'time lock (blocks)': cltvExpiryDelta,
     hops: route?.hops.length,
     attempts: attempts.length,
@@ -53,7 +53,7 @@ export function renderProbes({ probes, total }: Output<'probes'>): string {
     time(probe.createdAt),
     probe.destination.slice(0, 12),
   ]);
-  const titles = ['PAYMENT HASH', 'WOULD ARRIVE', 'SAT', 'FEE', 'ATTEMPTS', 'CREATED', 'TO NODE'];
+  const titles = ['PAYMENT HASH', 'WOULD ARRIVE', 'AMOUNT', 'FEE', 'ATTEMPTS', 'CREATED', 'TO NODE'];
   return withTotal(
     table(titles, rows, 'No probes; `runnel probe <node id or invoice> [amount in sat]` makes one.'),
     rows.length,

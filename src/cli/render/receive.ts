@@ -7,7 +7,7 @@ import { renderRate } from './rates.ts';
 export const renderReceive = (made: Output<'receive'>): string =>
   list({
     link: made.uri,
-    'amount (sat)': made.amountMsat === undefined ? 'any' : formatMsat(made.amountMsat),
+    amount: made.amountMsat === undefined ? 'any' : formatMsat(made.amountMsat),
     price: made.price && formatPrice(made.price),
     rate: made.price && renderRate(made.price),
     description: made.description,

@@ -30,7 +30,7 @@ export function renderSequence({ paymentHash, nodeId, aliases, traces, isSearchW
     rowWords(row, { nameOf, formatMsat }),
   ]);
   return [
-    table(['CHANNEL', 'HTLC', 'FROM', 'TO', 'SAT', 'OUTCOME'], hops, 'No HTLC.'),
+    table(['CHANNEL', 'HTLC', 'FROM', 'TO', 'AMOUNT', 'OUTCOME'], hops, 'No HTLC.'),
     table(['TIME', 'CHANNEL', 'ENTRY', 'MESSAGE', 'WHAT'], steps, 'No message.'),
     ...lacks,
   ].join('\n\n');

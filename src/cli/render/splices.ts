@@ -1,8 +1,10 @@
 /** Renders splices and dual fundings for people. */
 import type { Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { satCell } from './cells.ts';
 
 type Channel = Output<'channel'>;
 type PendingSplice = NonNullable<Channel['splice']>;
@@ -11,10 +13,10 @@ export function renderBegunSplice(splice: Output<'spliceIn'>): string {
   const facts = list({
     channel: splice.channelId,
     txid: splice.txid,
-    'amount (sat)': splice.amountSat,
+    amount: formatSat(splice.amountSat),
     to: splice.address,
-    'fee (sat)': splice.feeSat,
-    'new capacity (sat)': splice.capacitySat,
+    fee: formatSat(splice.feeSat),
+    'new capacity': formatSat(splice.capacitySat),
     warning: splice.warning,
   });
   return `${facts}\n\nThe channel has its new size once the splice is locked. \`runnel pending\` shows how far it is.`;
@@ -27,25 +29,25 @@ export function spliceNote(splice: PendingSplice): string {
   return `splice ${withSign(localChangeSat + remoteChangeSat)}, ${progress}`;
 }
 
-const withSign = (changeSat: Sat): string => `${changeSat > 0n ? '+' : ''}${changeSat}`;
+const withSign = (changeSat: Sat): string => `${changeSat > 0n ? '+' : ''}${formatSat(changeSat)}`;
 
 const unlessZero = (changeSat: Sat): string | undefined => (changeSat === 0n ? undefined : withSign(changeSat));
 
 export function renderSplice(splice: PendingSplice): string {
   const facts = list({
     now: splice.text,
-    'our balance (sat)': unlessZero(splice.localChangeSat),
-    "peer's balance (sat)": unlessZero(splice.remoteChangeSat),
-    'our fee (sat)': splice.ownFeeSat,
+    'our balance': unlessZero(splice.localChangeSat),
+    "peer's balance": unlessZero(splice.remoteChangeSat),
+    'our fee': formatSat(splice.ownFeeSat),
     'to pay more': bumpCommand(splice),
   });
   return `${facts}\n\n${renderAttempts(splice, splice.confirmations)}`;
 }
 
 export const contributionFacts = (funding: Channel['dualFunding']): Parameters<typeof list>[0] => ({
-  'we put in (sat)': funding?.localContributionSat,
-  'peer put in (sat)': funding?.remoteContributionSat,
-  'our funding fee (sat)': funding?.ownFeeSat,
+  'we put in': satCell(funding?.localContributionSat),
+  'peer put in': satCell(funding?.remoteContributionSat),
+  'our funding fee': satCell(funding?.ownFeeSat),
 });
 
 type Attempts = Pick<PendingSplice, 'txid' | 'attempts' | 'leastFeeratePerKw'>;
@@ -59,10 +61,10 @@ export function renderAttempts({ txid, attempts }: Attempts, confirmations: numb
   const rows = attempts.map((attempt) => [
     attempt.txid,
     perVbyte(attempt.feeratePerKw),
-    attempt.feeSat,
+    satCell(attempt.feeSat),
     attempt.txid === txid ? confirmations : undefined,
   ]);
-  return table(['ATTEMPT', 'FEERATE', 'FEE (SAT)', 'CONFIRMATIONS'], rows, '');
+  return table(['ATTEMPT', 'FEERATE', 'FEE', 'CONFIRMATIONS'], rows, '');
 }
 
 export const renderPendingSplices = (splices: NonNullable<Output<'pending'>['splices']>): string[] =>
@@ -78,10 +80,10 @@ export const renderFormerFundings = (fundings: NonNullable<Channel['formerFundin
     ['SHORT ID', 'CAPACITY', 'OUR CHANGE', "PEER'S CHANGE", 'OUR FEE', 'FUNDING'],
     fundings.map((each) => [
       each.shortChannelId,
-      each.capacitySat,
-      each.localChangeSat,
-      each.remoteChangeSat,
-      each.ownFeeSat,
+      formatSat(each.capacitySat),
+      formatSat(each.localChangeSat),
+      formatSat(each.remoteChangeSat),
+      formatSat(each.ownFeeSat),
       each.fundingOutpoint,
     ]),
     'none',

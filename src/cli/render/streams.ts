@@ -1,4 +1,4 @@
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { cut, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
@@ -13,13 +13,13 @@ export function renderStreams({ streams }: Output<'streams'>): string {
     stream.role === 'payer' ? 'pays' : 'is paid',
     cut(stream.peer ?? '', PEER_WIDTH),
     stream.state,
-    stream.capacitySat,
+    formatSat(stream.capacitySat),
     formatMsat(stream.paidMsat),
     formatMsat(stream.leftMsat),
     stream.expiryHeight,
   ]);
   const none = 'No stream channels. A program opens one when it pays the same server often.';
-  return table(['CHANNEL', 'THIS NODE', 'PEER', 'STATE', 'SAT', 'PAID', 'LEFT', 'EXPIRES AT BLOCK'], rows, none);
+  return table(['CHANNEL', 'THIS NODE', 'PEER', 'STATE', 'CAPACITY', 'PAID', 'LEFT', 'EXPIRES AT BLOCK'], rows, none);
 }
 
 export const renderStreamPayment = ({ amountMsat, totalMsat, leftMsat }: Output<'paystream'>): string =>

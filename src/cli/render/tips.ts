@@ -14,5 +14,5 @@ export function renderTips({ tips }: Output<'tips'>): string {
     cut(message ?? [podcast, episode].filter(Boolean).join(': '), SUBJECT_WIDTH),
     problem ?? '',
   ]);
-  return table(['NODE', 'SAT', 'IN FLIGHT', 'NEXT', 'FOR', 'PROBLEM'], rows, 'No tips wait to be sent.');
+  return table(['NODE', 'AMOUNT', 'IN FLIGHT', 'NEXT', 'FOR', 'PROBLEM'], rows, 'No tips wait to be sent.');
 }

@@ -2,15 +2,16 @@
 import { formatMsat } from '../../common/amounts.ts';
 import { table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
+import { satCell } from './cells.ts';
 
 export function renderTokens({ tokens }: Output<'tokens'>): string {
   return table(
-    ['NO.', 'NAME', 'CAN', 'BUDGET (SAT)', 'PER', 'LEFT (SAT)', 'EXPIRES'],
+    ['NO.', 'NAME', 'CAN', 'BUDGET', 'PER', 'LEFT', 'EXPIRES'],
     tokens.map(({ id, name, can, budget, topics, expiresAt, expired }) => [
       id,
       name,
       can.map((right) => (right === 'message' ? `message (${topics?.join(' ')})` : right)).join(', '),
-      budget?.budgetSat,
+      satCell(budget?.budgetSat),
       budget?.per,
       budget && formatMsat(budget.leftMsat),
       expired ? 'has expired' : (time(expiresAt) ?? 'never'),

@@ -1,5 +1,6 @@
 /** Renders the towers of a node for people. */
 import { ago } from '../../common/ago.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
 import { harmless, list, section } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -32,7 +33,7 @@ function renderTower({
       'may lack':
         uncovered.numChannels === 0 || (!own && state === 'covering' && problem === undefined)
           ? undefined
-          : `states of ${channels(uncovered.numChannels)} with ${uncovered.balanceSat} sat of ours`,
+          : `states of ${channels(uncovered.numChannels)} with ${formatSat(uncovered.balanceSat)} of ours`,
       'never covers': gapsOf(gaps).length === 0 ? undefined : [...gapsOf(gaps), GAP_MEANS],
       [state === 'covering' ? 'last check' : 'earlier check']:
         lastCheck === undefined ? 'none yet' : `${lastCheck.failure ?? 'passed'}, ${localTime(lastCheck.atMs)}`,

@@ -20,7 +20,7 @@ export function renderPurchases({ purchases, sums, total }: Output<'purchases'>)
       formatMsat(sum.spentMsat),
       formatMsat(sum.leftMsat),
     ]);
-    const titles = [titleOf(sums[0]), 'PURCHASES', 'SAT', 'FEE', 'REQUESTS', 'SPENT', 'LEFT'];
+    const titles = [titleOf(sums[0]), 'PURCHASES', 'AMOUNT', 'FEE', 'REQUESTS', 'SPENT', 'LEFT'];
     return withTotal(table(titles, rows, none), rows.length, total);
   }
   const rows = purchases.map((purchase) => [
@@ -33,7 +33,7 @@ export function renderPurchases({ purchases, sums, total }: Output<'purchases'>)
     time(purchase.createdAt),
     cut(purchase.url, URL_WIDTH),
   ]);
-  const titles = ['PAYMENT HASH', 'STATUS', 'SAT', 'FEE', 'REQUESTS', 'LEFT', 'CREATED', 'URL'];
+  const titles = ['PAYMENT HASH', 'STATUS', 'AMOUNT', 'FEE', 'REQUESTS', 'LEFT', 'CREATED', 'URL'];
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 
@@ -47,7 +47,7 @@ export function renderSales({ sales, sums, total }: Output<'sales'>): string {
       requests,
       formatMsat(amountMsat),
     ]);
-    const titles = [titleOf(sums[0]), ...(isByRoute ? ['SHOP'] : []), 'REQUESTS', 'SAT'];
+    const titles = [titleOf(sums[0]), ...(isByRoute ? ['SHOP'] : []), 'REQUESTS', 'AMOUNT'];
     return withTotal(table(titles, rows, none), rows.length, total);
   }
   const rows = sales.map((sale) => [
@@ -57,7 +57,7 @@ export function renderSales({ sales, sums, total }: Output<'sales'>): string {
     sale.requests,
     formatMsat(sale.amountMsat),
   ]);
-  return withTotal(table(['FROM', 'SHOP', 'ROUTE', 'REQUESTS', 'SAT'], rows, none), rows.length, total);
+  return withTotal(table(['FROM', 'SHOP', 'ROUTE', 'REQUESTS', 'AMOUNT'], rows, none), rows.length, total);
 }
 
 type Sum = NonNullable<Output<'purchases'>['sums'] | Output<'sales'>['sums']>[number];

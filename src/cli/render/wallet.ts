@@ -1,20 +1,21 @@
 /** Renders the on-chain wallet for people. */
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../api/risk-parts.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
+import { satCell, satIfAny } from './cells.ts';
 import { withTotal } from './payments.ts';
 
 export function renderBalance({ onchain, channels, risk }: Output<'balance'>): string {
   const isShort = onchain.reservedForFeesSat > onchain.confirmedSat;
   const balances = table(
-    ['WHERE', 'SAT'],
+    ['WHERE', 'AMOUNT'],
     [
-      ['on chain, confirmed', onchain.confirmedSat],
-      [isShort ? '  needed for fees' : '  of it kept for fees', onchain.reservedForFeesSat],
-      ['on chain, unconfirmed', onchain.unconfirmedSat],
-      ['on chain, immature', onchain.immatureSat],
-      ['on chain, reserved', onchain.reservedSat],
+      ['on chain, confirmed', formatSat(onchain.confirmedSat)],
+      [isShort ? '  needed for fees' : '  of it kept for fees', formatSat(onchain.reservedForFeesSat)],
+      ['on chain, unconfirmed', formatSat(onchain.unconfirmedSat)],
+      ['on chain, immature', formatSat(onchain.immatureSat)],
+      ['on chain, reserved', formatSat(onchain.reservedSat)],
       ['channels, local', formatMsat(channels.localMsat)],
       ['channels, remote', formatMsat(channels.remoteMsat)],
       ['channels, in offered HTLCs', formatMsat(channels.offeredHtlcsMsat)],
@@ -45,8 +46,8 @@ function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['on
 
 export function renderUtxos({ utxos }: Output<'utxos'>): string {
   return table(
-    ['OUTPOINT', 'SAT', 'CONFIRMATIONS', 'RESERVED', 'ADDRESS'],
-    utxos.map((utxo) => [utxo.outpoint, utxo.amountSat, utxo.confirmations, utxo.reserved, utxo.address]),
+    ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'ADDRESS'],
+    utxos.map((utxo) => [utxo.outpoint, formatSat(utxo.amountSat), utxo.confirmations, utxo.reserved, utxo.address]),
     'The on-chain wallet is empty; deposit bitcoin at an address of `runnel newaddress`.',
   );
 }
@@ -66,9 +67,9 @@ export function renderTransactions({ transactions, total }: Output<'transactions
   const rows = transactions.map((transaction) => [
     transaction.blockHeight === undefined ? 'waits for a block' : time(transaction.time),
     transaction.byTower === true ? "a tower's penalty" : KINDS[transaction.kind],
-    transaction.inSat === 0n ? undefined : transaction.inSat,
-    transaction.outSat === 0n ? undefined : transaction.outSat,
-    transaction.feeSat,
+    satIfAny(transaction.inSat),
+    satIfAny(transaction.outSat),
+    satCell(transaction.feeSat),
     [
       ...transaction.channels.map(({ channelId, shortChannelId }) => shortChannelId ?? channelId.slice(0, 16)),
       ...(transaction.streams ?? []).map((channel) => `stream ${channel.slice(0, 16)}`),
@@ -76,17 +77,23 @@ export function renderTransactions({ transactions, total }: Output<'transactions
     transaction.txid,
     transaction.label,
   ]);
-  const titles = ['TIME', 'WHAT', 'IN (SAT)', 'OUT (SAT)', 'FEE', 'CHANNEL', 'TXID', 'LABEL'];
+  const titles = ['TIME', 'WHAT', 'IN', 'OUT', 'FEE', 'CHANNEL', 'TXID', 'LABEL'];
   const none = 'No such transactions; deposit bitcoin at an address of `runnel newaddress`.';
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 
 export function renderWithdrawal({ txid, amountSat, feeSat, warning }: Output<'withdraw'>): string {
-  return list({ txid, 'amount (sat)': amountSat, 'fee (sat)': feeSat, warning });
+  return list({ txid, amount: formatSat(amountSat), fee: formatSat(feeSat), warning });
 }
 
 export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warning }: Output<'consolidate'>): string {
-  const merged = list({ txid, 'coins merged': numMerged, 'new coin (sat)': amountSat, 'fee (sat)': feeSat, warning });
+  const merged = list({
+    txid,
+    'coins merged': numMerged,
+    'new coin': formatSat(amountSat),
+    fee: formatSat(feeSat),
+    warning,
+  });
   if (numLeft === 0) return merged;
   return `${merged}\n\nThe transaction had no room for ${numLeft} more. Repeat the command to merge the rest.`;
 }
@@ -95,7 +102,7 @@ export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'
   return list({
     txid,
     [kind === 'replacement' ? 'replaces' : 'pays for']: bumpedTxid,
-    'fee (sat)': feeSat,
+    fee: formatSat(feeSat),
     warning,
   });
 }
@@ -103,8 +110,8 @@ export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'
 export function renderEstimate(estimate: Output<'estimatefee'>): string {
   const { feeSat, amountSat } = estimate;
   return list({
-    'fee (sat)': feeSat,
-    'amount (sat)': amountSat,
+    fee: formatSat(feeSat),
+    amount: formatSat(amountSat),
     'share of the amount': feeShare(estimate),
     lease: estimate.leaseWarning,
   });
@@ -122,19 +129,23 @@ const NODE_WIDTH = 20;
 /** Returns the paragraphs about the money at risk. */
 function riskParagraphs(risk: NonNullable<Output<'balance'>['risk']>): string[] {
   const { totalSat, parts, countedSat, limitSat, peers = [] } = risk;
-  const sentence = `If all peers cheat now, you can lose at most ${totalSat} sat, plus on-chain fees.`;
+  const sentence = `If all peers cheat now, you can lose at most ${formatSat(totalSat)}, plus on-chain fees.`;
   if (parts === undefined) return [`${sentence} \`runnel balance --risk\` explains the sum and the fees.`];
-  const partRows = RISK_PART_NAMES.map(([key, name]) => [name, parts[key] ?? 0n]);
+  const partRows = RISK_PART_NAMES.map(([key, name]) => [name, formatSat(parts[key] ?? 0n)]);
   const peerRows = peers.map((peer) => [
     cut(peer.alias ?? peer.nodeId, NODE_WIDTH),
-    peer.totalSat,
-    peer.countedSat,
-    peer.limitSat,
+    formatSat(peer.totalSat),
+    satCell(peer.countedSat),
+    satCell(peer.limitSat),
   ]);
   return [
     sentence,
-    table(['AT RISK', 'SAT'], partRows, ''),
-    table(['PEER', 'AT RISK', 'COUNTED', 'LIMIT'], [...peerRows, ['all peers', totalSat, countedSat, limitSat]], ''),
+    table(['AT RISK', 'AMOUNT'], partRows, ''),
+    table(
+      ['PEER', 'AT RISK', 'COUNTED', 'LIMIT'],
+      [...peerRows, ['all peers', formatSat(totalSat), satCell(countedSat), satCell(limitSat)]],
+      '',
+    ),
     RISK_LIMITS_NOTE,
     ...worstFeesNote(risk.worstFeesSat),
     RISK_FEES_NOTE,

@@ -3,6 +3,7 @@ import { isIP } from 'node:net';
 import { fromHostPort } from '../../../protocols/gossip/node-address.ts';
 import { toSatCeil, toSatFloor } from '../../../protocols/units.ts';
 import { isPublicAddress } from '../../adapters/lightning-address/public-address.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { counted } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { failed, ok, warning, type Finding } from './finding.ts';
@@ -70,11 +71,11 @@ export function checkFeeReserve({ onchain }: Overview): Finding {
     if (onchain.unconfirmedSat === 0n) return warning(onchain.warning, deposit);
     return warning(
       onchain.warning,
-      `wait until the unconfirmed ${onchain.unconfirmedSat} sat are in a block, or ${deposit}`,
+      `wait until the unconfirmed ${formatSat(onchain.unconfirmedSat)} are in a block, or ${deposit}`,
     );
   }
   if (onchain.reservedForFeesSat === 0n) return ok('no channel needs one');
-  return ok(`the wallet keeps ${onchain.reservedForFeesSat} sat for the fees of force closes`);
+  return ok(`the wallet keeps ${formatSat(onchain.reservedForFeesSat)} for the fees of force closes`);
 }
 
 /** Judges the copies at peers. The node cannot know what its owner has copied elsewhere. */
@@ -99,7 +100,7 @@ export function checkTowers(overview: Overview): Finding {
   if (cover?.covered === true) return ok(cover.text.replace(/^W/, 'w'));
   if (cover?.streams !== undefined)
     return warning(
-      `no tower can take the ${cover.streams.earnedSat} sat earned in stream channels`,
+      `no tower can take the ${formatSat(cover.streams.earnedSat)} earned in stream channels`,
       `be online from block ${cover.streams.onlineFromHeight} on; \`runnel towers\` shows the other channels`,
     );
   if (numChannelsIn(overview) === 0) return ok('no channel needs one');
@@ -120,7 +121,8 @@ export function checkLiquidity(
     ? 'buy a channel with `runnel liquidity buy <sat>`'
     : "ask a node's operator for a channel, or name a provider in liquidity.providers and buy one";
   const buying =
-    purchase && `a payment of ${toSatCeil(purchase.minMsat)} to ${toSatFloor(purchase.maxMsat)} sat buys a channel`;
+    purchase &&
+    `a payment of ${formatSat(toSatCeil(purchase.minMsat))} to ${formatSat(toSatFloor(purchase.maxMsat))} buys a channel`;
   if (numChannels.normal === 0) {
     const message = 'the node has no channel that it can use';
     if (buying !== undefined) return ok(`the node has no channel yet, and ${buying}`);
@@ -134,7 +136,7 @@ export function checkLiquidity(
     );
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);
-  const message = `the node can send ${toSatFloor(spendableMsat)} sat and receive ${receivableSat} sat${buying === undefined ? '' : `; ${buying}`}`;
+  const message = `the node can send ${formatSat(toSatFloor(spendableMsat))} and receive ${formatSat(receivableSat)}${buying === undefined ? '' : `; ${buying}`}`;
   const numOffline = liquidity.filter(({ state, connection }) => state === 'normal' && connection !== 'online').length;
   if (numOffline > 0)
     return warning(

@@ -3,8 +3,9 @@ import { harmless } from '../../../protocols/harmless-text.ts';
 import { commands } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
 import { showing } from '../../cli/follow.ts';
+import { satCell } from '../../cli/render/cells.ts';
 import { blocksText, feeText, providerName } from '../../cli/render/providers.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { list, table } from '../../common/text.ts';
 import type { Output } from '../all/contract.ts';
 
@@ -15,11 +16,11 @@ const refusalText = (refusal: string): string =>
 export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   const rows = quotes.map((quote) => [
     providerName(quote),
-    quote.priceSat,
+    satCell(quote.priceSat),
     quote.leaseBlocks === undefined ? undefined : blocksText(quote.leaseBlocks),
     quote.jit && feeText(quote.jit.minFeeMsat, quote.jit.feePpm),
     quote.numChannels,
-    quote.capacitySat,
+    satCell(quote.capacitySat),
     blocksText(quote.ageBlocks),
     quote.numDelivered,
   ]);
@@ -32,7 +33,7 @@ export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   ]);
   const none =
     'No provider is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
-  const titles = ['PROVIDER', 'PRICE SAT', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
+  const titles = ['PROVIDER', 'PRICE', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
   return [table(titles, rows, none), ...notes.map((note) => harmless(note))].join('\n');
 }
 
@@ -41,7 +42,7 @@ const renderLiquidityPurchase = (purchase: Output<'liquidityBuy'>): string =>
     purchase: purchase.paymentHash,
     state: purchase.text,
     provider: providerName(purchase),
-    capacity: purchase.capacitySat === undefined ? undefined : `${purchase.capacitySat} sat`,
+    capacity: purchase.capacitySat === undefined ? undefined : formatSat(purchase.capacitySat),
     price: formatMsat(purchase.priceMsat),
     lease:
       purchase.leaseEndHeight === undefined
@@ -56,12 +57,12 @@ function renderLiquidityPurchases({ purchases, limits }: Output<'liquidityPurcha
     purchase.paymentHash.slice(0, 8),
     purchase.kind,
     providerName(purchase),
-    purchase.capacitySat,
+    satCell(purchase.capacitySat),
     formatMsat(purchase.feePaidMsat || purchase.priceMsat),
     purchase.leaseEndHeight,
     purchase.text,
   ]);
-  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE SAT', 'LEASED TO BLOCK', 'STATE'];
+  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE', 'LEASED TO BLOCK', 'STATE'];
   const parts = [
     table(titles, rows, 'This node has bought no channel. `runnel liquidity quotes 1000000` shows what one costs.'),
   ];
@@ -70,8 +71,8 @@ function renderLiquidityPurchases({ purchases, limits }: Output<'liquidityPurcha
   if (limits !== undefined && limits.maxPriceSat > 0n)
     parts.push(
       list({
-        'spent in 30 days': `${formatMsat(limits.spentMsat)} of ${limits.monthlyBudgetSat} sat`,
-        'received on trust': `${formatMsat(limits.trustedMsat)} of ${limits.maxTrustedSat} sat`,
+        'spent in 30 days': `${formatMsat(limits.spentMsat)} of ${formatSat(limits.monthlyBudgetSat)}`,
+        'received on trust': `${formatMsat(limits.trustedMsat)} of ${formatSat(limits.maxTrustedSat)}`,
       }),
     );
   return parts.join('\n\n');

@@ -4,6 +4,7 @@ import { readFileBytes } from '../../adapters/files/read-file.ts';
 import { withChannels } from '../../cli/channel-list.ts';
 import { commands, type Call } from '../../cli/command.ts';
 import { exitStatus, NotDoneError } from '../../cli/exit.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { InputError } from '../../common/input/errors.ts';
 import { looksLikePsbt, psbtText } from '../../common/input/psbt-text.ts';
@@ -52,11 +53,11 @@ function stateOf({ state, reason, confirmations, expiresAtHeight }: Opening): st
 function renderOpening(opening: Opening & { readonly warning?: string | undefined }): string {
   const { fundingTxid, feeSat, channels, warning } = opening;
   const outputs = table(
-    ['NODE ID', 'SAT', 'FUNDING ADDRESS'],
-    channels.map(({ nodeId, amountSat, address }) => [nodeId.slice(0, 12), amountSat, address]),
+    ['NODE ID', 'AMOUNT', 'FUNDING ADDRESS'],
+    channels.map(({ nodeId, amountSat, address }) => [nodeId.slice(0, 12), formatSat(amountSat), address]),
     '',
   );
-  return `${list({ funding: fundingTxid, state: stateOf(opening), fee: `${feeSat} sat`, warning })}\n\n${outputs}`;
+  return `${list({ funding: fundingTxid, state: stateOf(opening), fee: formatSat(feeSat), warning })}\n\n${outputs}`;
 }
 
 const renderOpenings = ({ openings }: Output<'psbtList'>): string =>
@@ -73,18 +74,18 @@ function adviseSigning(opening: Opening, { out, surroundings, note }: Call<unkno
 
 function renderCold({ nextAddress, walletSat, channelsSat, movedSat, rule, moves, waitsFor }: Output<'cold'>): string {
   return list({
-    hot: `${walletSat + channelsSat} sat: ${walletSat} in the wallet, ${channelsSat} in open channels`,
+    hot: `${formatSat(walletSat + channelsSat)}: ${formatSat(walletSat)} in the wallet, ${formatSat(channelsSat)} in open channels`,
     'cold storage':
       nextAddress === undefined ? 'none: name it with `descriptor` under [cold] in runneld.toml' : undefined,
     'next address': nextAddress && `${nextAddress.address} (index ${nextAddress.index})`,
-    moved: nextAddress === undefined && movedSat === 0n ? undefined : `${movedSat} sat`,
+    moved: nextAddress === undefined && movedSat === 0n ? undefined : formatSat(movedSat),
     rule:
       rule === undefined
         ? nextAddress && 'none: only closes, sweeps and penalties go to cold storage'
-        : `keep at most ${rule.keepHotSat} sat hot, and pay at most ${perVbyte(rule.maxFeeratePerKw)}`,
+        : `keep at most ${formatSat(rule.keepHotSat)} hot, and pay at most ${perVbyte(rule.maxFeeratePerKw)}`,
     'on its way': moves.map(
       ({ amountSat, channelId }) =>
-        `${amountSat} sat from ${channelId === undefined ? 'the wallet' : `channel ${channelId.slice(0, 16)}`}`,
+        `${formatSat(amountSat)} from ${channelId === undefined ? 'the wallet' : `channel ${channelId.slice(0, 16)}`}`,
     ),
     'waits for': waitsFor,
   });

@@ -1,5 +1,6 @@
 /** The commands for the connections of wallet apps. */
 import { commands } from '../../cli/command.ts';
+import { satCell } from '../../cli/render/cells.ts';
 import { renderTokens } from '../../cli/render/tokens.ts';
 import { harmless, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -9,7 +10,7 @@ function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): 
   const words: Readonly<Record<string, string>> = {
     read: 'see all transactions',
     invoice: 'receive',
-    pay: `spend ${budget?.budgetSat} sat ${period}`,
+    pay: `spend ${satCell(budget?.budgetSat)} ${period}`,
   };
   return [
     uri,

@@ -1,6 +1,7 @@
 import { toMsat } from '../../../protocols/units.ts';
 import { commands } from '../../cli/command.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { satCell } from '../../cli/render/cells.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { counted, cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
@@ -10,12 +11,12 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
   const { capitalSat, pricesMsat, routingFeesMsat, chainFeesSat, lostSat, yieldPercent, total, sales } = answer;
   if (capitalSat === 0n && total === 0) return 'This node sells no channels. To offer some, set provider.capital_sat.';
   const summary = list({
-    'capital in use': `${answer.capitalInUseSat} of ${capitalSat} sat`,
-    'unpaid budget used': `${answer.unpaidBudgetUsedSat} of ${answer.unpaidBudgetSat} sat`,
+    'capital in use': `${formatSat(answer.capitalInUseSat)} of ${formatSat(capitalSat)}`,
+    'unpaid budget used': `${formatSat(answer.unpaidBudgetUsedSat)} of ${formatSat(answer.unpaidBudgetSat)}`,
     'prices paid': formatMsat(pricesMsat),
     'routing fees': formatMsat(routingFeesMsat),
-    'on-chain fees': `${chainFeesSat} sat`,
-    'lost in closes': lostSat > 0n ? `${lostSat} sat` : undefined,
+    'on-chain fees': formatSat(chainFeesSat),
+    'lost in closes': lostSat > 0n ? formatSat(lostSat) : undefined,
     income: formatMsat(pricesMsat + routingFeesMsat - toMsat(chainFeesSat + lostSat)),
     yield: yieldPercent === undefined ? undefined : `${yieldPercent}% a year`,
   });
@@ -24,7 +25,7 @@ export function renderLiquiditySales(answer: Output<'liquiditySales'>): string {
     cut(sale.alias ?? sale.nodeId, NODE_WIDTH),
     sale.channelId?.slice(0, 16),
     sale.kind,
-    sale.capacitySat,
+    satCell(sale.capacitySat),
     formatMsat(sale.priceMsat),
     sale.state,
     sale.problem ?? (sale.leaseBlocksLeft > 0 ? `${counted(sale.leaseBlocksLeft, 'block')} left` : ''),

@@ -2,7 +2,7 @@
 import { commands } from '../../cli/command.ts';
 import { renderAlarms } from '../../cli/render/pending.ts';
 import { ago } from '../../common/ago.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
@@ -75,7 +75,7 @@ function renderGuests({
   const cheats = breaches.map((breach) =>
     section(
       `${breach.victim} was cheated in block ${breach.blockHeight}: ${breach.state}`,
-      list({ 'at stake': `${breach.amountSat} sat`, commitment: breach.txid, penalty: breach.penaltyTxids }),
+      list({ 'at stake': formatSat(breach.amountSat), commitment: breach.txid, penalty: breach.penaltyTxids }),
     ),
   );
   return [

@@ -1,6 +1,6 @@
 /** Writes the books as one page of HTML, which has no script and loads nothing. */
 import type { Msat } from '../../../../protocols/units.ts';
-import { formatMsat } from '../../../common/amounts.ts';
+import { formatMsat, grouped } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { timeInZone } from '../../../common/local-time.ts';
 import { escapeMarkup } from '../../../common/markup.ts';
@@ -30,7 +30,7 @@ body { margin: 0; font: 15px/1.45 system-ui, sans-serif; color: var(--ink); back
 main { max-width: 78rem; margin: 0 auto; padding: 1.5rem 1rem 3rem; }
 h1 { margin: 0 0 0.75rem; font-size: 1.6em; overflow-wrap: anywhere; }
 h2 { margin: 2em 0 0.4em; font-size: 1.15em; break-after: avoid; }
-h2 small, dt, thead th, .soft { color: var(--soft); font-weight: normal; }
+dt, thead th, .soft { color: var(--soft); font-weight: normal; }
 dl { display: grid; grid-template-columns: max-content 1fr; gap: 0.1em 1em; margin: 0; }
 dd { margin: 0; overflow-wrap: anywhere; }
 .verdict { margin: 1em 0; padding: 0.5em 0.8em; border: 1px solid; border-left-width: 6px; font-weight: 600; }
@@ -40,7 +40,6 @@ th, td { padding: 0.3em 0.5em; border-bottom: 1px solid var(--line); text-align:
 tr { break-inside: avoid; }
 .total > * { border-top: 2px solid var(--ink); font-weight: 600; }
 .number { text-align: right; white-space: nowrap; }
-[data-fill]::after { content: attr(data-fill); visibility: hidden; }
 .long { overflow-wrap: anywhere; min-width: 9em; max-width: 16em; }
 #entries tbody th { white-space: nowrap; }
 @media screen and (max-width: 62rem) {
@@ -51,7 +50,6 @@ tr { break-inside: avoid; }
   tbody th { font-weight: 600; }
   td { display: flex; justify-content: space-between; gap: 1em; text-align: right; }
   td::before { content: attr(data-title); color: var(--soft); font-weight: normal; white-space: nowrap; }
-  [data-fill]::after { content: none; }
   .long { max-width: none; }
 }
 @page { size: landscape; margin: 14mm; }
@@ -132,7 +130,7 @@ function tableMarkup(id: string, { title, columns, rows, total }: BookTable): st
   );
   const cells = (row: readonly BookCell[]): string =>
     row.map((cell, index) => cellMarkup(cell, index === 0 ? undefined : columns[index])).join('');
-  return `<h2 id="${id}-title">${title} <small>in sat</small></h2>
+  return `<h2 id="${id}-title">${title}</h2>
 <table id="${id}" aria-labelledby="${id}-title">
 <thead><tr>${titles.join('')}</tr></thead>
 <tbody>
@@ -147,7 +145,7 @@ function cellMarkup(cell: BookCell, column: string | undefined): string {
   const style = typeof cell !== 'string' ? ' class="number"' : LONG_WORD.test(cell) ? ' class="long"' : '';
   const content =
     typeof cell === 'bigint'
-      ? amountMarkup(cell)
+      ? formatMsat(cell)
       : typeof cell === 'number'
         ? grouped(String(cell))
         : cell
@@ -157,16 +155,6 @@ function cellMarkup(cell: BookCell, column: string | undefined): string {
     ? `<th scope="row"${style}>${content}</th>`
     : `<td data-title="${column}"${style}>${content}</td>`;
 }
-
-/** Hidden zeros fill the decimals up to four, so that the points of a column stand below each other. */
-export function amountMarkup(amountMsat: Msat): string {
-  const [whole = '', fraction] = formatMsat(amountMsat).split('.');
-  const decimals = fraction === undefined ? '' : `.${fraction}`;
-  return `<span data-fill="${'.0000'.slice(decimals.length)}">${grouped(whole)}${decimals}</span>`;
-}
-
-/** Narrow spaces separate thousands, since countries disagree on points and commas. */
-const grouped = (digits: string): string => digits.replace(/\B(?=(\d{3})+$)/g, '\u202f');
 
 const priceNote = ({ price, exchangeRate }: Entry): string =>
   price && exchangeRate

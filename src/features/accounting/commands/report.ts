@@ -134,5 +134,5 @@ function tableText({ title, columns, rows, total }: BookTable): string {
   const shown = (cell: BookCell) => (typeof cell === 'bigint' ? formatMsat(cell) : cell);
   const lines = [...rows, ...(total === undefined ? [] : [total])].map((row) => row.map(shown));
   const titles = columns.map((column) => column.toUpperCase());
-  return section(`${title}, in sat`, table(titles, lines, 'nothing'));
+  return section(title, table(titles, lines, 'nothing'));
 }

@@ -1,6 +1,9 @@
+import { satCell } from '../../../cli/render/cells.ts';
 /** Renders audits for people. */
-import { formatMsat, ungrouped } from '../../../common/amounts.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import { perVbyte } from '../../../common/feerates.ts';
 import { localTime } from '../../../common/local-time.ts';
+import { lifecycleText } from '../../../common/state-text.ts';
 import { harmless, list, paragraph, section, table } from '../../../common/text.ts';
 import type { Output } from '../../all/contract.ts';
 import type { CompareReport, ComparedRange, Divergence, Version } from '../compare.ts';
@@ -22,8 +25,8 @@ export function renderProof(proof: StreamProof): string {
   const facts = list({
     'stream channel': channel,
     network,
-    'capacity (sat)': String(capacitySat),
-    'paid (sat)': formatMsat(paidMsat),
+    capacity: satCell(capacitySat),
+    paid: formatMsat(paidMsat),
     payer: payerKey,
     payee: payeeKey,
     'funding script': fundingScript,
@@ -33,7 +36,7 @@ export function renderProof(proof: StreamProof): string {
     section('CHANNEL', facts),
     section(
       'WHAT THIS DOES NOT PROVE',
-      `- That the chain holds the money: look for this output, with this script and ${capacitySat} sat.\n` +
+      `- That the chain holds the money: look for this output, with this script and ${satCell(capacitySat)}.\n` +
         `- That the payee has taken it: it can do so until block ${expiryHeight}.\n` +
         '- What was bought for it.',
     ),
@@ -56,11 +59,9 @@ export function renderReport(report: AuditReport): string {
   return parts.join('\n\n');
 }
 
-/** Writes the amounts without groups of digits, as all commands do. */
 function storyText({ headline, sentences, caveat }: NonNullable<AuditReport['story']>): string {
-  const wrapped = (text: string): string => paragraph(ungrouped(text));
-  const items = sentences.map(({ text }) => `- ${wrapped(text).replaceAll('\n', '\n  ')}`);
-  return [`${headline}.`, ...items, ...(caveat === undefined ? [] : [wrapped(caveat)])].join('\n');
+  const items = sentences.map(({ text }) => `- ${paragraph(text).replaceAll('\n', '\n  ')}`);
+  return [`${headline}.`, ...items, ...(caveat === undefined ? [] : [paragraph(caveat)])].join('\n');
 }
 
 function failureText({ sequence, line, code, reason, entry }: NonNullable<AuditReport['failure']>): string {
@@ -83,7 +84,7 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
     funding: channel.fundingOutpoint,
     'funding script': channel.fundingScript,
     network: channel.network,
-    'capacity (sat)': channel.capacitySat,
+    capacity: satCell(channel.capacitySat),
     'node (made the file)': channel.nodeId,
     'its funding key': channel.nodeFundingKey,
     peer: channel.peerId,
@@ -94,10 +95,10 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
       entries: `${entries.first} to ${entries.last}, from ${localTime(entries.firstTimeMs)} to ${localTime(entries.lastTimeMs)}`,
     }),
     ...(state && {
-      'state at the end': state.lifecycle,
-      [`node's balance${when} (sat)`]: formatMsat(BigInt(state.localMsat)),
-      [`peer's balance${when} (sat)`]: formatMsat(BigInt(state.remoteMsat)),
-      'in HTLCs (sat)': formatMsat(BigInt(state.inHtlcsMsat)),
+      'state at the end': lifecycleText(state.lifecycle),
+      [`node's balance${when}`]: formatMsat(BigInt(state.localMsat)),
+      [`peer's balance${when}`]: formatMsat(BigInt(state.remoteMsat)),
+      'in HTLCs': formatMsat(BigInt(state.inHtlcsMsat)),
       'pending HTLCs': state.pendingHtlcs,
     }),
   });
@@ -106,15 +107,15 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
 
 const fundingsText = (fundings: readonly AuditedFunding[]): string =>
   table(
-    ['FUNDING', 'SHORT ID', 'STATUS', 'NODE ADDS (SAT)', 'PEER ADDS (SAT)', "NODE'S FEE (SAT)", 'CAPACITY (SAT)'],
+    ['FUNDING', 'SHORT ID', 'STATUS', 'NODE ADDS', 'PEER ADDS', "NODE'S FEE", 'CAPACITY'],
     fundings.map((each) => [
       each.outpoint,
       each.shortChannelId,
       each.status,
-      each.nodeContributionSat,
-      each.peerContributionSat,
-      each.nodeFeeSat,
-      each.capacitySat,
+      satCell(each.nodeContributionSat),
+      satCell(each.peerContributionSat),
+      satCell(each.nodeFeeSat),
+      satCell(each.capacitySat),
     ]),
     '',
   );
@@ -203,9 +204,9 @@ function versionText(version: Version): string {
     entry: version.sequence,
     txid: version.txid,
     'funding txid': version.fundingTxid,
-    "its owner's balance (sat)": formatMsat(BigInt(version.toOwnerMsat)),
-    "the other's balance (sat)": formatMsat(BigInt(version.toPeerMsat)),
-    'feerate (sat/kw)': version.feeratePerKw,
+    "its owner's balance": formatMsat(BigInt(version.toOwnerMsat)),
+    "the other's balance": formatMsat(BigInt(version.toPeerMsat)),
+    feerate: perVbyte(version.feeratePerKw),
     signature: version.signature,
     'HTLC signatures': version.htlcSignatures.length,
   });
@@ -216,5 +217,5 @@ function versionText(version: Version): string {
     cltvExpiry,
     paymentHash,
   ]);
-  return `${facts}\n${table(['HTLC', 'OFFERED BY', 'SAT', 'EXPIRY', 'PAYMENT HASH'], htlcs, 'no HTLCs')}`;
+  return `${facts}\n${table(['HTLC', 'OFFERED BY', 'AMOUNT', 'EXPIRY', 'PAYMENT HASH'], htlcs, 'no HTLCs')}`;
 }

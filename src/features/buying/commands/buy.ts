@@ -8,7 +8,7 @@ import { exitStatus, NotDoneError } from '../../../cli/exit.ts';
 import { showing } from '../../../cli/follow.ts';
 import { showQr } from '../../../cli/qr.ts';
 import { blocksText, providerName } from '../../../cli/render/providers.ts';
-import { formatMsat } from '../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { Input, Output } from '../../all/contract.ts';
 
 type Purchase = Output<'liquidityBuy'>;
@@ -71,7 +71,7 @@ async function agreedOrder({
     best.cheated === undefined
       ? ''
       : `Warning: this provider has not kept its word before: ${harmless(best.cheated)}.\n`;
-  const offer = `${providerName(best)} asks ${best.priceSat} sat for a channel of ${amountSat} sat, leased for ${blocksText(best.leaseBlocks ?? 0)}`;
+  const offer = `${providerName(best)} asks ${formatSat(best.priceSat)} for a channel of ${formatSat(amountSat)}, leased for ${blocksText(best.leaseBlocks ?? 0)}`;
   if (isYes(await ask(`${warning}${offer}. Buy it? [y/N] `)))
     return { ...order, provider: best.provider, maxPriceSat: best.priceSat };
   throw new NotDoneError(exitStatus.failed, 'channel_not_bought', 'nothing was bought');

@@ -10,7 +10,6 @@ import { readSetting } from '../../../../src/common/input/field-values.ts';
 import { namesCurrency, readFiatPrice, readRate } from '../../../../src/common/input/prices.ts';
 import { formatWholeSat } from '../../../../src/common/short-amounts.ts';
 import { amount } from '../../../../src/devnet/topology/fields.ts';
-import { amountMarkup } from '../../../../src/features/accounting/commands/page.ts';
 import { tariffOf, type Price } from '../../../../src/sdk/paywall/prices.ts';
 import { priceText, readPrice } from '../../../../src/sdk/paywall/proxy/price-text.ts';
 import { localPrice } from '../../../../src/web/checkout/local-price.ts';
@@ -41,7 +40,6 @@ describe('an amount', () => {
     ['a message in msat', (each) => `${each} msat`],
     ["the buyer's page", formatMsat],
     ['the dashboard', satText],
-    ["the books' page", (each) => amountMarkup(each).replaceAll(/<[^>]*>/g, '')],
     ['an overview', formatWholeSat, whole],
     ['the picture of a mesh', shortSat, (each) => threeDigits(whole(each))],
   ];
