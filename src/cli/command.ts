@@ -5,6 +5,7 @@ import type { Progress } from './follow.ts';
 import type { LinkUse } from './links.ts';
 import type { LocalVerb } from './local/local-verbs.ts';
 import type { Surroundings } from './main.ts';
+import { type Aliases } from './render/names.ts';
 import type { VerbCall } from './verbs.ts';
 
 /** What the user has written, by the names of the fields. Nobody has checked it yet. */
@@ -16,9 +17,10 @@ export interface Call<In> extends VerbCall {
   readonly client: Client;
   readonly progress: Progress;
   readonly json: boolean;
+  readonly verbose: boolean;
   readonly surroundings: Surroundings;
   /** Prints an answer as that of this method, for people or as JSON. */
-  print<Name extends VerbName>(name: Name, output: Output<Name>): void;
+  print<Name extends VerbName>(name: Name, output: Output<Name>, aliases?: Aliases): void;
   printQr(output: unknown): Promise<void>;
   /** Writes to standard error, unless JSON is asked for. */
   note(text: string): void;
@@ -37,8 +39,12 @@ export interface OwnOption<In> {
 
 /** The command of a method. Its arguments, flags and help come from the method, so most need only `text`. */
 export interface MethodCommand<In = unknown, Out = unknown> {
-  /** Returns the answer for people. */
-  text(output: Out): string;
+  /** Renders the whole response. */
+  text(output: Out, aliases?: Aliases): string;
+  /** Replaces `text` unless `--verbose` is set: about ten lines, with the result first and with every warning. */
+  brief?(output: Out, aliases?: Aliases): string;
+  /** Returns the ids of the nodes whose aliases `text` and `brief` need. */
+  nodeIds?(output: Out): readonly string[];
   /** `--why` adds this to the text. */
   evidence?(output: Out): string;
   readonly options?: Readonly<Record<string, OwnOption<In>>>;

@@ -6,7 +6,6 @@ import { topics } from './topics.ts';
 
 /** This fits a terminal of 24 lines and 80 columns. Programs find each option at the beginning of a line. */
 const FIRST_SCREEN = `Usage: runnel <command> [arguments] [options]
-
 Start a cluster and pay:
   cluster               Start test nodes with play money, and their dashboard
   invoice, pay          Ask for a payment, and make one
@@ -24,6 +23,7 @@ More: \`runnel help\` lists the topics, \`runnel help <topic>\` shows one, and
   -h, --help            After a command: its options and an example
   -V, --version         Show the version
   --json                Print JSON, for scripts
+  --verbose             Print all details, not only the summary
   --datadir <path>      The node's folder (default: RUNNEL_DIR, or ~/.runnel)
   --host <host:port>    A node on another machine: the address of its API,
   --token-file <file>     a file with a token for it,

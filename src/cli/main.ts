@@ -34,6 +34,7 @@ export interface Surroundings {
 interface GlobalOptions extends ConnectionFlags {
   readonly datadir?: string;
   readonly json?: boolean;
+  readonly verbose?: boolean;
 }
 
 /**
@@ -43,7 +44,7 @@ interface GlobalOptions extends ConnectionFlags {
 export async function runCommandLine(args: readonly string[], surroundings: Surroundings): Promise<ExitStatus> {
   const program = new Command('runnel');
   const settings = () => {
-    const { datadir, json = false, ...flags } = program.opts<GlobalOptions>();
+    const { datadir, json = false, verbose = false, ...flags } = program.opts<GlobalOptions>();
     const { environment } = surroundings;
     const dataDir = dataDirectory(datadir, environment);
     // --datadir sets aside a node elsewhere that the variables name, with its token. A token without a host is meant for
@@ -53,7 +54,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     // A node elsewhere has no folder here.
     const namedDataDir = flags.host === undefined ? datadir : undefined;
     const isElsewhere = flags.host !== undefined || Boolean(place.environment.RUNNEL_HOST);
-    return { json, dataDir, namedDataDir, isElsewhere, findNode: () => findNode(place), surroundings };
+    return { json, verbose, dataDir, namedDataDir, isElsewhere, findNode: () => findNode(place), surroundings };
   };
   const check = new ReadingCheck(surroundings);
   const confirm = (warnings: readonly string[], isConfirmed = false): Promise<void> =>
@@ -78,6 +79,7 @@ export async function runCommandLine(args: readonly string[], surroundings: Surr
     )
     .option('--datadir <path>', 'Data folder of the node (default: RUNNEL_DIR, or ~/.runnel)')
     .option('--json', 'Print JSON, for scripts')
+    .option('--verbose', 'Print all details, not only the summary')
     .configureHelp({
       showGlobalOptions: true,
       // Verbs without their arguments leave room for the summaries.

@@ -6,6 +6,7 @@ import { formatSat } from '../common/amounts.ts';
 import { harmless, json } from '../common/text.ts';
 import { contract } from '../features/all/contract.ts';
 import { createClient, type Client, type ClientOptions, type Input } from '../sdk/client/client.ts';
+import { lookUpAliases } from './aliases.ts';
 import { isYes } from './ask.ts';
 import type { Call, MethodCommand } from './command.ts';
 import { exitStatus, NotDoneError } from './exit.ts';
@@ -19,6 +20,7 @@ import type { VerbCall } from './verbs.ts';
 
 interface Settings {
   readonly json: boolean;
+  readonly verbose: boolean;
   readonly findNode: () => Promise<ClientOptions>;
   readonly surroundings: Surroundings;
 }
@@ -29,11 +31,12 @@ interface Settings {
  * failed.
  */
 export async function runVerb(asked: VerbCall, settings: Settings): Promise<void> {
-  const { json: asJson, surroundings } = settings;
+  const { json: asJson, verbose, surroundings } = settings;
   const command = commandOf(asked.name);
   const call: Call<unknown> = {
     ...asked,
     json: asJson,
+    verbose,
     surroundings,
     client: spendingOnce(createClient(await settings.findNode())),
     progress: createProgress(asJson ? undefined : surroundings.terminal),
@@ -43,8 +46,10 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
       if (reserveWarning !== undefined) call.note(`Warning: ${reserveWarning}.\n`);
       return output;
     },
-    print(name, output) {
-      const text = asJson ? json(z.encode(contract[name].output as z.ZodType, output)) : render(name, output);
+    print(name, output, aliases) {
+      const text = asJson
+        ? json(z.encode(contract[name].output as z.ZodType, output))
+        : render(name, output, verbose, aliases);
       const evidence = asked.options.why === true && !asJson ? command.evidence?.(output) : undefined;
       surroundings.out(`${text}${evidence ?? ''}\n`);
       call.warned(output);
@@ -76,7 +81,10 @@ async function callAndPrint(command: MethodCommand, call: Call<unknown>): Promis
     if (call.json) call.surroundings.out(`${json({ ...rest, out: call.out })}\n`);
     call.note(`written to ${harmless(call.out)}\n`);
     call.warned(output);
-  } else call.print(call.name, output as never);
+  } else {
+    const nodeIds = call.json ? undefined : command.nodeIds?.(output);
+    call.print(call.name, output as never, nodeIds && (await lookUpAliases(call.client, nodeIds)));
+  }
   await call.printQr(output);
   command.after?.(output, call);
 }

@@ -6,6 +6,7 @@ import * as features from '../features/commands.ts';
 import type { Commands, MethodCommand, Topic } from './command.ts';
 import { coreCommands } from './commands/core.ts';
 import { createLocalVerb, type LocalCall, type LocalVerb } from './local/local-verbs.ts';
+import { type Aliases } from './render/names.ts';
 import { createVerb, type Verb, type VerbCall } from './verbs.ts';
 
 type Entry = MethodCommand | LocalVerb | 'program';
@@ -22,7 +23,10 @@ const entries: Readonly<Record<VerbName, Entry>> = joined(
 export const commandOf = (name: VerbName): MethodCommand => entries[name] as MethodCommand;
 
 /** Renders the answer of a method for people. The answer must come from that method. */
-export const render = (name: VerbName, output: unknown): string => commandOf(name).text(output);
+export function render(name: VerbName, output: unknown, verbose = false, aliases?: Aliases): string {
+  const { text, brief = text } = commandOf(name);
+  return (verbose ? text : brief)(output, aliases);
+}
 
 const isLocal = (entry: Entry): entry is LocalVerb => entry !== 'program' && 'words' in entry;
 

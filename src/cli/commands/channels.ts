@@ -95,8 +95,8 @@ export const close: CommandOf<'close'> = {
   },
 };
 
-const printChannel = ({ json, print }: Call<unknown>, channel: Output<'channel'>): void =>
-  json ? print('channel', channel) : print('channels', { channels: [channel] });
+const printChannel = ({ json, verbose, print }: Call<unknown>, channel: Output<'channel'>): void =>
+  json || verbose ? print('channel', channel) : print('channels', { channels: [channel] });
 
 /** Waits for channels that are funded or spliced. If the node is lost meanwhile, the error says that this is done. */
 async function whileFunded<T>(wait: Promise<T>, by: 'funding' | 'splice' = 'funding'): Promise<T> {

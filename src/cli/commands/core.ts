@@ -21,12 +21,13 @@ import { simulateVerb } from '../local/simulate.ts';
 import { statechartVerb } from '../local/statechart.ts';
 import { streamCloseVerb, streamOpenVerb } from '../local/stream-verbs.ts';
 import { renderBackup, renderPeerBackups } from '../render/backup.ts';
-import { renderChannel, renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
+import { briefChannel, renderChannel, renderChannels, renderJournal, renderQuiescent } from '../render/channels.ts';
 import { renderCode } from '../render/codes.ts';
 import { renderFeed } from '../render/feed.ts';
 import { renderSignature, renderSigner } from '../render/messages.ts';
 import { renderMoment } from '../render/moment.ts';
 import {
+  briefInfo,
   renderConnected,
   renderGraph,
   renderInfo,
@@ -43,8 +44,16 @@ import {
   renderPayout,
   renderPayouts,
 } from '../render/offers.ts';
-import { renderForwards, renderOverview } from '../render/overview.ts';
-import { renderEvidence, renderInvoice, renderOrder, renderPayment, renderPayments } from '../render/payments.ts';
+import { briefOverview, renderForwards, renderOverview } from '../render/overview.ts';
+import {
+  briefPayment,
+  hopIds,
+  renderEvidence,
+  renderInvoice,
+  renderOrder,
+  renderPayment,
+  renderPayments,
+} from '../render/payments.ts';
 import { renderPending } from '../render/pending.ts';
 import { renderProbes } from '../render/probes.ts';
 import { renderRate } from '../render/rates.ts';
@@ -57,6 +66,7 @@ import { renderRevoked, renderTokens } from '../render/tokens.ts';
 import { renderChecks, renderRemoved, renderTowers } from '../render/towers.ts';
 import { renderPurchases, renderSales } from '../render/trade.ts';
 import {
+  briefBalance,
   renderBalance,
   renderBump,
   renderEstimate,
@@ -88,8 +98,8 @@ export const coreCommands = [
   commands({
     topic: { word: 'node', title: 'The node' },
     entries: {
-      getinfo: { text: renderInfo },
-      overview: { text: renderOverview },
+      getinfo: { text: renderInfo, brief: briefInfo },
+      overview: { text: renderOverview, brief: briefOverview },
       doctor: doctorVerb,
       search: { text: renderMatches },
       dashboard: dashboardVerb,
@@ -108,7 +118,7 @@ export const coreCommands = [
           if (reused === true) note('This address was given out before: a restore would not find a new one.\n');
         },
       },
-      balance: { text: renderBalance },
+      balance: { text: renderBalance, brief: briefBalance },
       utxos: { text: renderUtxos },
       transactions: { text: renderTransactions, options: { csv } },
       withdraw: {
@@ -147,7 +157,7 @@ export const coreCommands = [
       open,
       openmany,
       channels: { text: renderChannels },
-      channel: { text: renderChannel },
+      channel: { text: renderChannel, brief: briefChannel },
       setpolicy: { text: renderPolicies },
       quiesce: { text: renderQuiescent },
       close,
@@ -191,7 +201,7 @@ export const coreCommands = [
       pay,
       keysend,
       payments: { text: renderPayments, options: { csv } },
-      payment: { text: renderPayment, evidence: renderEvidence },
+      payment: { text: renderPayment, brief: briefPayment, nodeIds: hopIds, evidence: renderEvidence },
       label: { text: renderLabel },
       rebalance,
       tip: { text: renderTips },

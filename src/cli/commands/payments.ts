@@ -9,11 +9,26 @@ import { csv } from '../csv/option.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followInvoice, followPayment, showing } from '../follow.ts';
 import { renderOffer } from '../render/offers.ts';
-import { renderEvidence, renderInvoices, renderOutcome, renderRefund, renderRoutes } from '../render/payments.ts';
-import { renderProbeOutcome } from '../render/probes.ts';
+import {
+  briefOutcome,
+  briefRefund,
+  hopIds,
+  renderEvidence,
+  renderInvoices,
+  renderOutcome,
+  renderRefund,
+  renderRoutes,
+} from '../render/payments.ts';
+import { briefProbe, renderProbeOutcome } from '../render/probes.ts';
 import { jitNote } from '../render/providers.ts';
 
-const paying = { text: renderOutcome, evidence: renderEvidence, after: checkPayment };
+const paying = {
+  text: renderOutcome,
+  brief: briefOutcome,
+  nodeIds: hopIds,
+  evidence: renderEvidence,
+  after: checkPayment,
+};
 
 export const pay: CommandOf<'pay'> = {
   ...paying,
@@ -41,6 +56,7 @@ export const rebalance: CommandOf<'rebalance'> = {
 export const refund: CommandOf<'refund'> = {
   ...paying,
   text: renderRefund,
+  brief: briefRefund,
   link: { field: 'invoice', way: 'lightning', instead: 'but a refund pays all that is left, or what --amount allows' },
   async answer({ client, progress, input }) {
     const { paymentHash } = await client.decode({ invoice: input.invoice });
@@ -50,6 +66,8 @@ export const refund: CommandOf<'refund'> = {
 
 export const probe: CommandOf<'probe'> = {
   text: renderProbeOutcome,
+  brief: briefProbe,
+  nodeIds: hopIds,
   evidence: renderEvidence,
   link: { field: 'target', way: 'lightning' },
   answer: ({ client, progress, input }) => showing(progress, 'probing …', () => client.probe(input)),
@@ -58,6 +76,7 @@ export const probe: CommandOf<'probe'> = {
 
 export const route: CommandOf<'route'> = {
   text: renderRoutes,
+  nodeIds: ({ routes }) => routes.flatMap(({ hops }) => hops.map(({ nodeId }) => nodeId)),
   answer: ({ client, input }) =>
     client.route(input).catch((error: unknown) => {
       throw input.why === true ? withEvidence(error) : error;

@@ -28,6 +28,7 @@ export interface LocalVerb {
   run(
     call: LocalCall & {
       readonly json: boolean;
+      readonly verbose: boolean;
       readonly dataDir: string;
       /** The data folder as the user named it on the command line. */
       readonly namedDataDir: string | undefined;

@@ -54,6 +54,8 @@ export function handOverOptions(runnel: Command, verbs: readonly Verb[]): void {
     if (runnel.args.some((word) => word === '--help' || word === '-h')) return;
     for (const option of runnel.options.filter((each) => runnel.getOptionValueSource(each.attributeName()) === 'cli')) {
       const name = option.attributeName();
+      // These commands always print all details.
+      if (name === 'verbose') continue;
       // A node's own command, such as `alice cluster mine`, names its cluster by the data folder.
       if (name === 'datadir' && command.commands.some((inner) => inner.name() === runnel.args[1])) continue;
       if (!command.options.some((own: Option) => own.attributeName() === name))

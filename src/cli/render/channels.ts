@@ -11,7 +11,8 @@ import type { Output } from '../../sdk/client/client.ts';
 import { msatCell, satCell } from './cells.ts';
 import { renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
-import { renderPendingBody } from './pending.ts';
+import { fullNodeName } from './names.ts';
+import { closeFacts, renderPendingBody } from './pending.ts';
 import { contributionFacts, renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
 
 type Channel = Output<'channel'>;
@@ -19,12 +20,12 @@ type JournalEntry = Output<'journal'>['entries'][number];
 
 export function renderChannels({ channels }: Output<'channels'>): string {
   return table(
-    ['CHANNEL', 'PEER', 'STATE', 'LINK', 'CAPACITY', 'LOCAL', 'REMOTE', 'SPENDABLE', 'RECEIVABLE', 'HTLCS'],
+    ['CHANNEL', 'PEER', 'STATE', 'CONNECTION', 'CAPACITY', 'LOCAL', 'REMOTE', 'SPENDABLE', 'RECEIVABLE', 'HTLCS'],
     channels.map((channel) => [
       channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
       stateOf(channel),
-      linkOf(channel),
+      connectionOf(channel),
       formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),
       formatMsat(channel.remoteMsat),
@@ -36,8 +37,12 @@ export function renderChannels({ channels }: Output<'channels'>): string {
   );
 }
 
-const linkOf = ({ paused, connection }: Output<'channels'>['channels'][number], why = ''): string =>
-  paused === true && connection === 'online' ? `paused${why}` : connection;
+const connectionOf = ({ paused, connection, waitsForFunding }: Output<'channels'>['channels'][number]): string =>
+  paused === true && connection === 'online'
+    ? waitsForFunding === true
+      ? 'awaiting funding'
+      : 'quiescent'
+    : connection;
 
 const DOUBTS = {
   unconfirmed: 'unconfirmed: the peer has not agreed to the state since an unclean stop',
@@ -51,12 +56,13 @@ const DOUBTS = {
 function stateOf(channel: Output<'channels'>['channels'][number]): string {
   const { closing, error, zeroConf, waitsForFunding, splice } = channel;
   const state = lifecycleText(channel.state);
-  if (channel.doubt !== undefined && !closing?.confirmations) return `${state} (state ${channel.doubt})`;
-  if (state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
+  if (channel.doubt !== undefined && !closing?.confirmations)
+    return `${state} (state ${channel.doubt === 'unconfirmed' ? 'unverified' : channel.doubt})`;
+  if (channel.state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
   if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;
   if (splice !== undefined && closing === undefined && error === undefined) return `${state} (${spliceNote(splice)})`;
-  if (state === 'confirming' && channel.dualFunding !== undefined && error === undefined)
+  if (channel.state === 'confirming' && channel.dualFunding !== undefined && error === undefined)
     return `${state} (dual-funded)`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
@@ -69,8 +75,9 @@ export function renderClose(close: Output<'close'>): string {
   const { channelId, state, closingTxid, raisedBy, ifForced, splice, doubt } = close;
   const isForced = closingTxid !== undefined && raisedBy === undefined;
   const facts = list({
-    channel: channelId,
     state: lifecycleText(isForced ? 'failed' : state),
+    peer: fullNodeName(close.nodeId, close.alias),
+    channel: channelId,
     'closing transaction': closingTxid,
     'fee raised by': raisedBy && `${raisedBy.txid}, ${formatSat(raisedBy.feeSat)}`,
   });
@@ -94,6 +101,44 @@ export function renderClose(close: Output<'close'>): string {
   );
 }
 
+const problemFacts = ({ doubt, pending, error }: Channel) => ({
+  warning: doubt && DOUBTS[doubt],
+  // The error of a restored channel is addressed to its peer. The row `why` explains the close to the user.
+  error: pending?.reason?.code === 'data_lost' ? undefined : error,
+});
+
+/** Summarizes a channel by its balances or, once it closes on chain, by its closing transaction and our amount. */
+export function briefChannel(channel: Channel): string {
+  const { pending, state, splice } = channel;
+  const isOnChain = pending !== undefined && (pending.closing !== undefined || state === 'fallenBehind');
+  const lastSplice = channel.formerFundings?.at(-1);
+  return list({
+    state: lifecycleText(state),
+    progress: pending?.text,
+    ...(isOnChain && closeFacts(pending)),
+    ...problemFacts(channel),
+    // The reason of a close already includes its error.
+    ...(isOnChain && pending.reason?.text.includes(channel.error ?? '') && { error: undefined }),
+    peer: fullNodeName(channel.nodeId, channel.alias),
+    channel: channel.shortChannelId ?? channel.channelId,
+    ...(!isOnChain && {
+      connection: connectionOf(channel),
+      capacity: formatSat(channel.capacitySat),
+      local: `${formatMsat(channel.localMsat)} (${formatMsat(channel.spendableMsat)} spendable)`,
+      remote: `${formatMsat(channel.remoteMsat)} (${formatMsat(channel.receivableMsat)} receivable)`,
+      HTLCs: channel.numHtlcs || undefined,
+      funding: channel.fundingOutpoint,
+      'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
+      'closing transaction': channel.closingTxid,
+      towers: channel.cover?.text,
+    }),
+    // After a lost response, users check here whether their splice was made.
+    'pending splice': splice && `${splice.txid}: ${splice.text}`,
+    'last splice':
+      lastSplice && `${lastSplice.spliceTxid} changed our balance by ${formatSat(lastSplice.localChangeSat)}`,
+  });
+}
+
 export function renderChannel(channel: Channel): string {
   const { commitments, limits, policies } = channel;
   const parts = [
@@ -102,16 +147,14 @@ export function renderChannel(channel: Channel): string {
       'short channel id': channel.shortChannelId,
       'our alias': channel.localScidAlias,
       "peer's alias": channel.remoteScidAlias,
-      peer: `${channel.nodeId}${channel.alias === undefined ? '' : ` (${channel.alias})`}`,
+      peer: fullNodeName(channel.nodeId, channel.alias),
       funding: channel.fundingOutpoint,
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
       'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
       state: lifecycleText(channel.state),
       statechart: renderState(channel.stateValue),
-      link: linkOf(channel, channel.waitsForFunding === true ? ' until its funding confirms' : ' for quiescence'),
-      doubt: channel.doubt && DOUBTS[channel.doubt],
-      // The error of a restored channel speaks to its peer. The part on its close says why it ends.
-      error: channel.pending?.reason?.code === 'data_lost' ? undefined : channel.error,
+      connection: connectionOf(channel),
+      ...problemFacts(channel),
       'opened by': channel.opener === 'local' ? 'us' : 'the peer',
       ...(channel.pending?.dualFunding === undefined && contributionFacts(channel.dualFunding)),
       announced: channel.announced,

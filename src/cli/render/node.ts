@@ -7,6 +7,7 @@ import { counted, harmless, list, section, table, time } from '../../common/text
 import type { Output } from '../../features/all/contract.ts';
 import { satCell } from './cells.ts';
 import { renderFollowing } from './channels.ts';
+import { fullNodeName } from './names.ts';
 import { renderAlarms } from './pending.ts';
 
 const renderBitcoinPeers = (peers: NonNullable<Output<'getinfo'>['bitcoinPeers']>): string[] =>
@@ -33,12 +34,15 @@ const renderRule = ({ contribute, totalSat }: NonNullable<Output<'getinfo'>['dua
         ),
       ];
 
+/** The setting's value `bitcoind` stands for any node with Bitcoin Core's RPC, including a cluster's embedded chain. */
+const BACKENDS = { bitcoind: 'full node (RPC)', p2p: 'light node (p2p)' } as const;
+
 const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
   'not up yet': info.startup,
   syncing: info.startup === undefined ? info.sync?.text : undefined,
   network: info.network,
   'block height': `${info.blockHeight}${info.syncedToChain ? '' : ' (catching up)'}`,
-  'chain backend': info.chainBackend,
+  'chain backend': info.chainBackend && BACKENDS[info.chainBackend],
   'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers),
   'for the mesh': info.addresses.filter(isMultiaddr).map((address) => `${info.nodeId}@${address}`),
   'for Lightning': info.addresses
@@ -49,7 +53,7 @@ const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
     `${info.tor.state}, in the ${info.tor.mode} mode${info.tor.problem === undefined ? '' : `: ${info.tor.problem}`}`,
   reachable: renderReachability(info),
   'dual funding': info.dualFunding && renderRule(info.dualFunding),
-  peers: info.numPeers,
+  'Lightning peers': info.numPeers,
   'active channels': info.numActiveChannels,
   'inactive channels': info.numInactiveChannels,
   'pending channels': renderNumPending(info),
@@ -57,7 +61,24 @@ const runningFacts = (info: Output<'getinfo'>): Parameters<typeof list>[0] => ({
   gossip: info.graphSync?.text,
 });
 
-export const renderInfo = (info: Output<'getinfo'>): string => {
+function briefFacts(info: Output<'getinfo'>): Parameters<typeof list>[0] {
+  const all = runningFacts(info);
+  const pick = (...names: string[]) => Object.fromEntries(names.map((name) => [name, all[name]]));
+  return {
+    ...pick('not up yet', 'syncing'),
+    network: `${info.network}, height ${String(all['block height'])}`,
+    ...pick('chain backend'),
+    'Bitcoin peers': info.bitcoinPeers && renderBitcoinPeers(info.bitcoinPeers).join(', '),
+    ...pick('for the mesh', 'for Lightning', 'Tor', 'reachable', 'Lightning peers', 'gossip'),
+    channels: `${info.numActiveChannels} active, ${info.numInactiveChannels} inactive, ${info.numPendingChannels} pending`,
+  };
+}
+
+export const renderInfo = (info: Output<'getinfo'>): string => infoText(info, runningFacts);
+
+export const briefInfo = (info: Output<'getinfo'>): string => infoText(info, briefFacts);
+
+const infoText = (info: Output<'getinfo'>, factsOf: typeof runningFacts): string => {
   const { failover } = info;
   const facts = list({
     'node id': info.nodeId,
@@ -66,7 +87,7 @@ export const renderInfo = (info: Output<'getinfo'>): string => {
     ...(failover && failoverFacts(failover)),
     ...(isWithoutNode(info)
       ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
-      : runningFacts(info)),
+      : factsOf(info)),
     'API port': info.apiPort,
     'API for others': info.remote?.addresses.map((address) => `https://${address}`),
     'its fingerprint': info.remote?.fingerprint,
@@ -81,8 +102,8 @@ export const renderStop = ({ startup }: Output<'stop'>): string =>
       ? 'The standby is stopping.'
       : `The node is stopping. It was not up yet: it ${startup}.`;
 
-export const renderConnected = ({ nodeId, address, untriedAddress }: Output<'connect'>): string => {
-  const peer = `${nodeId}${address === undefined ? '' : ` at ${address}`}`;
+export const renderConnected = ({ nodeId, alias, address, untriedAddress }: Output<'connect'>): string => {
+  const peer = `${fullNodeName(nodeId, alias)}${address === undefined ? '' : ` at ${address}`}`;
   if (untriedAddress === undefined) return `connected to ${peer}`;
   return `already connected to ${peer}; ${untriedAddress} was not tried`;
 };

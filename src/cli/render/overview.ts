@@ -4,26 +4,54 @@ import { localTimeToMs } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
-import { satCell } from './cells.ts';
+import { msatIfAny, satCell, satIfAny } from './cells.ts';
 import { withTotal } from './payments.ts';
 import { renderAlarms } from './pending.ts';
 
 type Overview = Output<'overview'>;
 
+function nodeFacts(overview: Overview) {
+  const { normal, opening, closing, frozen } = overview.numChannels;
+  const counts = `${normal} ${lifecycleText('normal')}, ${opening} opening, ${closing} closing`;
+  return {
+    node: `${overview.alias} (${overview.nodeId})`,
+    network: `${overview.network}, height ${overview.blockHeight}`,
+    'Bitcoin peers': overview.numBitcoinPeers,
+    syncing: overview.sync?.text,
+    'Lightning peers': overview.numPeers,
+    gossip: overview.graphSync?.text,
+    channels: frozen === 0 ? counts : `${counts}; ${frozen} of them frozen`,
+    towers: overview.cover?.text,
+  };
+}
+
+export function briefOverview(overview: Overview): string {
+  const { onchain, pending, streams, fees, alarms } = overview;
+  const facts = list({
+    ...nodeFacts(overview),
+    'can be sent': formatMsat(overview.spendableMsat),
+    'can be received': formatMsat(overview.receivableMsat),
+    'ours in channels': formatMsat(overview.localMsat),
+    'wallet, confirmed': formatSat(onchain.confirmedSat),
+    'wallet, unconfirmed': satIfAny(onchain.unconfirmedSat),
+    'in channels that open': msatIfAny(pending.openingMsat),
+    'in channels that close': msatIfAny(pending.closingMsat),
+    'on chain, not yet in the wallet': satIfAny(pending.limboSat),
+    'in HTLCs offered': msatIfAny(pending.offeredHtlcsMsat),
+    'in HTLCs received': msatIfAny(pending.receivedHtlcsMsat),
+    'locked in stream channels': satIfAny(streams?.lockedSat),
+    'earned in stream channels': msatIfAny(streams?.earnedMsat),
+    'earned by forwarding': msatIfAny(fees.totalMsat),
+    'lost by forwarding': msatIfAny(fees.lostMsat),
+    warning: onchain.warning,
+  });
+  return alarms.length === 0 ? facts : `${facts}\n\n${section('ALARMS', renderAlarms(alarms))}`;
+}
+
 export function renderOverview(overview: Overview): string {
-  const { numChannels: channels, fees, forwards, payments, invoices, pending, streams, onchain, alarms } = overview;
-  const counts = `${channels.normal} normal, ${channels.opening} opening, ${channels.closing} closing`;
+  const { fees, forwards, payments, invoices, pending, streams, onchain, alarms } = overview;
   const parts = [
-    list({
-      node: `${overview.alias} (${overview.nodeId})`,
-      network: `${overview.network}, height ${overview.blockHeight}`,
-      'light node': overview.numBitcoinPeers === undefined ? undefined : `Bitcoin peers: ${overview.numBitcoinPeers}`,
-      syncing: overview.sync?.text,
-      peers: overview.numPeers,
-      gossip: overview.graphSync?.text,
-      channels: channels.frozen === 0 ? counts : `${counts}; ${channels.frozen} of them frozen`,
-      towers: overview.cover?.text,
-    }),
+    list({ ...nodeFacts(overview), warning: onchain.warning }),
     section(
       'liquidity',
       list({
@@ -81,7 +109,7 @@ export function renderOverview(overview: Overview): string {
 /** Renders each channel with a bar that shows whose money it holds. Our share is on the left. */
 function renderLiquidity(channels: Overview['liquidity']): string {
   return table(
-    ['CHANNEL', 'PEER', 'STATE', 'LINK', 'OURS', "PEER'S", 'BALANCE', 'SPENDABLE', 'RECEIVABLE'],
+    ['CHANNEL', 'PEER', 'STATE', 'CONNECTION', 'LOCAL', 'REMOTE', 'BALANCE', 'SPENDABLE', 'RECEIVABLE'],
     channels.map((channel) => [
       channel.shortChannelId ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),

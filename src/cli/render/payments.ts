@@ -5,9 +5,10 @@ import { successText } from '../../api/success-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import { formatPrice } from '../../common/currencies.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
-import { cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
+import { counted, cut, harmless, list, paragraph, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { msatCell } from './cells.ts';
+import { fullNodeName, nodeName, type Aliases } from './names.ts';
 import { renderRate } from './rates.ts';
 
 type Payment = Output<'payment'>;
@@ -65,7 +66,7 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
         : undefined,
     blind: invoice.blind && hidingText(invoice),
     temporary: invoice.temporary && invoice.status !== 'paid' && 'deleted an hour after it expired, unless it is paid',
-    paid: invoice.liquidityFeeMsat && msatCell(paidMmsatCell(invoice)),
+    paid: invoice.liquidityFeeMsat ? msatCell(paidMsatOf(invoice)) : undefined,
     'channel price': msatCell(invoice.liquidityFeeMsat),
     received: msatCell(invoice.receivedMsat),
     'given back': msatCell(invoice.refundedMsat),
@@ -108,7 +109,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
           invoice.payerNote && cut(invoice.payerNote, DESCRIPTION_WIDTH),
         ]
       : []),
-    ...(hasFees ? [msatCell(paidMmsatCell(invoice)), msatCell(invoice.liquidityFeeMsat)] : []),
+    ...(hasFees ? [msatCell(paidMsatOf(invoice)), msatCell(invoice.liquidityFeeMsat)] : []),
     ...(hasRefunds ? [msatCell(invoice.refundedMsat)] : []),
   ]);
   const titles = ['PAYMENT HASH', 'STATUS', 'AMOUNT', 'RECEIVED', 'CREATED', 'DESCRIPTION', 'LABEL'];
@@ -121,29 +122,24 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
   return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);
 }
 
-export function renderPayment(payment: Payment): string {
-  return withAttempts(payment, payment.failure?.message);
+export function renderPayment(payment: Payment, aliases?: Aliases): string {
+  return withAttempts(payment, aliases, payment.failure?.message);
 }
 
 /** Renders a payment that was just made. If it failed, the reason is left out here, since it is printed as an error. */
-export const renderOutcome = (payment: Payment): string => withAttempts(payment);
+export const renderOutcome = (payment: Payment, aliases?: Aliases): string => withAttempts(payment, aliases);
 
-function withAttempts(payment: Payment, failure?: string): string {
+function withAttempts(payment: Payment, aliases?: Aliases, failure?: string): string {
   const head = list({
+    ...resultFacts(payment),
     'payment hash': payment.paymentHash,
-    status: payment.alreadyPaid === true ? 'paid before; nothing was sent now' : payment.status,
-    payee: named(payment),
-    amount: formatMsat(payment.amountMsat),
-    fee: formatMsat(payment.feeMsat),
     description: payment.description,
     ...requestLines(payment),
     label: payment.label,
     'refund of': payment.refundOf,
     'made by token': payment.tokenId,
     preimage: payment.preimage,
-    "payee's message": payment.successAction?.message,
-    "payee's link": payment.successAction?.url,
-    "payee's secret": payment.successAction?.secret,
+    ...successFacts(payment),
     created: time(payment.createdAt),
     finished: time(payment.finishedAt),
     failure,
@@ -152,25 +148,81 @@ function withAttempts(payment: Payment, failure?: string): string {
     const outcome = attempt.failure === undefined ? attempt.status : `${attempt.status}: ${attempt.failure.message}`;
     const learnt = attempt.learnt.map(({ text }) => harmless(`- ${text}`));
     const body = [
-      renderHops(attempt.route.hops, attempt.failedHop),
+      renderHops(attempt.route.hops, aliases, attempt.failedHop),
       ...renderBlindedPath(attempt.route),
-      ...(learnt.length === 0 ? [] : ['learnt:', ...learnt]),
+      ...(learnt.length === 0 ? [] : ['pathfinding learned:', ...learnt]),
     ];
     return section(`attempt ${index + 1}, ${formatMsat(attempt.route.amountMsat)}, ${outcome}`, body.join('\n'));
   });
   return [head, ...attempts].join('\n\n');
 }
 
-export const renderRefund = (refund: Output<'refund'>): string =>
-  `${renderOutcome(refund)}\n\n${list({
-    'given back in all': formatMsat(refund.refundedMsat),
-    'left of the invoice': formatMsat(refund.leftMsat),
-  })}`;
+const resultFacts = (payment: Payment) => ({
+  status: payment.alreadyPaid === true ? 'paid before; nothing was sent now' : payment.status,
+  amount: formatMsat(payment.amountMsat),
+  fee: formatMsat(payment.feeMsat),
+  payee: named(payment),
+});
+
+const successFacts = ({ successAction }: Payment) => ({
+  "payee's message": successAction?.message,
+  "payee's link": successAction?.url,
+  "payee's secret": successAction?.secret,
+});
+
+/** A summary shows the routes of at most this many MPP parts. */
+const MAX_ROUTES = 3;
+
+function briefFacts(payment: Payment, aliases: Aliases | undefined) {
+  const parts = payment.attempts.filter(({ status }) => status !== 'failed').map(({ route }) => route);
+  const routes = parts
+    .slice(0, MAX_ROUTES)
+    .map((route) => `${routeText(route, aliases)}${parts.length > 1 ? `: ${formatMsat(route.amountMsat)}` : ''}`);
+  if (parts.length > MAX_ROUTES) routes.push(`and ${counted(parts.length - MAX_ROUTES, 'more part')}`);
+  const numFailed = payment.attempts.length - parts.length;
+  const command = `runnel payment ${payment.paymentHash.slice(0, SHOWN_DIGITS)} --verbose`;
+  return {
+    ...resultFacts(payment),
+    route: routes,
+    attempts: numFailed === 0 ? undefined : `${numFailed} of ${payment.attempts.length} failed; see \`${command}\``,
+    description: payment.description,
+    label: payment.label,
+    'refund of': payment.refundOf,
+    'payment hash': payment.paymentHash,
+    preimage: payment.preimage,
+    ...successFacts(payment),
+  };
+}
+
+export function routeText({ hops, blindedPath }: Payment['attempts'][number]['route'], aliases?: Aliases): string {
+  const names = hops.map(({ nodeId }) => nodeName(nodeId, aliases?.get(nodeId)));
+  return [...names, ...(blindedPath?.hiddenHops ? [counted(blindedPath.hiddenHops, 'blinded hop')] : [])].join(' → ');
+}
+
+/** The latest attempts come first, since they matter most if the lookup of aliases times out. */
+export const hopIds = ({ attempts }: Output<'payment' | 'probe'>): string[] =>
+  attempts.toReversed().flatMap(({ route }) => route.hops.map(({ nodeId }) => nodeId));
+
+export const briefOutcome = (payment: Payment, aliases?: Aliases): string => list(briefFacts(payment, aliases));
+
+export const briefPayment = (payment: Payment, aliases?: Aliases): string =>
+  list({ ...briefFacts(payment, aliases), created: time(payment.createdAt), failure: payment.failure?.message });
+
+const refundFacts = ({ refundedMsat, leftMsat }: Output<'refund'>) => ({
+  'total refunded': formatMsat(refundedMsat),
+  'still refundable': formatMsat(leftMsat),
+});
+
+export const renderRefund = (refund: Output<'refund'>, aliases?: Aliases): string =>
+  `${renderOutcome(refund, aliases)}\n\n${list(refundFacts(refund))}`;
+
+export const briefRefund = (refund: Output<'refund'>, aliases?: Aliases): string =>
+  list({ ...briefFacts(refund, aliases), ...refundFacts(refund) });
 
 function named(payment: Payment): string {
   const { destination, destinationAlias } = payment;
   if (isPayeeHidden(payment)) return 'hidden behind blinded paths';
-  return destinationAlias === undefined ? destination : `${destination} (${destinationAlias})`;
+  return fullNodeName(destination, destinationAlias);
 }
 
 function renderBlindedPath({ blindedPath }: Payment['attempts'][number]['route']): string[] {
@@ -207,16 +259,16 @@ export function renderPayments({ payments, total }: Output<'payments'>): string 
 
 type Weighed = Output<'route'>['routes'][number];
 
-export function renderRoutes({ routes, parts, weights }: Output<'route'>): string {
+export function renderRoutes({ routes, parts, weights }: Output<'route'>, aliases?: Aliases): string {
   const title = (index: number): string => (parts ? `part ${index + 1} of ${routes.length}` : `route ${index + 1}`);
   const shown = routes.map((route, index) =>
-    routes.length === 1 ? renderRoute(route) : section(title(index), renderRoute(route)),
+    routes.length === 1 ? renderRoute(route, aliases) : section(title(index), renderRoute(route, aliases)),
   );
   if (routes.some(({ reasons }) => reasons !== undefined)) shown.push(renderWeights(weights));
   return shown.join('\n\n');
 }
 
-function renderRoute(route: Weighed): string {
+function renderRoute(route: Weighed, aliases?: Aliases): string {
   const head = list({
     amount: formatMsat(route.amountMsat),
     fee: formatMsat(route.feeMsat),
@@ -225,9 +277,11 @@ function renderRoute(route: Weighed): string {
     chance: percent(route.chancePpm),
     'first expiry': route.cltvExpiry,
   });
-  return [head, renderHops(route.hops), ...(route.reasons === undefined ? [] : [renderReasons(route.reasons)])].join(
-    '\n\n',
-  );
+  return [
+    head,
+    renderHops(route.hops, aliases),
+    ...(route.reasons === undefined ? [] : [renderReasons(route.reasons)]),
+  ].join('\n\n');
 }
 
 /** Renders the parts of a route's score. */
@@ -254,7 +308,7 @@ const renderWeights = ({ attemptCostMsat, attemptCostPpm, timeValuePpb }: Output
 const percent = (ppm: number): string => `${(ppm / 10_000).toFixed(2)} %`;
 
 /** Renders the hops of a route. `failedHop` is the hop at whose end the payment failed. */
-export function renderHops(hops: Weighed['hops'], failedHop?: number): string {
+export function renderHops(hops: Weighed['hops'], aliases?: Aliases, failedHop?: number): string {
   return table(
     ['CHANNEL', 'AMOUNT', 'FEE', 'EXPIRY', 'TO NODE'],
     hops.map((hop, index) => [
@@ -262,7 +316,7 @@ export function renderHops(hops: Weighed['hops'], failedHop?: number): string {
       formatMsat(hop.amountMsat),
       formatMsat(hop.feeMsat),
       hop.cltvExpiry,
-      index === failedHop ? `${hop.nodeId} (reported the failure)` : hop.nodeId,
+      `${fullNodeName(hop.nodeId, aliases?.get(hop.nodeId))}${index === failedHop ? ' (reported the failure)' : ''}`,
     ]),
     'no hops',
   );

@@ -34,7 +34,7 @@ export function renderPending({
     ...(waitingHtlcs.length > 0 ? [section('HTLCs in open channels', renderWaiting(waitingHtlcs))] : []),
     ...(deadlines.length > 0 ? [section('HTLCs that expire soon', renderDeadlines(deadlines))] : []),
   ];
-  if (channels.length > 0) parts.push(section(`total, at height ${blockHeight}`, renderTotals(totals, channels)));
+  if (channels.length > 0) parts.push(section(`total, at height ${blockHeight}`, list(totalFacts(totals, channels))));
   return parts.length === 0 ? `Nothing is pending at height ${blockHeight}.` : parts.join('\n\n');
 }
 
@@ -77,8 +77,26 @@ export function renderPendingBody(channel: PendingChannel): string {
   const parts = [facts];
   if (dualFunding !== undefined) parts.push(renderAttempts(dualFunding, confirmations));
   if (outputs.length > 0) parts.push(renderOutputs(outputs));
-  if (closing !== undefined || totals.limboSat > 0n || isUnknown(channel)) parts.push(renderTotals(totals, [channel]));
+  if (closing !== undefined || totals.limboSat > 0n || isUnknown(channel))
+    parts.push(list(totalFacts(totals, [channel])));
   return parts.join('\n\n');
+}
+
+/** Returns the rows that summarize a close: its txid, its fee, and each nonzero amount of ours. */
+export function closeFacts(channel: PendingChannel): Parameters<typeof list>[0] {
+  const { closing, totals, outputs } = channel;
+  // The total of our fees adds nothing if it is only our share of the closing fee.
+  const feesSat = totals.feesSat === (closing?.ownFeeSat ?? closing?.feeSat) ? 0n : totals.feesSat;
+  const amounts = Object.entries(totalFacts({ ...totals, feesSat }, [channel])).filter(
+    ([, amount]) => amount !== undefined && amount !== formatSat(0n),
+  );
+  return {
+    'closing transaction': closing?.txid,
+    'closing fee': closing && renderFee(closing),
+    ...(amounts.length === 0 ? { 'back in the wallet': formatSat(0n) } : Object.fromEntries(amounts)),
+    timelock: outputs.find(({ kind, waitsFor }) => kind === 'to_local' && waitsFor === 'delay')?.text,
+    why: reasonOf(channel),
+  };
 }
 
 /** A backup has no balances. So nobody here knows ours until a block holds the peer's commitment. */
@@ -169,22 +187,22 @@ function renderDeadlines(deadlines: Pending['deadlines']): string {
   );
 }
 
-function renderTotals(
+function totalFacts(
   { limboSat, recoveredSat, lostSat, feesSat, sweepFeesSat = 0n }: Pending['totals'],
   channels: readonly PendingChannel[],
-): string {
+) {
   const contestedSat = sumOf(channels.map((channel) => channel.contestedSat ?? 0n));
   const paidOutSat = sumOf(channels.map(({ closing, totals }) => (closing?.toOtherWallet ? totals.recoveredSat : 0n)));
   const knownSat = limboSat - contestedSat;
   const unknown = knownSat === 0n ? 'unknown' : `${formatSat(knownSat)}, and an unknown amount in restored channels`;
-  return list({
+  return {
     'ours, not yet in the wallet': channels.some(isUnknown) ? unknown : formatSat(knownSat),
     'in HTLCs that the peer may still take': satIfAny(contestedSat),
     'back in the wallet': formatSat(maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat)),
     'paid to another wallet': satIfAny(paidOutSat),
     lost: formatSat(lostSat),
     'fees paid on chain': formatSat(feesSat),
-  });
+  };
 }
 
 const shortOutpoint = (outpoint: string): string => `${outpoint.slice(0, 16)}…${outpoint.slice(64)}`;

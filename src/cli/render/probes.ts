@@ -2,7 +2,9 @@
 import { formatMsat } from '../../common/amounts.ts';
 import { harmless, list, section, table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
-import { renderHops, withTotal } from './payments.ts';
+import { msatCell } from './cells.ts';
+import { fullNodeName, type Aliases } from './names.ts';
+import { renderHops, routeText, withTotal } from './payments.ts';
 
 type Probe = Output<'probe'>;
 
@@ -12,12 +14,23 @@ const ANSWERS: Readonly<Record<Probe['status'], string>> = { arrived: 'yes', fai
  * Renders a probe that was just made. If it did not arrive, or somebody holds it, that is left out here, since it is
  * printed as an error.
  */
-export const renderProbeOutcome = (probe: Probe): string => withAttempts(probe, {});
+export const renderProbeOutcome = (probe: Probe, aliases?: Aliases): string => withAttempts(probe, {}, aliases);
+
+export const briefProbe = (probe: Probe, aliases?: Aliases): string =>
+  list({
+    'would arrive': ANSWERS[probe.status],
+    'to node': fullNodeName(probe.destination, aliases?.get(probe.destination)),
+    amount: formatMsat(probe.amountMsat),
+    fee: msatCell(probe.feeMsat),
+    'time lock (blocks)': probe.cltvExpiryDelta,
+    route: probe.route && routeText(probe.route, aliases),
+    attempts: probe.attempts.length,
+  });
 
 const renderProbe = (probe: Probe): string =>
   withAttempts(probe, { reason: probe.failure?.message, held: probe.held?.text });
 
-function withAttempts(probe: Probe, more: Readonly<Record<string, string | undefined>>): string {
+function withAttempts(probe: Probe, more: Readonly<Record<string, string | undefined>>, aliases?: Aliases): string {
   const { status, route, feeMsat, cltvExpiryDelta, attempts } = probe;
   const head = list({
     'would arrive': ANSWERS[status],
@@ -35,7 +48,10 @@ function withAttempts(probe: Probe, more: Readonly<Record<string, string | undef
   });
   const shown = attempts.map(({ text, route: { hops }, failedHop, learnt }, index) => {
     const lessons = learnt.map((lesson) => harmless(`- ${lesson.text}`));
-    const body = [renderHops(hops, failedHop), ...(lessons.length === 0 ? [] : ['learnt:', ...lessons])];
+    const body = [
+      renderHops(hops, aliases, failedHop),
+      ...(lessons.length === 0 ? [] : ['pathfinding learned:', ...lessons]),
+    ];
     return section(`attempt ${index + 1}: ${text}`, body.join('\n'));
   });
   return [head, ...shown].join('\n\n');

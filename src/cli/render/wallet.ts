@@ -1,28 +1,37 @@
 /** Renders the on-chain wallet for people. */
+import { toMsat, type Msat } from '../../../protocols/units.ts';
 import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from '../../api/risk-parts.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { cut, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
-import { satCell, satIfAny } from './cells.ts';
+import { msatIfAny, satCell, satIfAny } from './cells.ts';
 import { withTotal } from './payments.ts';
 
-export function renderBalance({ onchain, channels, risk }: Output<'balance'>): string {
+export const renderBalance = (balance: Output<'balance'>): string => balanceText(balance, formatMsat);
+
+/** Omits the minor rows that are zero. */
+export const briefBalance = (balance: Output<'balance'>): string => balanceText(balance, msatIfAny);
+
+function balanceText(
+  { onchain, channels, risk }: Output<'balance'>,
+  minor: (amountMsat: Msat) => string | undefined,
+): string {
   const isShort = onchain.reservedForFeesSat > onchain.confirmedSat;
   const balances = table(
     ['WHERE', 'AMOUNT'],
     [
       ['on chain, confirmed', formatSat(onchain.confirmedSat)],
-      [isShort ? '  needed for fees' : '  of it kept for fees', formatSat(onchain.reservedForFeesSat)],
-      ['on chain, unconfirmed', formatSat(onchain.unconfirmedSat)],
-      ['on chain, immature', formatSat(onchain.immatureSat)],
-      ['on chain, reserved', formatSat(onchain.reservedSat)],
+      [isShort ? '  needed for fees' : '  of it kept for fees', minor(toMsat(onchain.reservedForFeesSat))],
+      ['on chain, unconfirmed', minor(toMsat(onchain.unconfirmedSat))],
+      ['on chain, immature', minor(toMsat(onchain.immatureSat))],
+      ['on chain, reserved', minor(toMsat(onchain.reservedSat))],
       ['channels, local', formatMsat(channels.localMsat)],
       ['channels, remote', formatMsat(channels.remoteMsat)],
-      ['channels, in offered HTLCs', formatMsat(channels.offeredHtlcsMsat)],
-      ['channels, in received HTLCs', formatMsat(channels.receivedHtlcsMsat)],
-      ['channels, opening', formatMsat(channels.openingMsat)],
-      ['channels, closing', formatMsat(channels.closingMsat)],
-    ],
+      ['channels, in offered HTLCs', minor(channels.offeredHtlcsMsat)],
+      ['channels, in received HTLCs', minor(channels.receivedHtlcsMsat)],
+      ['channels, opening', minor(channels.openingMsat)],
+      ['channels, closing', minor(channels.closingMsat)],
+    ].filter(([, amount]) => amount !== undefined),
     '',
   );
   const explained = [balances, ...balanceNotes(onchain, isShort), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');

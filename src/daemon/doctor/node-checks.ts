@@ -21,7 +21,7 @@ export function checkChain({
   bitcoinPeers,
 }: Pick<Info, 'blockHeight' | 'network' | 'bitcoinPeers'>): Finding {
   const at = `at block ${blockHeight} of ${network}`;
-  if (bitcoinPeers === undefined) return ok(`${at}, from bitcoind`);
+  if (bitcoinPeers === undefined) return ok(`${at}, from a full node (RPC)`);
   if (bitcoinPeers.length === 0) return failed(`${at}, but without a Bitcoin peer`, LIGHT_ADVICE);
   const message = `${at}, from ${counted(bitcoinPeers.length, 'Bitcoin peer')}`;
   if (network === 'regtest') return ok(message);
@@ -146,7 +146,7 @@ export function checkLiquidity(
   if (toSatFloor(spendableMsat) === 0n)
     return warning(
       message,
-      'to pay or refund, be paid until your balance exceeds the channel reserve, which `runnel channel <channel>` shows, or open a channel with `runnel open`',
+      'to pay or refund, be paid until your balance exceeds the channel reserve, which `runnel channel <channel> --verbose` shows, or open a channel with `runnel open`',
     );
   if (receivableSat === 0n && buying === undefined)
     return warning(message, `to be paid, spend from a channel, or ${toBePaid}`);

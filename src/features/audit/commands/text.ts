@@ -1,4 +1,5 @@
 import { satCell } from '../../../cli/render/cells.ts';
+import { nodeName } from '../../../cli/render/names.ts';
 /** Renders audits for people. */
 import { formatMsat } from '../../../common/amounts.ts';
 import { perVbyte } from '../../../common/feerates.ts';
@@ -41,6 +42,28 @@ export function renderProof(proof: StreamProof): string {
         '- What was bought for it.',
     ),
   ].join('\n\n');
+}
+
+/** A caveat that names a node id or a txid says that the file's author could have invented that peer or that splice. */
+const NAMES_AN_ID = /[0-9a-f]{64}/;
+
+/** Renders the verdict and the story. Of the caveats, it includes those that would allow a forged file. */
+export function briefReport(report: AuditReport): string {
+  const { failure, story, channel, notChecked } = report;
+  const parties =
+    channel && `${nodeName(channel.nodeId, undefined)}, with the peer ${nodeName(channel.peerId, undefined)}`;
+  return [
+    headlineOf(report),
+    failure && section('WHAT IS WRONG', failureText(failure)),
+    channel &&
+      `Channel ${channel.shortChannelId ?? channel.channelId.slice(0, 16)} on ${channel.network}, of the node ${parties}:`,
+    story && storyText(story).replace(/^/gm, '  '),
+    ...notChecked.filter((each) => NAMES_AN_ID.test(each)).map((each) => paragraph(`Not proven: ${each}.`)),
+    notChecked.length > 0 &&
+      `The chain was not checked. --verbose lists all ${notChecked.length} facts that the file cannot prove.`,
+  ]
+    .filter(Boolean)
+    .join('\n');
 }
 
 export function renderReport(report: AuditReport): string {

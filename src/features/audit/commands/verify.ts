@@ -8,7 +8,7 @@ import { json } from '../../../common/text.ts';
 import type { AuditReport } from '../report.ts';
 import type { StreamProof } from '../stream-proof.ts';
 import type { VerifyOptions } from '../verify.ts';
-import { renderCompare, renderProof, renderReport } from './text.ts';
+import { briefReport, renderCompare, renderProof, renderReport } from './text.ts';
 
 const verifyExample = 'runnel audit verify channel.audit';
 
@@ -17,12 +17,13 @@ export const auditVerifyVerb: LocalVerb = {
   summary: 'Check an exported channel: every hash, signature, secret and balance',
   description:
     'Needs no node and no chain. Replays the journal: each state, signature, revocation secret and balance must ' +
-    'follow from the entries before it. The report lists what is correct, and the first entry that is not.\n\n' +
+    'follow from the entries before it. The command prints the verdict, what happened, and the first wrong entry. ' +
+    '--verbose adds the keys, the checks, and all facts that the file cannot prove.\n\n' +
     'The exit status is 1 if anything is wrong, and 2 if the file is not an exported channel.',
   example: verifyExample,
   args: [new Argument('<file>', 'File written by `runnel audit export` or `runnel stream proof`')],
   options: [],
-  async run({ args: [file], json: asJson, surroundings }) {
+  async run({ args: [file], json: asJson, verbose, surroundings }) {
     if (file === undefined) throw new UsageError('expected the name of a file', verifyExample);
     const proof = await streamProofIn(file);
     if (proof !== undefined) {
@@ -30,7 +31,7 @@ export const auditVerifyVerb: LocalVerb = {
       return;
     }
     const report = (await verifier(surroundings, asJson))(file, {});
-    surroundings.out(`${asJson ? json(report) : renderReport(report)}\n`);
+    surroundings.out(`${asJson ? json(report) : verbose ? renderReport(report) : briefReport(report)}\n`);
     const { failure } = report;
     if (failure !== undefined)
       throw new NotDoneError(exitStatus.failed, failure.code, `the file is wrong from line ${failure.line} on`);

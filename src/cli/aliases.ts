@@ -1,0 +1,32 @@
+/** Looks up the aliases of a route's hops, for which the API's responses have only node ids. */
+import type { Client } from '../sdk/client/client.ts';
+import type { Aliases } from './render/names.ts';
+import { type Aliases } from './render/names.ts';
+
+const TIMEOUT_MS = 2_000;
+
+/**
+ * Never rejects. The payment has already been sent, so its result must be printed even if the token may not read the
+ * graph, the node stops responding, or the user presses Ctrl-C.
+ */
+export async function lookUpAliases(client: Client, nodeIds: readonly string[]): Promise<Aliases> {
+  const aliases = new Map<string, string | undefined>();
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  const timer = setTimeout(abort, TIMEOUT_MS);
+  process.once('SIGINT', abort);
+  try {
+    for (const nodeId of nodeIds) {
+      // A response includes the node's neighbours, and so usually the next hop.
+      if (aliases.has(nodeId)) continue;
+      const { nodes } = await client.graph({ nodeId }, controller.signal);
+      for (const node of nodes) aliases.set(node.nodeId, node.alias);
+    }
+  } catch {
+    // The remaining nodes are shown by their ids.
+  } finally {
+    clearTimeout(timer);
+    process.off('SIGINT', abort);
+  }
+  return aliases;
+}
