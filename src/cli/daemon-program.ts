@@ -51,11 +51,11 @@ export async function runDaemonProgram(readFlags: () => Flags): Promise<number> 
     const signal = endSignal({
       onReload: () => reload(logger, () => loadConfig({ dataDir, flags, environment: process.env }).config),
       onImpatience: (name) => {
-        console.error(`runneld: ${name} again: ending at once`);
+        console.error(`runneld: ${name} again: exiting immediately`);
         process.exit(exitStatus.failed);
       },
     });
-    const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be told'));
+    const systemd = new SystemdNotices(process.env, (err) => logger.warn({ err }, 'systemd could not be notified'));
     const start: typeof startNode = async (...args) => {
       const node = await startNode(...args).finally(fitYoungSpace);
       optimizeWhenBusy(node.events);
@@ -110,6 +110,6 @@ function reload(logger: Logger, read: () => Config): void {
     logger.info(`read the configuration again: the log level is ${level}; other settings need a restart`);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    logger.error(`the configuration is wrong and was not taken up: ${error.message}`);
+    logger.error(`the configuration is invalid and was not applied: ${error.message}`);
   }
 }

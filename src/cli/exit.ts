@@ -36,8 +36,8 @@ Exit status:
   2  wrong arguments
   3  no node answers
   4  no access: the token is missing, wrong, not readable or not allowed to do this; or the certificate is not trusted
-  5  not known yet: the payment or probe is in flight, no receipt came, or the answer about money was lost
-  6  internal error of the node, or the answer did not come from a Runnel node`;
+  5  not known yet: the payment or probe is in flight, no receipt came, or the response to a spending call was lost
+  6  internal error of the node, or the response did not come from a Runnel node`;
 
 const statusOfKind: Readonly<Record<ErrorKind, ExitStatus>> = {
   invalid: exitStatus.usage,
@@ -113,7 +113,7 @@ export async function noApiError(dataDir: string): Promise<NotDoneError> {
   const message = `${who} in the data folder ${dataDir} does not answer: it is still starting, or already stopping`;
   const stop = holder.pid === undefined ? '' : `; \`kill ${holder.pid}\` stops it`;
   const app = 'A node inside an app answers only if the app gives `openNode` the option apiPort';
-  return new NotDoneError(exitStatus.unreachable, 'unreachable', message, `try again in some seconds${stop}. ${app}`);
+  return new NotDoneError(exitStatus.unreachable, 'unreachable', message, `try again in a few seconds${stop}. ${app}`);
 }
 
 function unreachableHint(dataDir: string): string {
@@ -126,7 +126,7 @@ function unreachableHint(dataDir: string): string {
 
 function hintOf(error: ApiError): string | undefined {
   if (error.kind === 'unauthorized') {
-    return 'the token in the data folder is not that of the node that answers: check --datadir and the ports of your nodes';
+    return 'the token in the data folder does not belong to the node that responds: check --datadir and the ports of your nodes';
   }
   return undefined;
 }

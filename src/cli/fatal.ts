@@ -11,7 +11,7 @@ export function fatalLine(error: unknown): string {
     return `runneld: ${error.message.split('\n').join('\n         ')}${hint === undefined ? '' : `; ${hint}`}`;
   }
   const system = error as NodeJS.ErrnoException | undefined;
-  if (!(system instanceof Error)) return `runneld: ended by a mistake in the program: ${String(error)}`;
+  if (!(system instanceof Error)) return `runneld: stopped by an internal error: ${String(error)}`;
   if (typeof system.code === 'string' && system.syscall !== undefined) return `runneld: ${system.message}`;
-  return `runneld: ended by a mistake in the program: ${system.stack ?? system.message}`;
+  return `runneld: stopped by an internal error: ${system.stack ?? system.message}`;
 }

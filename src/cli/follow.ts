@@ -109,7 +109,7 @@ export function followSplice(
     async () => channelId,
     ({ formerFundings = [] }) => formerFundings.some(({ fundingOutpoint }) => fundingOutpoint === spentOutpoint),
     ({ splice, error }) =>
-      splice === undefined ? `the splice has ended without a block: ${error ?? 'it was given up'}` : undefined,
+      splice === undefined ? `the splice did not confirm: ${error ?? 'it was abandoned'}` : undefined,
   );
 }
 

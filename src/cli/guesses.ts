@@ -44,7 +44,7 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 const SENDING = [
   '`runnel pay <invoice>` pays an invoice, an offer or a Lightning address',
   '`runnel keysend <node> <sat>` pays a node without an invoice',
-  '`runnel withdraw <address> <sat>` sends coins on chain',
+  '`runnel withdraw <address> <sat>` sends funds on chain',
 ];
 
 /** Any other guess gets advice, since it could move money or change the node. */
@@ -53,7 +53,7 @@ const ADVICE: readonly (readonly [guess: RegExp, advice: readonly string[]])[] =
   [/^(openchannel|fundchannel|channels? (open|create|new))$/, ['`runnel open <node> <sat>` opens a channel']],
   [/^(closechannel|channels? close)$/, ['`runnel close <channel>` closes a channel']],
   [/^(addinvoice|request|invoices? (add|create|new))$/, ['`runnel invoice <sat>` makes an invoice']],
-  [/^(address|newaddr|deposit|fund)$/, ['`runnel newaddress` gives an address for your coins']],
+  [/^(address|newaddr|deposit|fund)$/, ['`runnel newaddress` prints a deposit address']],
   [/^wallet$/, ['`runnel balance` shows your money', '`runnel help wallet` lists the commands of the wallet']],
   [/^(start|run)$/, ['`runnel daemon` runs your node', '`runnel cluster` starts a test network']],
   [/^(history|activity)$/, ['`runnel payments`, `runnel invoices` and `runnel transactions` show what was paid']],

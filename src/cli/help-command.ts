@@ -8,11 +8,11 @@ import { topics } from './topics.ts';
 const FIRST_SCREEN = `Usage: runnel <command> [arguments] [options]
 Start a cluster and pay:
   cluster               Start test nodes with play money, and their dashboard
-  invoice, pay          Ask for a payment, and make one
+  invoice, pay          Create an invoice, and pay an invoice
 Run a node of your own:
-  init, daemon          Make a node, and run it
-  overview, doctor      Show its money, and check its health
-  connect, open, close  Reach a peer, open a channel with it, and close that
+  init, daemon          Create a node, and run it
+  overview, doctor      Show its balances, and check its health
+  connect, open, close  Connect to a peer, then open and close a channel
 Audit a channel:
   channels              List the channels
   audit                 Export a channel's history, then verify or view it

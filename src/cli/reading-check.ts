@@ -24,7 +24,7 @@ export class ReadingCheck {
     const text = warnings.map((warning) => `Warning: ${warning}.\n`).join('');
     if (json) this.#heldBack += text;
     else if (ask === undefined || isConfirmed) err(text);
-    else if (!isYes(await ask(`${text}Go on? [y/N] `)))
+    else if (!isYes(await ask(`${text}Continue? [y/N] `)))
       throw new NotDoneError(exitStatus.failed, 'not_confirmed', 'nothing was done');
   }
 

@@ -96,14 +96,14 @@ function withFile({ cli: { readsFile } }: VerbSpec, input: unknown): unknown {
   return { ...fields, [readsFile]: readNamedFile(String(fields[readsFile])) };
 }
 
-// Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving HTLCs without coins.
+// Guards against fees out of proportion, as a mistyped feerate gives them, and against leaving no UTXOs for HTLCs.
 
 /** A fee above this part of the amount needs a person's consent. */
 const TENTH = 10n;
 
 /**
  * Asks the person at the terminal whether to pay a fee of more than a tenth of the amount, and whether to go on
- * without the fee reserve or with a state in doubt. Throws `NotDoneError` if the answer is not yes. If nobody can
+ * without the fee reserve or with an unverified state. Throws `NotDoneError` if the answer is not yes. If nobody can
  * answer, it returns a warning, which is to be printed once the fee is paid.
  */
 async function checkFee(
@@ -120,12 +120,12 @@ async function checkFee(
     each ? `Warning: ${each}.\n` : [],
   );
   if (ask !== undefined && warnings.length > 0) {
-    if (!isYes(await ask(`${warnings.join('')}Go on? [y/N] `))) {
+    if (!isYes(await ask(`${warnings.join('')}Continue? [y/N] `))) {
       if (estimate?.doubtWarning !== undefined) {
-        const hint = 'keep the node running: the doubt ends when the peer connects';
+        const hint = 'keep the node running: the channel state is verified when the peer reconnects';
         throw new NotDoneError(exitStatus.failed, 'state_unconfirmed', 'nothing was sent', hint);
       }
-      const hint = 'send coins to an address of `runnel newaddress`, and wait for a block';
+      const hint = 'send funds to an address from `runnel newaddress`, and wait for a confirmation';
       throw new NotDoneError(exitStatus.failed, 'fee_reserve', 'nothing was sent', hint);
     }
   }
@@ -136,5 +136,5 @@ async function checkFee(
   if (ask === undefined) return `Warning: the fee is ${fee}.\n`;
   const answer = await ask(`The fee is ${fee}. Pay it? [y/N] `);
   if (isYes(answer)) return undefined;
-  throw new NotDoneError(exitStatus.failed, 'fee_refused', 'nothing was sent', 'name a lower feerate with --feerate');
+  throw new NotDoneError(exitStatus.failed, 'fee_refused', 'nothing was sent', 'set a lower feerate with --feerate');
 }

@@ -14,7 +14,7 @@ import { addToList } from './list-option.ts';
 export const daemonHelp = `
 Configuration:
   Each setting has a flag, an environment variable (in brackets above) and a place in the file ${CONFIG_FILE} in the
-  data folder. Flags win over variables, variables over the file, the file over the defaults.
+  data folder. Flags override variables, variables override the file, and the file overrides the defaults.
 
   In the file, --api-port is api_port, and --chain-rpc-url is rpc_url in the table [chain]. Flags and variables take a
   list with commas between its items, and a flag that is repeated adds to its list. The word none is an empty list,
@@ -22,17 +22,17 @@ Configuration:
 
   Secrets have no flag. The passphrase of the seed comes from RUNNEL_PASSPHRASE or --passphrase-file. The password of
   bitcoind's RPC comes from RUNNEL_CHAIN_RPC_PASSWORD or from rpc_password in the file.
-  That of Tor's control port comes from RUNNEL_TOR_PASSWORD or from password under [tor].
+  The password of Tor's control port comes from RUNNEL_TOR_PASSWORD or from password under [tor].
   The descriptor of cold storage comes from RUNNEL_COLD_DESCRIPTOR or from descriptor under [cold].
-  The tokens of providers come from RUNNEL_LIQUIDITY_PROVIDER_TOKENS or from provider_tokens under [liquidity].
+  The tokens for LSPs come from RUNNEL_LIQUIDITY_PROVIDER_TOKENS or from provider_tokens under [liquidity].
 
 After the loss of a data folder, restore the wallet and the money in the channels from the seed and the last backup:
   $ runneld --restore-seed words.txt --restore-backup channel.backup
-Without the backup, start with the seed alone and connect to a peer of your channels: it may hold a copy.
+Without the backup, start with the seed alone and connect to a channel peer, which may have a peer storage backup.
 
 Signals:
-  SIGINT, SIGTERM  stop in order; a second one ends the process at once
-  SIGHUP           with a terminal, which has closed: stop in order; without one: take up the log level of ${CONFIG_FILE}
+  SIGINT, SIGTERM  shut down gracefully; a second signal exits immediately
+  SIGHUP           in a terminal: shut down gracefully; otherwise: reload the log level from ${CONFIG_FILE}
 
 Exit status:
   0  stopped as asked
@@ -59,7 +59,7 @@ export function createDaemonCommand(): Command {
     .configureHelp(textBelow)
     .option(
       '--datadir <path>',
-      'Folder that holds all data of the node, the seed too (default: ~/.runnel) [RUNNEL_DIR]',
+      'Folder with all data of the node, including the seed (default: ~/.runnel) [RUNNEL_DIR]',
     )
     .option('--restore-seed <file>', 'Start an empty data folder with the seed in this file: its 24 words')
     .option(
@@ -68,12 +68,12 @@ export function createDaemonCommand(): Command {
     )
     .option(
       '--rescan-from <height>',
-      "Search the chain for the wallet's coins, from the block at this height on",
+      "Rescan the chain for the wallet's UTXOs, starting at this block height",
       readHeight,
     )
     .option(
       '--rescan-gap <addresses>',
-      `Search the chain for the wallet's coins, this far beyond the last paid address (default: ${RESTORE_GAP})`,
+      `Rescan the chain for the wallet's UTXOs, with this address gap limit (default: ${RESTORE_GAP})`,
       readGap,
     )
     .showHelpAfterError('(`runneld --help` lists all options)')

@@ -11,7 +11,7 @@ import { exitStatus, NotDoneError } from './exit.ts';
 
 const hintOf = ({ shownBy }: Spending): string =>
   shownBy === undefined
-    ? 'repeat the command as it is: that pays only if this one did not'
+    ? 'repeat the command as it is: it will not pay twice'
     : `do not repeat the command before ${shownBy} shows that it was not done`;
 
 type Call = (input: unknown, signal?: AbortSignal) => Promise<unknown>;
@@ -29,7 +29,7 @@ export function spendingOnce(client: Client): Client {
     const guard: Call = (input) => {
       if (name !== 'pay' || isInvoice((input as Input<'pay'>).invoice)) return unlessInDoubt(call, input, spends);
       const { idempotencyKey = randomUUID() } = input as Input<'pay'>;
-      const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: that pays only if this one did not`;
+      const hint = `repeat the command with --idempotency-key ${shellWord(idempotencyKey)}: it will not pay twice`;
       return unlessInDoubt(call, { ...(input as Input<'pay'>), idempotencyKey }, spends, hint);
     };
     return [[name, guard]];

@@ -197,7 +197,7 @@ function describeArgument(field: Field, flags = '', takesPrice = false): string 
 /** Adds the units of a feerate to its help. The API takes only the one that the description names. */
 function describeOption({ unit, timeEdge, description }: Field): string {
   if (timeEdge !== undefined) return `${description}: ${TIME_FORMS}`;
-  return unit === 'sat/kw' ? `${description}. Other units: 10sat/vB` : description;
+  return unit === 'sat/kw' ? `${description}. Write 10sat/vB; a bare number is in sat/kw` : description;
 }
 
 function kebabCase(key: string): string {

@@ -90,8 +90,8 @@ export const close: CommandOf<'close'> = {
   link: { ...CLOSES, field: 'address' },
   fee: ({ channel, force, feeratePerKw }) => ({ action: 'close', channel, force, feeratePerKw }),
   options: {
-    wait: { help: 'Wait until the closing transaction is in a block', run: runClose },
-    waitResolved: { help: 'Wait until all money is back and 100 blocks confirm it', run: runClose },
+    wait: { help: 'Wait until the closing transaction confirms', run: runClose },
+    waitResolved: { help: 'Wait until all outputs are resolved, with 100 confirmations', run: runClose },
   },
 };
 
@@ -104,8 +104,13 @@ async function whileFunded<T>(wait: Promise<T>, by: 'funding' | 'splice' = 'fund
     return await wait;
   } catch (error) {
     if (!(error instanceof ConnectionError)) throw error;
-    const hint = `do not repeat the command: \`runnel channels\` shows how the ${by === 'funding' ? 'opening' : by} goes on`;
-    throw new NotDoneError(exitStatus.unreachable, error.code, `the ${by} is sent, but ${error.message}`, hint);
+    const hint = `do not repeat the command: \`runnel channels\` shows the progress`;
+    throw new NotDoneError(
+      exitStatus.unreachable,
+      error.code,
+      `the ${by} transaction is sent, but ${error.message}`,
+      hint,
+    );
   }
 }
 
@@ -156,8 +161,7 @@ function closeAndWait({ client, progress, input, options, warned }: Call<Input<'
     (channel) => isAsAsked(channel) && hasCome(channel),
     (channel) => {
       const { state, error } = channel;
-      if (state === 'fallenBehind')
-        return `this node cannot close the channel: ${error ?? 'its data is older than that of the peer'}`;
+      if (state === 'fallenBehind') return `this node cannot close the channel: ${error ?? 'it has lost channel data'}`;
       return isAsAsked(channel)
         ? undefined
         : `the channel did not close cooperatively: ${error ?? `its state is ${lifecycleText(state)}`}`;

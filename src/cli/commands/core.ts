@@ -115,7 +115,8 @@ export const coreCommands = [
       newaddress: {
         text: ({ address }) => address,
         after({ reused }, { note }) {
-          if (reused === true) note('This address was given out before: a restore would not find a new one.\n');
+          if (reused === true)
+            note('This address is reused: a new address would exceed the gap limit, so a restore would miss it.\n');
         },
       },
       balance: { text: renderBalance, brief: briefBalance },
@@ -170,7 +171,7 @@ export const coreCommands = [
     entries: { spliceIn: splice('spliceIn'), spliceOut: { ...splice('spliceOut'), link: PAYS_ADDRESS } },
   }),
   commands({
-    topic: { word: 'receiving', title: 'Being paid' },
+    topic: { word: 'receiving', title: 'Receiving' },
     entries: {
       invoice: { text: renderInvoice, after: noteInbound },
       invoices,
@@ -193,7 +194,7 @@ export const coreCommands = [
         link: {
           field: 'invoice',
           way: 'lightning',
-          instead: 'which `runnel pay` takes, since its code names no amount',
+          instead: 'which `runnel pay` will pay, since the invoice or offer has no amount',
         },
         // Whoever decodes a link wants to see what it says, however wrong that is.
         neverAsks: true,
@@ -247,13 +248,13 @@ export const coreCommands = [
     entries: { receive: { text: renderReceive, after: noteInbound }, qr: qrVerb, dnsrecord: { text: renderDnsRecord } },
   }),
   commands({
-    topic: { word: 'events', title: 'Events about money' },
+    topic: { word: 'events', title: 'Event log' },
     entries: {
       feed: {
         text: renderFeed,
         options: {
           follow: {
-            help: 'Go on printing events as they happen, until Ctrl-C',
+            help: 'Keep printing events as they happen, until Ctrl-C',
             run: ({ client, input, json, surroundings }) => followFeed(client, input, json, surroundings.out),
           },
         },
@@ -293,7 +294,9 @@ export const coreCommands = [
   }),
   commands({
     topic: { word: 'towers', title: 'Watchtowers' },
-    groups: { tower: 'Use watchtowers that punish cheaters while this node is away, or be one (`runneld --tower`)' },
+    groups: {
+      tower: 'Use watchtowers that punish cheaters while this node is offline, or run one (`runneld --tower`)',
+    },
     entries: {
       towers: { text: renderTowers },
       addtower,
@@ -308,7 +311,8 @@ export const coreCommands = [
       createtoken: { text: ({ token }) => token },
       tokens: { text: renderTokens },
       showtoken: {
-        text: ({ token }) => (token === undefined ? 'This token may do all.' : renderTokens({ tokens: [token] })),
+        text: ({ token }) =>
+          token === undefined ? 'This token has all permissions.' : renderTokens({ tokens: [token] }),
       },
       revoketoken: { text: renderRevoked },
     },
@@ -335,6 +339,6 @@ function checkSignature({ valid }: Output<'verifymessage'>): void {
   if (valid) return;
   const message = 'the signature is not valid: the text was changed, or another node signed it';
   const hint =
-    'to check a node that this one does not know, name it: `runnel verifymessage <text> <signature> <node id>`';
+    'if the signer is not in the graph, add its node id: `runnel verifymessage <text> <signature> <node id>`';
   throw new NotDoneError(exitStatus.failed, 'signature_not_valid', message, hint);
 }

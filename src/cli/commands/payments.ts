@@ -150,7 +150,7 @@ function checkPayment(payment: Output<'payment'>, { options }: Call<unknown>): v
     );
   }
   if (status === 'inFlight') {
-    const hint = `do not pay again yet; \`runnel payment ${paymentHash}\` shows how it ends`;
+    const hint = `do not pay again yet; \`runnel payment ${paymentHash}\` shows the result`;
     throw new NotDoneError(exitStatus.inFlight, 'payment_in_flight', 'the payment is still in flight', hint);
   }
 }
@@ -165,7 +165,7 @@ function checkProbe({ status, failure, held, paymentHash }: Output<'probe'>): vo
   }
   if (status === 'inFlight') {
     const where = held?.text ?? 'the probe got no answer yet';
-    const hint = `nothing is paid in any case; \`runnel probes ${paymentHash}\` shows how it ends`;
+    const hint = `nothing is paid in any case; \`runnel probes ${paymentHash}\` shows the result`;
     throw new NotDoneError(
       exitStatus.inFlight,
       'probe_in_flight',

@@ -12,7 +12,7 @@ export const addtower: CommandOf<'addtower'> = {
   async answer({ client, input, isConfirmed, json, surroundings: { ask } }) {
     const mustAsk = input.own === true && !isConfirmed && !json && ask !== undefined;
     if (mustAsk && !isYes(await ask(`${OWN_TOWER_MEANS}\nIs the tower on a machine of your own? [y/N] `))) {
-      const hint = "add somebody else's tower without --own";
+      const hint = 'add a third-party tower without --own';
       throw new NotDoneError(exitStatus.failed, 'tower_not_added', 'the tower was not added', hint);
     }
     return client.addtower(input);

@@ -130,7 +130,7 @@ const PASSPHRASE_FLAGS = '--passphrase-file or --no-passphrase (or set RUNNEL_PA
 function welcome(dataDir: string, isRestore: boolean, isConfigured: boolean): string {
   return [
     `This ${isRestore ? 'prepares the restore of a' : 'makes a new'} Lightning node in ${dataDir}.\n`,
-    'Enter takes the answer in brackets. Ctrl+C ends this, and leaves nothing behind.\n',
+    'Press Enter to accept the default in brackets. Ctrl+C cancels without writing any file.\n',
     isRestore ? '' : 'If you have the 24 words of a node already, run `runnel init --restore` instead.\n',
     isConfigured ? `The settings in ${CONFIG_FILE} stay as they are.\n` : '',
   ].join('');
@@ -199,7 +199,7 @@ function uninterrupted<Result>(write: () => Result): Result {
 
 const ZERO_FEE_ADVICE =
   `With bitcoind 29 or later, consider \`zero_fee = true\` under \`[channel]\` in ${CONFIG_FILE}.\n` +
-  'New channels then never close over a feerate and are harder to pin, but need coins in the wallet for a force close.';
+  'New channels then never close over a feerate and are harder to pin, but need UTXOs in the wallet for a force close.';
 
 function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']): string {
   const folder = namedDataDir === undefined ? '' : ` --datadir ${shellWord(namedDataDir)}`;
@@ -217,7 +217,7 @@ function nextSteps({ namedDataDir }: Call, config: Config, seed: NewNode['seed']
   const steps = list({
     [`  runneld${folder}`]: `starts the node${asks ? ', and asks for the passphrase' : ''}; leave it running`,
     [`  runnel${folder} doctor`]: 'checks it, from another terminal, and says what to do next',
-    [`  runnel${folder} newaddress`]: 'gives an address for your first coins',
+    [`  runnel${folder} newaddress`]: 'prints an address for your first deposit',
   });
   const suggestsZeroFee = config.chain.backend === 'bitcoind' && !config.channel.zeroFee;
   return `Next:\n${steps}${suggestsZeroFee ? `\n\n${ZERO_FEE_ADVICE}` : ''}`;
@@ -275,7 +275,7 @@ async function showWords(person: Person, words: readonly string[], birthHeight: 
       : `Write this below them, so that a restore reads fewer blocks:\n\n   ${birthNote(birthHeight)}\n\n`;
   person.err(
     `${ENTER_SCREEN}These 24 words are the seed of your node. Write them on paper, with their numbers.\n` +
-      'They bring your money back if this machine is lost. Whoever has them can take it.\n\n' +
+      'They restore your funds if this machine is lost. Anyone who has them can steal your funds.\n\n' +
       `${rows.join('\n')}\n\n${note}`,
   );
   try {

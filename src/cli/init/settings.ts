@@ -115,7 +115,7 @@ export async function askSettings(
     person,
   );
   const stray = backend === 'p2p' ? rpcFlag : given['--chain-peers'] && '--chain-peers';
-  if (stray) throw new UsageError(`${stray} does not go with the chain backend ${backend}`, SCRIPT_EXAMPLE);
+  if (stray) throw new UsageError(`${stray} cannot be used with the chain backend ${backend}`, SCRIPT_EXAMPLE);
 
   const chain: Record<string, string | readonly string[]> = { backend };
   if (backend === 'bitcoind') {
@@ -142,13 +142,13 @@ export async function askSettings(
     }
   } else if (given['--chain-peers'] !== undefined || BITCOIN_NETWORKS[network].seeds.length === 0) {
     chain.peers = await answer('--chain-peers', {
-      explanation: `On ${network} a light node must be told a Bitcoin node to connect to.`,
+      explanation: `On ${network} a light node needs the address of a Bitcoin node.`,
       prompt: 'Bitcoin peer (host:port)',
       read: (text) => readPeers(text, network),
     });
   }
   const alias = await answer('--alias', {
-    explanation: 'Other nodes see the name of yours. Press Enter for none.',
+    explanation: 'Other nodes see this name as your alias. Press Enter for none.',
     prompt: 'Name',
     usual: '',
     read: readAlias,

@@ -6,7 +6,7 @@ import type { LocalVerb } from './local-verbs.ts';
 
 /** A browser knows nothing of the fingerprint with which the command line has just checked the node. */
 const WARNING =
-  'The browser will warn of the certificate, since the node made it itself. Go on if you trust the network between, or ' +
+  'The browser will warn that the certificate is self-signed. Continue if you trust the network path to the node, or ' +
   'compare the certificate with the file tls.cert of the node.';
 
 export const dashboardVerb: LocalVerb = {

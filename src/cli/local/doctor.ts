@@ -21,7 +21,7 @@ export const doctorVerb: LocalVerb = {
     'The exit status is 0 if no check has failed, 1 if one has, and 3 if no node answers.',
   example: 'runnel doctor',
   args: [],
-  options: [new Option('--strict', 'End with status 1 after a warning too')],
+  options: [new Option('--strict', 'Exit with status 1 after a warning too')],
   async run(call) {
     const { checks, isAnswered } = await examine(call);
     const status = (['failed', 'warning'] as const).find((bad) => checks.some((check) => check.status === bad)) ?? 'ok';
@@ -34,7 +34,7 @@ export const doctorVerb: LocalVerb = {
       (check) => check.status === 'failed' || (check.status === 'warning' && call.options.strict === true),
     );
     if (bad.length > 0)
-      throw new NotDoneError(exitStatus.failed, 'checks_failed', `not in order: ${bad.map(titleOf).join(', ')}`);
+      throw new NotDoneError(exitStatus.failed, 'checks_failed', `checks not passed: ${bad.map(titleOf).join(', ')}`);
   },
 };
 

@@ -20,13 +20,13 @@ export const fetchVerb: LocalVerb = {
   words: 'fetch',
   summary: 'Get a URL, and pay for it if it costs something',
   description:
-    'The answer goes to standard output, and what it cost to standard error. At a terminal, the command asks before it ' +
+    'The response goes to standard output, and its cost to standard error. At a terminal, the command asks before it ' +
     'pays. If a payment was larger than the price, the server may keep the rest, and the next call spends that first. ' +
     '`runnel purchases` shows the rest.',
   example,
   args: [new Argument('<url>', 'What to get, such as https://api.example/quote')],
   options: [
-    new Option('--max-sat <sat>', 'Pay at most this much, fees aside, without asking'),
+    new Option('--max-sat <sat>', 'Pay at most this much, excluding fees, without asking'),
     new Option('-X, --request <method>', 'Method of the request (default: GET, or POST with --data)'),
     new Option('-H, --header <line>', "Header of the request, such as 'Accept: text/csv'; may be repeated").argParser(
       (line: string, before: readonly string[] = []) => [...before, line],

@@ -15,7 +15,7 @@ export const passphraseVerb: LocalVerb = {
   words: 'passphrase',
   summary: "Encrypt the node's seed, or change or remove its passphrase",
   description:
-    'Stop the node first. The seed itself stays the same, and so do its words, coins and channels.\n\n' +
+    'Stop the node first. The seed itself stays the same, and so do its words, funds and channels.\n\n' +
     'The command asks at the terminal, without showing what you type. Scripts give the present passphrase as for the ' +
     'daemon (RUNNEL_PASSPHRASE, --passphrase-file, or passphrase_file in runneld.toml), and the new one by ' +
     'RUNNEL_NEW_PASSPHRASE or --new-passphrase-file. If the seed is not encrypted yet, the passphrase that is set for ' +

@@ -15,8 +15,8 @@ export const paywallImportVerb: LocalVerb = {
   words: 'paywall import',
   summary: "Move a paywall's credit from its folder to PostgreSQL",
   description:
-    'End the app or the proxy first, and start it with the database afterwards. Clients keep their credit, their stream ' +
-    'channels and their credentials. No paywall opens the folder again. If the import breaks off, run it again.',
+    'Stop the app or the proxy first, and start it with the database afterwards. Clients keep their credit, their stream ' +
+    'channels and their credentials. No paywall opens the folder again. If the import is interrupted, run it again.',
   example,
   args: [new Argument('<folder>', 'The folder of the paywall')],
   options: [storeOption('URL of a PostgreSQL database in which no paywall has run yet')],

@@ -33,19 +33,19 @@ export const proxyVerb: LocalVerb = {
   words: 'proxy',
   summary: 'Charge for the requests to a server in any language',
   description:
-    'The proxy asks clients to pay, and passes on the requests that are paid for. An answer with a status from 400 on ' +
+    'The proxy asks clients to pay, and passes on the requests that are paid for. A response with status 400 or higher ' +
     'costs nothing. A price is 2sat, 250msat, 0.10usd, "up to 5sat", 1sat/second, 1msat/byte or free. ' +
     'The file of prices has a ' +
     'line for each route, such as "GET /quote/*: 250 msat". The proxy runs until Ctrl-C.',
   example,
   args: [],
   options: [
-    new Option('--to <url>', 'The server that answers, which clients must not be able to reach by themselves'),
-    new Option('--price <price>', 'Price of the requests for which --prices names none'),
+    new Option('--to <url>', 'Upstream server, which clients must not be able to reach directly'),
+    new Option('--price <price>', 'Default price, for routes that --prices does not list'),
     new Option('--prices <file>', 'File with prices by route, as YAML or JSON'),
     new Option('--listen <host:port>', 'Where the proxy listens').default('127.0.0.1:8402'),
-    new Option('--behind-proxy [count]', 'A proxy in front ends TLS, and its X-Forwarded-For names the client'),
-    new Option('--credit <sat>', 'What one payment buys, if the client does not choose (default: one request)'),
+    new Option('--behind-proxy [count]', 'A reverse proxy terminates TLS, and its X-Forwarded-For names the client'),
+    new Option('--credit <sat>', 'Credit that one payment buys, if the client does not choose (default: one request)'),
     new Option('--name <name>', 'Name of the shop in invoices and sales').default('proxy'),
     new Option('--folder <path>', "Folder for the clients' credit (default: proxy in the data folder)"),
     storeOption("URL of a PostgreSQL database for the clients' credit, which several proxies share"),
@@ -78,7 +78,12 @@ export const proxyVerb: LocalVerb = {
     const { all, token } = await createClient(node).showtoken({});
     if (!all && token?.can.includes('invoice') !== true) {
       const hint = 'make one with `runnel token create --can invoice,refund`';
-      throw new NotDoneError(exitStatus.unauthorized, 'forbidden', 'the token may make no invoices', hint);
+      throw new NotDoneError(
+        exitStatus.unauthorized,
+        'forbidden',
+        'the token has no permission to create invoices',
+        hint,
+      );
     }
     const warn = (message: string): void => err(`runnel: ${harmless(message)}\n`);
     const folder = resolve(given.folder ?? join(dataDir, 'proxy'));
@@ -115,7 +120,7 @@ export const proxyVerb: LocalVerb = {
       const kept = store === undefined ? { folder } : { store: place };
       out(`${asJson ? json({ url, to: to.origin, ...kept, prices }) : startText(url, to, place, prices)}\n`);
       if (proxies === 0 && !THIS_MACHINE.test(listen.host)) {
-        warn('other machines can pay only over TLS: put a proxy that ends it in front, and add --behind-proxy');
+        warn('other machines can pay only over TLS: terminate it in a reverse proxy, and add --behind-proxy');
       }
       await once(end, 'abort');
       await proxy.stop();

@@ -28,8 +28,8 @@ export const simulateVerb: LocalVerb = {
   words: 'simulate',
   summary: 'Play a scenario of payments and faults, seed after seed',
   description:
-    'Each seed draws a list of steps and plays it on whole nodes in this process, on virtual time. Then all is ' +
-    'mended, and every millisatoshi must be accounted for. The first seed that fails is shrunk to the steps that ' +
+    'Each seed draws a list of steps and plays it on whole nodes in this process, on virtual time. Then all faults ' +
+    'are removed, and every millisatoshi must be accounted for. The first seed that fails is shrunk to the steps that ' +
     'matter, and printed with the command that replays it. No node needs to run.\n\n' +
     'With --search, the attacker of a hostile scenario varies the sequences of moves that have come closest to a loss. ' +
     'A failure is written to a file, which this command plays again. --seeds then limits the number of runs.\n\n' +
@@ -44,17 +44,20 @@ export const simulateVerb: LocalVerb = {
     ),
     new Option('--jobs <count>', 'Number of cores to use (default: 1)'),
     new Option('--keep-going', 'Play all seeds even if some fail, and name each of those at once'),
-    new Option('--search <duration>', 'Let the attacker of a hostile scenario search for so long, such as 20m'),
+    new Option('--search <duration>', 'Let the attacker of a hostile scenario search for this long, such as 20m'),
     new Option(
       '--out <folder>',
-      'With --search: keep failures and the corpus here, and go on from it. With one run: write its audit files here',
+      'With --search: keep failures and the corpus here, and resume from the corpus. With one run: write its audit files here',
     ),
-    new Option('--processes', 'Play on real processes in real time; names the faults that these cannot have'),
+    new Option('--processes', 'Play on real processes in real time; lists the faults that cannot be injected there'),
     new Option(
       '--chain-backend <kind>',
       'With p2p, the victim of the hostile scenarios is always a light node',
     ).choices(chainBackends),
-    new Option('--jamming <node>', 'Play one seed with and without its holders, and show what they cost this node'),
+    new Option(
+      '--jamming <node>',
+      'Play one seed with and without the jamming nodes, and show what they cost this node',
+    ),
     new Option('--max-accepted-htlcs <n>', 'With --jamming: also show the node with this lower setting'),
   ],
   async run({ args: [name], options, json: asJson, surroundings }) {

@@ -26,20 +26,20 @@ export const streamOpenVerb: LocalVerb = {
   words: 'stream open',
   summary: 'Open a stream channel to a server or node, so that each payment there is only a signature',
   description:
-    'The node locks the coins for this payee alone. Once they have the confirmations that it wants, usually 3, ' +
+    'A stream channel is unidirectional (Spilman). Once it has the confirmations that the payee requires, usually 3, ' +
     '`runnel fetch` and programs with the same ' +
-    'token pay a server through the channel, and `runnel stream pay` pays a node. What is not spent comes back when the ' +
-    'payee closes the channel, or after its expiry. Opening and closing cost some 700 sat at 2 sat/vB, so this is for ' +
+    'token pay a server through the channel, and `runnel stream pay` pays a node. The unspent balance returns when the ' +
+    'payee closes the channel, or after its expiry. Opening and closing cost about 700 sat at 2 sat/vB, so this is for ' +
     'someone whom you pay often.',
   example: OPEN_EXAMPLE,
   args: [
-    new Argument('<url or node>', 'An address there that costs money; or a node id, or the alias of a connected node'),
-    new Argument('<sat>', 'What can be spent there at most (in sat)'),
+    new Argument('<url or node>', 'A paid URL of the server, a node id, or the alias of a connected node'),
+    new Argument('<sat>', 'Capacity of the channel (in sat)'),
   ],
   options: [
     new Option(
       '--feerate <feerate>',
-      'Feerate of the funding transaction, in sat per 1,000 weight units (default: an estimate for 6 blocks). Other units: 10sat/vB',
+      'Feerate of the funding transaction (default: an estimate for 6 blocks). Write 10sat/vB; a bare number is in sat/kw',
     ).argParser(feerateFromText),
   ],
   async run({ args: [place = '', amount = ''], options, json: asJson, findNode, surroundings }) {
@@ -62,7 +62,7 @@ export const streamOpenVerb: LocalVerb = {
     const { terms } = await offerAt(url);
     if (capacitySat < BigInt(terms.minCapacitySat)) {
       throw new UsageError(
-        `<sat>: ${url.host} takes no channel below ${formatSat(BigInt(terms.minCapacitySat))}`,
+        `<sat>: ${url.host} accepts no channel below ${formatSat(BigInt(terms.minCapacitySat))}`,
         OPEN_EXAMPLE,
       );
     }
@@ -76,10 +76,10 @@ export const streamOpenVerb: LocalVerb = {
 
 export const streamCloseVerb: LocalVerb = {
   words: 'stream close',
-  summary: 'Close a stream channel, so that what was not spent comes back',
+  summary: 'Close a stream channel, and return its unspent balance to the payer',
   description:
-    'The node closes a channel that pays it. If it is the payer, it asks the payee to close: otherwise the coins come ' +
-    'back after the expiry.',
+    'As the payee, the node closes the channel. As the payer, it asks the payee to close. If the payee does not, the ' +
+    'funds return after the expiry.',
   example: CLOSE_EXAMPLE,
   args: [new Argument('<channel>', 'Outpoint of the stream channel, or its first digits')],
   options: [],
@@ -126,7 +126,7 @@ async function askServer(client: Client, { channel, expiryHeight, peer }: Stream
     return spentMsat;
   } catch (error) {
     if (!(error instanceof PayError)) throw error;
-    const hint = `${error.hint}; in any case the node takes back what ${peer} has not taken from block ${expiryHeight} on`;
+    const hint = `${error.hint}; in any case the node reclaims the funds at block ${expiryHeight}, unless ${peer} closes first`;
     throw new NotDoneError(exitStatus.failed, error.code, error.reason, hint);
   }
 }
@@ -149,10 +149,10 @@ async function offerAt(url: URL) {
   const offer = response.status === 402 ? streamOfferOf(response) : undefined;
   if (offer !== undefined) return offer;
   if (response.status === 402) {
-    throw failed('streams_not_taken', `${host} takes no stream channels`, 'pay by the request: `runnel fetch`');
+    throw failed('streams_not_taken', `${host} accepts no stream channels`, 'pay by the request: `runnel fetch`');
   }
   const message = `${url.href} asks for no payment: it answered with status ${response.status}`;
-  throw failed('not_paid', message, 'name an address there that costs money');
+  throw failed('not_paid', message, 'use a paid URL of that server');
 }
 
 async function print(stream: Stream, asJson: boolean, out: Surroundings['out']): Promise<void> {

@@ -35,10 +35,10 @@ export function renderPeerBackups({ copies, restores, awaitsCopy, blockHeight, n
   ]);
   const none = awaitsCopy
     ? 'This seed is not new, and no peer has returned a backup yet. If it had channels, `runnel connect` to their peers.'
-    : 'No peer holds a copy of the backup: peers store one once they have a channel with this node.';
+    : 'No peer stores a backup. Peer storage needs a channel with the peer.';
   return [
     ...restores.map((restore) => renderRestore(restore, blockHeight)),
-    table(['PEER', 'COPY', 'CHANNELS', 'LEFT OUT', 'MADE AT', 'SHOWN BY PEER'], rows, none),
+    table(['PEER', 'BACKUP', 'CHANNELS', 'LEFT OUT', 'MADE AT', 'RETURNED BY PEER'], rows, none),
     `This node stores the backups of ${numHeld === 1 ? '1 peer' : `${numHeld} peers`}.`,
   ].join('\n\n');
 }
@@ -46,11 +46,11 @@ export function renderPeerBackups({ copies, restores, awaitsCopy, blockHeight, n
 function renderRestore(restore: PeerBackups['restores'][number], blockHeight: number): string {
   const { state, numChannels, foundAt, scannedHeight, error = '' } = restore;
   const outcomes = {
-    waiting: 'Their restore waits for its turn.',
-    scanning: `The node reads old blocks for them: it is at ${scannedHeight} of ${blockHeight}.`,
+    waiting: 'The restore is queued.',
+    scanning: `The node is rescanning the chain, and is at block ${scannedHeight} of ${blockHeight}.`,
     failed: `The restore failed: ${harmless(error)}. A restart tries again.`,
-    done: 'The restore is done: `runnel pending` shows what is still to come back.',
+    done: 'The restore is done: `runnel pending` shows the funds that are not recovered yet.',
   };
   const channels = numChannels === 1 ? '1 lost channel' : `${numChannels} lost channels`;
-  return `${nameOf(restore)} returned a copy with ${channels} at ${time(foundAt)}.\n${outcomes[state]}`;
+  return `${nameOf(restore)} returned a backup with ${channels} at ${time(foundAt)}.\n${outcomes[state]}`;
 }

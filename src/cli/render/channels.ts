@@ -45,7 +45,8 @@ const connectionOf = ({ paused, connection, waitsForFunding }: Output<'channels'
     : connection;
 
 const DOUBTS = {
-  unconfirmed: 'unconfirmed: the peer has not agreed to the state since an unclean stop',
+  unconfirmed:
+    'unverified: the channel has not been reestablished since an unclean shutdown, so its state may be stale',
   suspect: 'suspect: the latest state may be missing, so the channel cannot be force closed',
 } as const;
 
@@ -79,24 +80,24 @@ export function renderClose(close: Output<'close'>): string {
     peer: fullNodeName(close.nodeId, close.alias),
     channel: channelId,
     'closing transaction': closingTxid,
-    'fee raised by': raisedBy && `${raisedBy.txid}, ${formatSat(raisedBy.feeSat)}`,
+    'fee-bumped by': raisedBy && `${raisedBy.txid}, ${formatSat(raisedBy.feeSat)}`,
   });
   if (raisedBy !== undefined) return facts;
   if (isForced && close.dualFunding !== undefined && close.shortChannelId === undefined && close.limboSat === 0n)
-    return `${facts}\n\nNo block holds the funding, so the node takes back any coins that it put in. See \`runnel pending\`.`;
+    return `${facts}\n\nThe funding transaction is unconfirmed, so the node reclaims any UTXOs that it contributed. See \`runnel pending\`.`;
   if (isForced)
-    return `${facts}\n\nThe closing transaction waits for a block. \`runnel pending\` shows when our money is back.`;
+    return `${facts}\n\nThe closing transaction is unconfirmed. \`runnel pending\` shows when our funds return.`;
   const waiting =
     splice === undefined
       ? facts
       : `${facts}\n\nThe close waits until both sides have locked the pending splice: ${splice.text}.\n` +
-        'The channel takes no new payments meanwhile, and the splice can no longer be replaced.';
+        'The channel accepts no new payments meanwhile, and the splice can no longer be fee-bumped by RBF.';
   if (ifForced === undefined) return waiting;
   const { delayBlocks, feeSat } = ifForced;
   return (
     `${waiting}\n\nThe peer is offline, or a fault keeps this channel offline. The channel closes when it is online again.\n` +
-    `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our money is then locked for ` +
-    `${delayBlocks} blocks,\nand the closing transaction costs ${formatSat(feeSat)}, plus a fee to collect our money.` +
+    `To close without the peer, run \`runnel close --force ${channelId.slice(0, 16)}\`. Our funds are then timelocked for ` +
+    `${delayBlocks} blocks,\nand the closing transaction costs ${formatSat(feeSat)}, plus the fee of the sweep.` +
     (doubt === undefined ? '' : `\n\n${paragraph(`Warning: ${DOUBT_WARNINGS[doubt]}.`)}`)
   );
 }
@@ -145,8 +146,8 @@ export function renderChannel(channel: Channel): string {
     list({
       channel: channel.channelId,
       'short channel id': channel.shortChannelId,
-      'our alias': channel.localScidAlias,
-      "peer's alias": channel.remoteScidAlias,
+      'our SCID alias': channel.localScidAlias,
+      "peer's SCID alias": channel.remoteScidAlias,
       peer: fullNodeName(channel.nodeId, channel.alias),
       funding: channel.fundingOutpoint,
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
@@ -174,7 +175,10 @@ export function renderChannel(channel: Channel): string {
   if (channel.splice !== undefined) parts.push(section('pending splice', renderSplice(channel.splice)));
   if (channel.formerFundings !== undefined)
     parts.push(
-      section('former fundings, and the splices that replaced them', renderFormerFundings(channel.formerFundings)),
+      section(
+        'previous funding outputs, and the splices that replaced them',
+        renderFormerFundings(channel.formerFundings),
+      ),
     );
   if (channel.why !== undefined) parts.push(section('why', renderWhy(channel.why)));
   if (channel.pending !== undefined) parts.push(section('pending', renderPendingBody(channel.pending)));
@@ -187,17 +191,17 @@ export function renderChannel(channel: Channel): string {
         ['dust limit', formatSat(limits.local.dustLimitSat), satCell(limits.remote?.dustLimitSat)],
         ['reserve', formatSat(limits.local.channelReserveSat), satCell(limits.remote?.channelReserveSat)],
         [
-          'most in flight',
+          'max in flight',
           limitOf(limits.local.maxHtlcValueInFlightMsat),
           limitOf(limits.remote?.maxHtlcValueInFlightMsat),
         ],
-        ['smallest HTLC', formatMsat(limits.local.htlcMinimumMsat), msatCell(limits.remote?.htlcMinimumMsat)],
-        ['most HTLCs', limits.local.maxAcceptedHtlcs, limits.remote?.maxAcceptedHtlcs],
+        ['min HTLC', formatMsat(limits.local.htlcMinimumMsat), msatCell(limits.remote?.htlcMinimumMsat)],
+        ['max HTLCs', limits.local.maxAcceptedHtlcs, limits.remote?.maxAcceptedHtlcs],
         ['to_self_delay (blocks)', limits.local.toSelfDelay, limits.remote?.toSelfDelay],
       ]),
     ),
     section(
-      'terms for forwarding payments',
+      'forwarding policies',
       sides([
         ['base fee', formatMsat(policies.local.feeBaseMsat), msatCell(policies.remote?.feeBaseMsat)],
         ['fee (ppm)', policies.local.feeProportionalMillionths, policies.remote?.feeProportionalMillionths],
@@ -230,7 +234,7 @@ export function renderCommitments({ local, remote }: NonNullable<Channel['commit
     ["other's balance", formatMsat(local.toRemoteMsat), formatMsat(remote.toRemoteMsat)],
     ['HTLCs offered by owner', local.numOfferedHtlcs, remote.numOfferedHtlcs],
     ['HTLCs received by owner', local.numReceivedHtlcs, remote.numReceivedHtlcs],
-    ['too small for an output', local.numTrimmed, remote.numTrimmed],
+    ['trimmed HTLCs (dust)', local.numTrimmed, remote.numTrimmed],
     ['feerate', perVbyte(local.feeratePerKw), perVbyte(remote.feeratePerKw)],
     ['fee', formatSat(local.feeSat), formatSat(remote.feeSat)],
   ]);
@@ -301,4 +305,4 @@ const limitOf = (limitMsat: Msat | undefined): string | undefined =>
 
 export const renderQuiescent = ({ initiator }: Output<'quiesce'>): string =>
   `The channel is quiescent, and ${initiator === 'local' ? 'this node' : 'the peer'} is the initiator.\n` +
-  'It carries no payments until the connection ends, within a minute. `runnel disconnect --force` ends it now.';
+  'It carries no payments until the peer is disconnected, within a minute. `runnel disconnect --force` does that now.';

@@ -32,14 +32,14 @@ function renderBolt11(decoded: DecodedInvoice): string {
 
 const KINDS: Readonly<Record<DecodedBolt12['kind'], string>> = {
   offer: 'offer: `runnel pay` pays it',
-  invoiceRequest: 'request for an invoice of an offer',
-  refund: 'refund: `runnel sendinvoice` takes the money',
-  bolt12Invoice: 'invoice of BOLT 12',
+  invoiceRequest: 'invoice request for an offer',
+  refund: 'refund: `runnel sendinvoice` claims it',
+  bolt12Invoice: 'BOLT 12 invoice',
   payerProof: 'payer proof, valid',
 };
 
 const PROVEN =
-  'The payee signed this invoice and gave out its preimage, and the payer that it names signed this proof. Anyone can ' +
+  'The payee signed this invoice and released its preimage, and the invoice’s payer signed this proof. Anyone can ' +
   'make a key: compare the payee with the one that you expect.';
 
 function renderBolt12(decoded: DecodedBolt12): string {

@@ -25,12 +25,11 @@ function renderReachability({ reachability }: Output<'getinfo'>): string[] | und
 
 const renderRule = ({ contribute, totalSat }: NonNullable<Output<'getinfo'>['dualFunding']>): string[] =>
   contribute.length === 0
-    ? ['on; adds nothing to the channels of peers']
+    ? ['on; contributes nothing to inbound channels']
     : [
-        `on; adds at most ${formatSat(totalSat)} to all channels of peers`,
+        `on; contributes at most ${formatSat(totalSat)} to inbound channels in total`,
         ...contribute.map(
-          ({ peer, amountSat }) =>
-            `at most ${formatSat(amountSat)} for ${peer === 'any' ? 'each peer that is not named' : peer}`,
+          ({ peer, amountSat }) => `at most ${formatSat(amountSat)} for ${peer === 'any' ? 'each other peer' : peer}`,
         ),
       ];
 
@@ -89,8 +88,8 @@ const infoText = (info: Output<'getinfo'>, factsOf: typeof runningFacts): string
       ? { network: info.network, 'not up yet': failover?.role === 'leader' ? info.startup : undefined }
       : factsOf(info)),
     'API port': info.apiPort,
-    'API for others': info.remote?.addresses.map((address) => `https://${address}`),
-    'its fingerprint': info.remote?.fingerprint,
+    'remote API': info.remote?.addresses.map((address) => `https://${address}`),
+    'TLS fingerprint': info.remote?.fingerprint,
   });
   return info.alarms.length === 0 ? facts : `${facts}\n\n${section('ALARMS', renderAlarms(info.alarms))}`;
 };
@@ -115,7 +114,7 @@ export const renderPeers = ({ peers }: Output<'peers'>): string =>
       peer.nodeId,
       peer.alias,
       peer.heldApart === true
-        ? 'kept apart'
+        ? 'kept disconnected'
         : peer.connected
           ? peer.inbound === true
             ? 'inbound'
@@ -137,7 +136,7 @@ export const renderPolicies = ({ channels }: Output<'setpolicy'>): string =>
       policy.cltvExpiryDelta,
       renderFollowing(policy) ?? 'no',
     ]),
-    'No channels. New ones take the [policy] of runneld.toml.',
+    'No channels. New channels use the [policy] of runneld.toml.',
   );
 
 export const renderGraph = ({ nodes, channels }: Output<'graph'>): string =>

@@ -52,7 +52,7 @@ export const renderPayout = (payout: Output<'payout'>): string =>
     id: payout.payoutId,
     status: payout.status === 'canceling' ? 'canceled, unless the payment in flight succeeds' : payout.status,
     amount: formatMsat(payout.amountMsat),
-    'highest fee': formatMsat(payout.maxFeeMsat),
+    'max fee': formatMsat(payout.maxFeeMsat),
     ...codeLines(payout),
     'payment hash': payout.paymentHash,
     problem: payout.problem,
@@ -85,4 +85,4 @@ export const renderFetched = (fetched: Output<'fetchinvoice'>): string =>
   });
 
 export const renderCollected = (invoice: Output<'sendinvoice'>): string =>
-  `${renderInvoice(invoice)}${invoice.alreadyPaid === true ? '\n\nThis node has taken the money before. Nothing came now.' : ''}`;
+  `${renderInvoice(invoice)}${invoice.alreadyPaid === true ? '\n\nThis node has already claimed this payout. Nothing was received now.' : ''}`;

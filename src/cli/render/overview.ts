@@ -34,8 +34,8 @@ export function briefOverview(overview: Overview): string {
     'ours in channels': formatMsat(overview.localMsat),
     'wallet, confirmed': formatSat(onchain.confirmedSat),
     'wallet, unconfirmed': satIfAny(onchain.unconfirmedSat),
-    'in channels that open': msatIfAny(pending.openingMsat),
-    'in channels that close': msatIfAny(pending.closingMsat),
+    'in opening channels': msatIfAny(pending.openingMsat),
+    'in closing channels': msatIfAny(pending.closingMsat),
     'on chain, not yet in the wallet': satIfAny(pending.limboSat),
     'in HTLCs offered': msatIfAny(pending.offeredHtlcsMsat),
     'in HTLCs received': msatIfAny(pending.receivedHtlcsMsat),
@@ -68,8 +68,8 @@ export function renderOverview(overview: Overview): string {
     section(
       'pending',
       list({
-        'in channels that open': formatMsat(pending.openingMsat),
-        'in channels that close': formatMsat(pending.closingMsat),
+        'in opening channels': formatMsat(pending.openingMsat),
+        'in closing channels': formatMsat(pending.closingMsat),
         'on chain, not yet in the wallet': formatSat(pending.limboSat),
         'in HTLCs offered': formatMsat(pending.offeredHtlcsMsat),
         'in HTLCs received': formatMsat(pending.receivedHtlcsMsat),

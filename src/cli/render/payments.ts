@@ -69,7 +69,7 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     paid: invoice.liquidityFeeMsat ? msatCell(paidMsatOf(invoice)) : undefined,
     'channel price': msatCell(invoice.liquidityFeeMsat),
     received: msatCell(invoice.receivedMsat),
-    'given back': msatCell(invoice.refundedMsat),
+    refunded: msatCell(invoice.refundedMsat),
     held: msatCell(invoice.heldMsat),
     'canceled at': invoice.cancelHeight && `block ${invoice.cancelHeight}, unless you settle it before`,
     preimage: invoice.preimage,
@@ -116,7 +116,7 @@ export function renderInvoices({ invoices, total }: Output<'invoices'>): string 
   if (hasPrices) titles.push('PRICE');
   if (hasRequests) titles.push('OFFER', 'QUANTITY', 'PAYER', 'NOTE');
   if (hasFees) titles.push('PAID', 'CHANNEL PRICE');
-  if (hasRefunds) titles.push('GIVEN BACK');
+  if (hasRefunds) titles.push('REFUNDED');
   const lines = table(titles, rows, 'No such invoices; `runnel invoice <amount in sat>` makes one.');
   const [only] = invoices.length === 1 ? invoices : [];
   return withTotal(only?.records === undefined ? lines : `${lines}\n\n${list(recordLines(only))}`, rows.length, total);
@@ -229,7 +229,7 @@ function renderBlindedPath({ blindedPath }: Payment['attempts'][number]['route']
   if (blindedPath === undefined || blindedPath.hiddenHops === 0) return [];
   const { index, hiddenHops } = blindedPath;
   const hops = hiddenHops === 1 ? '1 hidden hop' : `${hiddenHops} hidden hops`;
-  return [`then blinded path ${index + 1}, with ${hops}; the last fee is that of the whole path`];
+  return [`then blinded path ${index + 1}, with ${hops}; the last fee covers the whole path`];
 }
 
 /** Renders the evidence for the failures of a payment or a probe. It begins a section of its own if there is any. */
@@ -287,7 +287,7 @@ function renderRoute(route: Weighed, aliases?: Aliases): string {
 /** Renders the parts of a route's score. */
 function renderReasons(reasons: NonNullable<Weighed['reasons']>): string {
   return table(
-    ['WHY', 'FEE', 'LOCK', 'RISK', 'CHANCE', 'BALANCE BELIEVED', 'KNOWN BY'],
+    ['WHY', 'FEE', 'LOCK', 'RISK', 'CHANCE', 'ESTIMATED LIQUIDITY', 'BASED ON'],
     reasons.map((reason) => [
       reason.shortChannelId,
       formatMsat(reason.feeMsat),

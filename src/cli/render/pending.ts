@@ -29,7 +29,7 @@ export function renderPending({
     ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : []),
     ...channels.map(renderPendingChannel),
     ...renderPendingSplices(splices),
-    ...(transactions.length > 0 ? [section('on chain, waiting for a block', renderTransactions(transactions))] : []),
+    ...(transactions.length > 0 ? [section('unconfirmed transactions', renderTransactions(transactions))] : []),
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
     ...(waitingHtlcs.length > 0 ? [section('HTLCs in open channels', renderWaiting(waitingHtlcs))] : []),
     ...(deadlines.length > 0 ? [section('HTLCs that expire soon', renderDeadlines(deadlines))] : []),
@@ -64,15 +64,15 @@ export function renderPendingBody(channel: PendingChannel): string {
   const { closing, confirmations, confirmationsNeeded, outputs, totals, dualFunding } = channel;
   const bump = closing?.bump;
   const facts = list({
-    now: channel.text,
+    progress: channel.text,
     why: reasonOf(channel),
     funding: confirmations === undefined ? undefined : `${confirmations} of ${confirmationsNeeded ?? 0} confirmations`,
     ...contributionFacts(dualFunding),
-    'to replace it': dualFunding && bumpCommand(dualFunding),
+    'to fee-bump': dualFunding && bumpCommand(dualFunding),
     'closing transaction': closing?.txid,
-    'waits since': closing?.sinceMs && localTime(closing.sinceMs),
+    'unconfirmed since': closing?.sinceMs && localTime(closing.sinceMs),
     'closing fee': closing && renderFee(closing),
-    'fee raised by': bump && `${bump.txid}, ${formatSat(bump.feeSat)}, both at ${perVbyte(bump.feeratePerKw)}`,
+    'fee-bumped by': bump && `${bump.txid}, ${formatSat(bump.feeSat)}, package feerate ${perVbyte(bump.feeratePerKw)}`,
   });
   const parts = [facts];
   if (dualFunding !== undefined) parts.push(renderAttempts(dualFunding, confirmations));
@@ -99,15 +99,15 @@ export function closeFacts(channel: PendingChannel): Parameters<typeof list>[0] 
   };
 }
 
-/** A backup has no balances. So nobody here knows ours until a block holds the peer's commitment. */
+/** A backup has no balances. So our balance is unknown until the peer's commitment confirms. */
 const isUnknown = ({ state, reason }: PendingChannel): boolean =>
   state === 'fallenBehind' && reason?.code === 'data_lost';
 
 /** The reason of a restored channel was made before the node had read the chain. */
 function reasonOf({ reason, closing }: PendingChannel): string | undefined {
   if (reason?.code !== 'data_lost') return reason?.text;
-  const restored = 'the channel came back from a backup';
-  if (closing === undefined) return `${restored}, so this node asks the peer to close it with the peer's commitment`;
+  const restored = 'the channel was restored from a backup';
+  if (closing === undefined) return `${restored}, so this node asks the peer to force close it`;
   // Both kinds need a signature that a restored channel never gives.
   const wasClosed = closing.kind === 'mutual' || closing.kind === 'local';
   return wasClosed
@@ -141,16 +141,16 @@ function renderOutputs(outputs: PendingChannel['outputs']): string {
 
 /** Says in words what the states of an output's statechart mean. */
 const stateText: Readonly<Record<PendingChannel['outputs'][number]['state'], string>> = {
-  unconfirmed: 'not in a block',
-  waiting: 'waits',
-  claimable: 'can be taken',
+  unconfirmed: 'unconfirmed',
+  waiting: 'waiting',
+  claimable: 'claimable',
   expired: 'expired',
-  claimed: 'taken by us',
-  claimBuried: 'taken by us',
-  taken: 'taken by the peer',
-  takeBuried: 'taken by the peer',
+  claimed: 'claimed by us',
+  claimBuried: 'claimed by us',
+  taken: 'claimed by the peer',
+  takeBuried: 'claimed by the peer',
   buried: 'buried',
-  resolved: 'over',
+  resolved: 'resolved',
 };
 
 const renderTransactions = (transactions: Pending['transactions']): string =>
@@ -168,7 +168,8 @@ function renderWaiting(channels: NonNullable<Pending['waitingHtlcs']>): string {
     each.peerOnline ? 'online' : 'offline',
     `in ${counted(each.blocksLeft, 'block')}, at ${each.cltvExpiry}`,
   ]);
-  const advice = '`runnel channel <channel>` shows each. The node takes one to the chain if it is not settled in time.';
+  const advice =
+    '`runnel channel <channel> --verbose` lists the HTLCs. The node force closes if an HTLC is not resolved in time.';
   return `${table(['CHANNEL', 'HTLCS', 'AMOUNT', 'PEER', 'FIRST EXPIRY'], rows, 'none')}\n${advice}`;
 }
 
@@ -197,7 +198,7 @@ function totalFacts(
   const unknown = knownSat === 0n ? 'unknown' : `${formatSat(knownSat)}, and an unknown amount in restored channels`;
   return {
     'ours, not yet in the wallet': channels.some(isUnknown) ? unknown : formatSat(knownSat),
-    'in HTLCs that the peer may still take': satIfAny(contestedSat),
+    'in HTLCs that the peer may still claim': satIfAny(contestedSat),
     'back in the wallet': formatSat(maxOf(0n, recoveredSat - paidOutSat - sweepFeesSat)),
     'paid to another wallet': satIfAny(paidOutSat),
     lost: formatSat(lostSat),

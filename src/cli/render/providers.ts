@@ -13,8 +13,8 @@ export const providerName = ({ alias, provider }: { alias?: string | undefined; 
 export const blocksText = (blocks: number): string =>
   blocks < 2 * BLOCKS_A_DAY ? counted(blocks, 'block') : `${Math.round(blocks / BLOCKS_A_DAY)} days`;
 
-export const feeText = (leastMsat: Msat, feePpm = 0): string =>
-  `${feePpm === 0 ? '' : `${feePpm / 10_000}%, at least `}${formatMsat(leastMsat)}`;
+export const feeText = (minMsat: Msat, feePpm = 0): string =>
+  `${feePpm === 0 ? '' : `${feePpm / 10_000}%, at least `}${formatMsat(minMsat)}`;
 
 export const jitNote = (jit: NonNullable<Output<'invoice'>['jit']>): string =>
-  `The payment buys a channel from ${providerName(jit)}, leased for ${blocksText(jit.leaseBlocks)}. The provider deducts ${feeText(jit.priceMsat, jit.feePpm)}.\n`;
+  `The payment buys a channel from ${providerName(jit)}, leased for ${blocksText(jit.leaseBlocks)}. The LSP deducts ${feeText(jit.priceMsat, jit.feePpm)}.\n`;

@@ -1,4 +1,4 @@
-/** Renders splices and dual fundings for people. */
+/** Renders splices and dual-funded opens for people. */
 import type { Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
@@ -19,7 +19,7 @@ export function renderBegunSplice(splice: Output<'spliceIn'>): string {
     'new capacity': formatSat(splice.capacitySat),
     warning: splice.warning,
   });
-  return `${facts}\n\nThe channel has its new size once the splice is locked. \`runnel pending\` shows how far it is.`;
+  return `${facts}\n\nThe channel has its new size once the splice is locked. \`runnel pending\` shows its progress.`;
 }
 
 /** Says in a few words, for a column, what a splice does and how far it is. */
@@ -35,18 +35,18 @@ const unlessZero = (changeSat: Sat): string | undefined => (changeSat === 0n ? u
 
 export function renderSplice(splice: PendingSplice): string {
   const facts = list({
-    now: splice.text,
+    progress: splice.text,
     'our balance': unlessZero(splice.localChangeSat),
     "peer's balance": unlessZero(splice.remoteChangeSat),
     'our fee': formatSat(splice.ownFeeSat),
-    'to pay more': bumpCommand(splice),
+    'to fee-bump': bumpCommand(splice),
   });
   return `${facts}\n\n${renderAttempts(splice, splice.confirmations)}`;
 }
 
 export const contributionFacts = (funding: Channel['dualFunding']): Parameters<typeof list>[0] => ({
-  'we put in': satCell(funding?.localContributionSat),
-  'peer put in': satCell(funding?.remoteContributionSat),
+  'our contribution': satCell(funding?.localContributionSat),
+  "peer's contribution": satCell(funding?.remoteContributionSat),
   'our funding fee': satCell(funding?.ownFeeSat),
 });
 
@@ -75,10 +75,10 @@ export const renderPendingSplices = (splices: NonNullable<Output<'pending'>['spl
   });
 
 /** Each row also says what the splice did that replaced the funding. */
-export const renderFormerFundings = (fundings: NonNullable<Channel['formerFundings']>): string =>
+export const renderFormerFundings = (replaced: NonNullable<Channel['formerFundings']>): string =>
   table(
     ['SHORT ID', 'CAPACITY', 'OUR CHANGE', "PEER'S CHANGE", 'OUR FEE', 'FUNDING'],
-    fundings.map((each) => [
+    replaced.map((each) => [
       each.shortChannelId,
       formatSat(each.capacitySat),
       formatSat(each.localChangeSat),

@@ -23,4 +23,4 @@ export function renderStreams({ streams }: Output<'streams'>): string {
 }
 
 export const renderStreamPayment = ({ amountMsat, totalMsat, leftMsat }: Output<'paystream'>): string =>
-  `paid ${formatMsat(amountMsat)}; ${formatMsat(totalMsat)} in all, ${formatMsat(leftMsat)} left`;
+  `paid ${formatMsat(amountMsat)}; ${formatMsat(totalMsat)} in total, ${formatMsat(leftMsat)} left`;

@@ -6,7 +6,7 @@ import { satCell } from './cells.ts';
 
 export function renderTokens({ tokens }: Output<'tokens'>): string {
   return table(
-    ['NO.', 'NAME', 'CAN', 'BUDGET', 'PER', 'LEFT', 'EXPIRES'],
+    ['NO.', 'NAME', 'PERMISSIONS', 'BUDGET', 'PER', 'LEFT', 'EXPIRES'],
     tokens.map(({ id, name, can, budget, topics, expiresAt, expired }) => [
       id,
       name,

@@ -25,11 +25,11 @@ function renderTower({
   lastCheck,
 }: Tower): string {
   return section(
-    `${name} (${own ? 'your own' : "somebody else's"})`,
+    `${name} (${own ? 'your own' : 'third party'})`,
     list({
       state: awaySinceMs === undefined ? state : `${state}, since ${localTime(awaySinceMs)}`,
       problem,
-      'last confirmed': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
+      'last updated': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
       'may lack':
         uncovered.numChannels === 0 || (!own && state === 'covering' && problem === undefined)
           ? undefined
@@ -45,25 +45,27 @@ function renderTower({
 function gapsOf(gaps: Tower['gaps']): string[] {
   if (gaps === undefined) return [];
   const { numEarlierStates: states, numEarlierChannels, numLostChannels } = gaps;
-  const earlier = `${states} state${states === 1 ? '' : 's'} of ${channels(numEarlierChannels)}, revoked before it was added`;
+  const earlier = `${states} state${states === 1 ? '' : 's'} of ${channels(numEarlierChannels)}, revoked before the tower was added`;
   return [
     ...(states === 0 ? [] : [earlier]),
-    ...(numLostChannels === 0 ? [] : [`the states of ${channels(numLostChannels)} that it has lost or never got`]),
+    ...(numLostChannels === 0
+      ? []
+      : [`the states of ${channels(numLostChannels)} that the tower has lost or never received`]),
   ];
 }
 
 const OTHER_TOWER_MEANS =
-  "It gets a signed penalty for each state that is revoked from now on. That takes the cheater's balance, but no HTLCs.";
+  "The tower receives a signed penalty for each state revoked from now on. A penalty claims the cheater's balance, but no HTLCs.";
 
-const GAP_MEANS = 'Only a tower of your own covers those, until the channel is closed.';
+const GAP_MEANS = 'Only a tower of your own can cover those states, which remain a risk until the channel is closed.';
 
 export const OWN_TOWER_MEANS =
-  'An own tower gets the revocation key of each channel, now and in future. Whoever controls the tower can take\n' +
-  'the money of a channel together with its peer. Only closing the channel takes a key back.';
+  'Your own tower receives the revocation key of every current and future channel. If its operator colludes with\n' +
+  'a peer, they can steal the funds in that channel. A key stays usable until its channel is closed.';
 
 export const renderAdded = ({ name, own, state, uncovered, gaps, warning }: Output<'addtower'>): string =>
   [
-    `The tower ${harmless(name)} watches for this node. \`runnel tower check\` ${own ? 'has it prove that' : 'asks whether it still does'}.`,
+    `The tower ${harmless(name)} watches for this node. \`runnel tower check\` ${own ? 'tests its penalties' : 'checks its sessions'}.`,
     own ? OWN_TOWER_MEANS : OTHER_TOWER_MEANS,
     ...gapsOf(gaps).map((gap) => `Warning: it cannot cover ${gap}.\n${GAP_MEANS}`),
     ...(own && state === 'covering' && uncovered.numChannels > 0
@@ -80,12 +82,12 @@ function outcomeOf({ own, failure, numChannels }: Output<'checktowers'>['checks'
   if (numChannels === 0) return 'reached; there is nothing to check before a peer has revoked a commitment';
   if (!own)
     return `passed: it remembers the sessions with states of ${channels(numChannels)}. That does not prove that it keeps the penalties`;
-  return `passed: it signed a valid penalty for a made-up commitment of ${numChannels === 1 ? 'the channel' : `each of ${numChannels} channels`}`;
+  return `passed: it signed a valid penalty for a test commitment of ${numChannels === 1 ? 'the channel' : `each of ${numChannels} channels`}`;
 }
 
 export function renderRemoved({ name, own, told }: Output<'removetower'>): string {
   const removed = `The tower ${harmless(name)} is removed`;
-  if (told) return `${removed}, and was told to delete what it has of this node.`;
-  const kept = own ? 'the revocation keys of the channels that are open now' : 'what it has of this node';
-  return `${removed}. It was not reached, so it keeps ${kept}.\n\`runnel tower uninvite\` at the tower deletes all that came by an invitation.`;
+  if (told) return `${removed}, and was asked to delete this node's data.`;
+  const kept = own ? 'the revocation keys of the channels that are open now' : "this node's data";
+  return `${removed}. It was unreachable, so it keeps ${kept}.\n\`runnel tower uninvite\` at the tower deletes all data of a tower URI.`;
 }

@@ -21,7 +21,7 @@ function balanceText(
     ['WHERE', 'AMOUNT'],
     [
       ['on chain, confirmed', formatSat(onchain.confirmedSat)],
-      [isShort ? '  needed for fees' : '  of it kept for fees', minor(toMsat(onchain.reservedForFeesSat))],
+      [isShort ? '  needed for fees' : '  of which fee reserve', minor(toMsat(onchain.reservedForFeesSat))],
       ['on chain, unconfirmed', minor(toMsat(onchain.unconfirmedSat))],
       ['on chain, immature', minor(toMsat(onchain.immatureSat))],
       ['on chain, reserved', minor(toMsat(onchain.reservedSat))],
@@ -37,18 +37,18 @@ function balanceText(
   const explained = [balances, ...balanceNotes(onchain, isShort), ...(risk ? riskParagraphs(risk) : [])].join('\n\n');
   if (onchain.warning === undefined) return explained;
   const advice =
-    onchain.unconfirmedSat > 0n ? 'Unconfirmed coins do not count: wait for a block, or deposit' : 'Deposit';
-  return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at an address of \`runnel newaddress\`.`;
+    onchain.unconfirmedSat > 0n ? 'Unconfirmed UTXOs do not count: wait for a confirmation, or deposit' : 'Deposit';
+  return `${explained}\n\nWarning: ${onchain.warning}. ${advice} more at an address from \`runnel newaddress\`.`;
 }
 
 /** Explains the rows whose names do not, where they have an amount. */
 function balanceNotes({ reservedForFeesSat, reservedSat }: Output<'balance'>['onchain'], isShort: boolean): string[] {
   return [
     ...(reservedForFeesSat > 0n && !isShort
-      ? ['Kept for fees: this stays in the wallet, to pay the fees if a channel is force closed.']
+      ? ['The fee reserve stays in the wallet, to pay the fees if a channel is force closed.']
       : []),
     ...(reservedSat > 0n
-      ? ['Reserved: these coins are set aside for a transaction that is being made, such as the funding of a channel.']
+      ? ['Reserved: these UTXOs are locked for a transaction that is being built, such as a funding transaction.']
       : []),
   ];
 }
@@ -57,7 +57,7 @@ export function renderUtxos({ utxos }: Output<'utxos'>): string {
   return table(
     ['OUTPOINT', 'AMOUNT', 'CONFIRMATIONS', 'RESERVED', 'ADDRESS'],
     utxos.map((utxo) => [utxo.outpoint, formatSat(utxo.amountSat), utxo.confirmations, utxo.reserved, utxo.address]),
-    'The on-chain wallet is empty; deposit bitcoin at an address of `runnel newaddress`.',
+    'The on-chain wallet is empty; deposit bitcoin at an address from `runnel newaddress`.',
   );
 }
 
@@ -68,13 +68,13 @@ const KINDS: Readonly<Record<Output<'transactions'>['transactions'][number]['kin
   spliceIn: 'spliced in',
   spliceOut: 'spliced out',
   channelClose: 'channel closed',
-  sweep: 'from a closed channel',
+  sweep: 'sweep',
   fee: 'fee',
 };
 
 export function renderTransactions({ transactions, total }: Output<'transactions'>): string {
   const rows = transactions.map((transaction) => [
-    transaction.blockHeight === undefined ? 'waits for a block' : time(transaction.time),
+    transaction.blockHeight === undefined ? 'unconfirmed' : time(transaction.time),
     transaction.byTower === true ? "a tower's penalty" : KINDS[transaction.kind],
     satIfAny(transaction.inSat),
     satIfAny(transaction.outSat),
@@ -87,7 +87,7 @@ export function renderTransactions({ transactions, total }: Output<'transactions
     transaction.label,
   ]);
   const titles = ['TIME', 'WHAT', 'IN', 'OUT', 'FEE', 'CHANNEL', 'TXID', 'LABEL'];
-  const none = 'No such transactions; deposit bitcoin at an address of `runnel newaddress`.';
+  const none = 'No such transactions; deposit bitcoin at an address from `runnel newaddress`.';
   return withTotal(table(titles, rows, none), rows.length, total);
 }
 
@@ -98,8 +98,8 @@ export function renderWithdrawal({ txid, amountSat, feeSat, warning }: Output<'w
 export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warning }: Output<'consolidate'>): string {
   const merged = list({
     txid,
-    'coins merged': numMerged,
-    'new coin': formatSat(amountSat),
+    'UTXOs merged': numMerged,
+    'new UTXO': formatSat(amountSat),
     fee: formatSat(feeSat),
     warning,
   });
@@ -110,7 +110,7 @@ export function renderMerge({ txid, numMerged, numLeft, amountSat, feeSat, warni
 export function renderBump({ txid, kind, bumpedTxid, feeSat, warning }: Output<'bumpfee'>): string {
   return list({
     txid,
-    [kind === 'replacement' ? 'replaces' : 'pays for']: bumpedTxid,
+    [kind === 'replacement' ? 'replaces' : 'CPFP for']: bumpedTxid,
     fee: formatSat(feeSat),
     warning,
   });

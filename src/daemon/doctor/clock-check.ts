@@ -15,7 +15,7 @@ const FAILURE_SECONDS = 60 * 60;
 /** No Bitcoin node accepts a block whose time is further ahead of its own. */
 const BLOCK_AHEAD_SECONDS = 2 * 60 * 60;
 const PATIENCE_MS = 3_000;
-const ADVICE = 'set the clock, and let the system keep it right (`timedatectl set-ntp true`)';
+const ADVICE = 'set the clock, and enable time synchronization (`timedatectl set-ntp true`)';
 
 /** `aheadSeconds` says how far the clock of `witness` is ahead of this one. */
 function judge(aheadSeconds: number, witness: string, advice: string): Finding {

@@ -13,6 +13,6 @@ export async function checkDisk(dataDir: string): Promise<Finding> {
   const freeBytes = disk.bavail * disk.bsize;
   const free = freeBytes < GB ? `${Math.floor(freeBytes / MB)} MB` : `${Math.floor(freeBytes / GB)} GB`;
   if (freeBytes >= WARNING_BYTES) return ok(`${free} free`);
-  const advice = `make room on the disk of ${dataDir}: a node that cannot write meets no deadline`;
+  const advice = `free some space on the disk of ${dataDir}: a node that cannot write misses its on-chain deadlines`;
   return (freeBytes < FAILURE_BYTES ? failed : warning)(`only ${free} free`, advice);
 }

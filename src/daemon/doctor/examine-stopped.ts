@@ -53,7 +53,7 @@ export async function examineStopped(dataDir: string, environment: Environment):
   const failover =
     config.postgres.url === undefined
       ? undefined
-      : skipped('the log is in PostgreSQL, so another machine may lead; this folder holds at most a working copy');
+      : skipped('the log is in PostgreSQL, so another machine may lead; this folder has at most a replica');
   return checksOf({ node, failover, ...(await checkBackendOf(config)), disk }, notRunning);
 }
 
@@ -119,7 +119,7 @@ async function checkBitcoind(rpc: ChainRpc, config: Config): Promise<Finding> {
   if (config.network === 'regtest') return ok(at);
   if (initialblockdownload)
     return warning(
-      `bitcoind still downloads the chain: block ${blocks} of ${headers}`,
+      `bitcoind is still downloading the chain: block ${blocks} of ${headers}`,
       'keep it running: the node waits for it',
     );
   const problem = await broadcastProblemOf(rpc);
@@ -144,7 +144,7 @@ export async function checkBackendOf(config: Config): Promise<Findings> {
     return {
       chain: failed(
         cause,
-        `check bitcoind, and \`network\` and [chain] in ${CONFIG_FILE}; flags of runneld are not seen here`,
+        `check bitcoind, and \`network\` and [chain] in ${CONFIG_FILE}; this check cannot see the flags of runneld`,
       ),
     };
   }

@@ -52,7 +52,7 @@ export async function examine(daemon: Examined): Promise<Check[]> {
   const subject = isTowerOnly ? 'the tower' : 'the node';
   const node = isUp
     ? ok(`${subject} is up`)
-    : warning(`${subject} is not up yet`, 'it goes on by itself once it has its chain');
+    : warning(`${subject} is not up yet`, 'startup continues once the chain is synced');
   const all = {
     node,
     failover: failover && checkFailover(failover, daemon.premises?.config.postgres.url),
@@ -142,7 +142,7 @@ async function checkBackup({ api, premises }: Examined): Promise<Finding> {
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;
       return failed(
-        `${BACKUP_FILE} is of no use: ${error.message}`,
+        `${BACKUP_FILE} is unusable: ${error.message}`,
         `write it again: \`runnel backup export --out ${join(dataDir, BACKUP_FILE)}\``,
       );
     }
@@ -157,7 +157,7 @@ async function examineTower({ api, premises }: Examined, isUp: boolean): Promise
   const { network, tower } = premises.config;
   const isLoopback =
     isThisMachine(fromHostPort(listen)?.host ?? '') && tower.announce === undefined && network !== 'regtest';
-  const numGuests = invitations.filter(({ account }) => (account?.numSessions ?? 0) > 0).length;
+  const numClients = invitations.filter(({ account }) => (account?.numSessions ?? 0) > 0).length;
   const bitcoinPeers = premises.light?.peers();
   const findings = {
     chain: checkChain({ blockHeight, network, ...(bitcoinPeers && { bitcoinPeers: [...bitcoinPeers] }) }),
@@ -168,9 +168,11 @@ async function examineTower({ api, premises }: Examined, isUp: boolean): Promise
         )
       : ok(`the tower listens at ${listen}; a firewall may still block it`),
     towers:
-      ownNodes.length + numGuests === 0
-        ? warning('the tower watches for nobody', 'give a node the address from `runnel tower invite --own`')
-        : ok(`the tower watches for ${counted(ownNodes.length, 'own node')} and ${counted(numGuests, 'guest')}`),
+      ownNodes.length + numClients === 0
+        ? warning('the tower has no clients', 'give a node the tower URI from `runnel tower invite --own`')
+        : ok(
+            `the tower watches for ${counted(ownNodes.length, 'own node')} and ${counted(numClients, 'other client')}`,
+          ),
   };
   return { findings, alarms };
 }
@@ -221,7 +223,8 @@ const MAX_LAG_MS = 5_000;
 /** A leader knows the lag of its standbys only in records. */
 const MAX_STANDBY_LAG_RECORDS = 10_000;
 
-const CATCH_UP = "a takeover waits until it has caught up; check that machine's disk and its connection to PostgreSQL";
+const CATCH_UP =
+  "a takeover waits until the standby has caught up; check that machine's disk and its connection to PostgreSQL";
 
 export function checkFailover(info: FailoverInfo, url?: string): Finding {
   const found = checkRole(info);
@@ -238,7 +241,10 @@ function checkRole(info: FailoverInfo): Finding {
     case 'standby':
       return checkStandby(info);
     case 'paused':
-      return failed(`${name} is paused: ${problem}`, 'check PostgreSQL and its replica; the daemon goes on by itself');
+      return failed(
+        `${name} is paused: ${problem}`,
+        'check PostgreSQL and its replica; the daemon resumes automatically',
+      );
     case 'refusing':
       return failed(`${name} refuses to lead: ${problem}`, 'it does not lead before you have corrected that');
   }
@@ -252,7 +258,10 @@ function checkLeader(info: FailoverInfo): Finding {
   const leads = `${name} leads in epoch ${epoch}`;
   if (problem !== undefined) return failed(`${leads}, but ${problem}`, "check this machine's disk");
   if (lagMs >= MAX_LAG_MS)
-    return warning(`${leads}, but PostgreSQL is ${behind(info)}`, 'payments wait for it: check it and its replica');
+    return warning(
+      `${leads}, but PostgreSQL is ${behind(info)}`,
+      'payments are delayed: check PostgreSQL and its replica',
+    );
   if (standbys.length === 0)
     return warning(
       `${leads}, but no standby could take over`,
@@ -270,7 +279,10 @@ function checkStandby(info: FailoverInfo): Finding {
   if (problem !== undefined)
     return failed(`${name} is a standby, but ${problem}`, "check this machine's bitcoind, chain.rpc_url and its login");
   if (leader === undefined)
-    return warning(`${name} is a standby, and knows of no leader`, 'ask again in some seconds: a standby takes over');
+    return warning(
+      `${name} is a standby, and knows of no leader`,
+      'check again in a few seconds, when a standby has taken over',
+    );
   const message = `${name} is a standby of ${leader}, ${behind(info)}`;
   return lagMs >= MAX_LAG_MS ? warning(message, CATCH_UP) : ok(message);
 }

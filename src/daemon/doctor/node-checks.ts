@@ -48,7 +48,7 @@ export function checkReachability({
 }: Info): Finding {
   if (numInactiveChannels > 0 && numActiveChannels === 0) {
     const advice = "check this machine's connection; `runnel connect <peer>` tries again, and says why it fails";
-    return warning('the node is connected to no peer of its channels', advice);
+    return warning('the node is not connected to any channel peer', advice);
   }
   const isRelayed = (address: string): boolean => address.includes('/p2p-circuit');
   const direct = addresses.find((address) => !isRelayed(address) && isPublic(address));
@@ -67,14 +67,14 @@ export function checkReachability({
 /** The alarm `fee_reserve_low` follows with the next block, and says whether the check fails. */
 export function checkFeeReserve({ onchain }: Overview): Finding {
   if (onchain.warning !== undefined) {
-    const deposit = 'send coins to an address of `runnel newaddress`';
+    const deposit = 'send funds to an address from `runnel newaddress`';
     if (onchain.unconfirmedSat === 0n) return warning(onchain.warning, deposit);
     return warning(
       onchain.warning,
-      `wait until the unconfirmed ${formatSat(onchain.unconfirmedSat)} are in a block, or ${deposit}`,
+      `wait until the pending ${formatSat(onchain.unconfirmedSat)} confirm, or ${deposit}`,
     );
   }
-  if (onchain.reservedForFeesSat === 0n) return ok('no channel needs one');
+  if (onchain.reservedForFeesSat === 0n) return ok('no channel needs a fee reserve');
   return ok(`the wallet keeps ${formatSat(onchain.reservedForFeesSat)} for the fees of force closes`);
 }
 
@@ -100,12 +100,12 @@ export function checkTowers(overview: Overview): Finding {
   if (cover?.covered === true) return ok(cover.text.replace(/^W/, 'w'));
   if (cover?.streams !== undefined)
     return warning(
-      `no tower can take the ${formatSat(cover.streams.earnedSat)} earned in stream channels`,
+      `no tower can claim the ${formatSat(cover.streams.earnedSat)} earned in stream channels`,
       `be online from block ${cover.streams.onlineFromHeight} on; \`runnel towers\` shows the other channels`,
     );
-  if (numChannelsIn(overview) === 0) return ok('no channel needs one');
+  if (numChannelsIn(overview) === 0) return ok('no channel needs a watchtower');
   const numUncovered = cover?.uncovered.numChannels ?? 0;
-  if (numUncovered === 0) return ok('no channel has an old state yet that a peer could cheat with');
+  if (numUncovered === 0) return ok('no channel has a revoked commitment yet that a peer could broadcast');
   return warning(
     `no tower watches ${counted(numUncovered, 'channel')}`,
     'keep the node online, or add a watchtower with `runnel tower add`',
@@ -119,20 +119,19 @@ export function checkLiquidity(
 ): Finding {
   const toBePaid = knowsProvider
     ? 'buy a channel with `runnel liquidity buy <sat>`'
-    : "ask a node's operator for a channel, or name a provider in liquidity.providers and buy one";
+    : "ask a node's operator for a channel, or name an LSP in liquidity.providers and buy one";
   const buying =
     purchase &&
     `a payment of ${formatSat(toSatCeil(purchase.minMsat))} to ${formatSat(toSatFloor(purchase.maxMsat))} buys a channel`;
   if (numChannels.normal === 0) {
     const message = 'the node has no channel that it can use';
     if (buying !== undefined) return ok(`the node has no channel yet, and ${buying}`);
-    if (numChannels.opening > 0) return warning(message, 'wait for the one that is opening: see `runnel pending`');
+    if (numChannels.opening > 0) return warning(message, 'wait for the pending channel: see `runnel pending`');
     if (onchain.confirmedSat > 0n) return warning(message, 'open one with `runnel connect` and `runnel open`');
-    if (onchain.unconfirmedSat > 0n)
-      return warning(message, 'wait until your coins are in a block, then `runnel open`');
+    if (onchain.unconfirmedSat > 0n) return warning(message, 'wait until your deposit confirms, then `runnel open`');
     return warning(
       message,
-      `send coins to an address of \`runnel newaddress\`, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
+      `send funds to an address from \`runnel newaddress\`, and open one with \`runnel open\`; to be paid, ${toBePaid}`,
     );
   }
   const receivableSat = toSatFloor(channels?.maxMsat ?? 0n);
@@ -141,12 +140,12 @@ export function checkLiquidity(
   if (numOffline > 0)
     return warning(
       `${message}, with ${counted(numOffline, 'channel')} offline`,
-      '`runnel channels` shows the peers; close a channel whose peer stays away',
+      '`runnel channels` shows the peers; close a channel whose peer stays offline',
     );
   if (toSatFloor(spendableMsat) === 0n)
     return warning(
       message,
-      'to pay or refund, be paid until your balance exceeds the channel reserve, which `runnel channel <channel> --verbose` shows, or open a channel with `runnel open`',
+      'to pay or refund, receive payments until your balance exceeds the channel reserve, which `runnel channel <channel> --verbose` shows, or open a channel with `runnel open`',
     );
   if (receivableSat === 0n && buying === undefined)
     return warning(message, `to be paid, spend from a channel, or ${toBePaid}`);

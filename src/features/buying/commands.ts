@@ -11,7 +11,7 @@ import type { Output } from '../all/contract.ts';
 
 /** A node that sells nothing answers with JSON-RPC's error for an unknown method. */
 const refusalText = (refusal: string): string =>
-  /(^|: )method not found$/i.test(refusal) ? 'sells no channels' : `names no price: ${refusal}`;
+  /(^|: )method not found$/i.test(refusal) ? 'sells no channels' : `gave no quote: ${refusal}`;
 
 export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
   const rows = quotes.map((quote) => [
@@ -29,11 +29,13 @@ export function renderQuotes({ quotes }: Output<'liquidityQuotes'>): string {
     ...(quote.jitRefusal === undefined
       ? []
       : [`${providerName(quote)} has no just-in-time channel for this node: ${quote.jitRefusal}.`]),
-    ...(quote.cheated === undefined ? [] : [`${providerName(quote)} has not kept its word before: ${quote.cheated}.`]),
+    ...(quote.cheated === undefined
+      ? []
+      : [`${providerName(quote)} has broken an agreement before: ${quote.cheated}.`]),
   ]);
   const none =
-    'No provider is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
-  const titles = ['PROVIDER', 'PRICE', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
+    'No LSP is known. Connect to a peer with `runnel connect` and wait for its gossip, or name one with --provider.';
+  const titles = ['LSP', 'PRICE', 'LEASE', 'JUST IN TIME', 'ITS CHANNELS', 'ITS CAPACITY', 'AGE', 'DELIVERED'];
   return [table(titles, rows, none), ...notes.map((note) => harmless(note))].join('\n');
 }
 
@@ -41,7 +43,7 @@ const renderLiquidityPurchase = (purchase: Output<'liquidityBuy'>): string =>
   list({
     purchase: purchase.paymentHash,
     state: purchase.text,
-    provider: providerName(purchase),
+    LSP: providerName(purchase),
     capacity: purchase.capacitySat === undefined ? undefined : formatSat(purchase.capacitySat),
     price: formatMsat(purchase.priceMsat),
     lease:
@@ -62,7 +64,7 @@ function renderLiquidityPurchases({ purchases, limits }: Output<'liquidityPurcha
     purchase.leaseEndHeight,
     purchase.text,
   ]);
-  const titles = ['PURCHASE', 'KIND', 'PROVIDER', 'CAPACITY', 'PRICE', 'LEASED TO BLOCK', 'STATE'];
+  const titles = ['PURCHASE', 'KIND', 'LSP', 'CAPACITY', 'PRICE', 'LEASED TO BLOCK', 'STATE'];
   const parts = [
     table(titles, rows, 'This node has bought no channel. `runnel liquidity quotes 1000000` shows what one costs.'),
   ];
@@ -83,12 +85,7 @@ function checkPurchase({ state, text }: Output<'liquidityBuy'>): void {
   if (state === 'leased' || state === 'ended') return;
   if (state === 'ordered')
     throw new NotDoneError(exitStatus.inFlight, 'order_under_way', text, 'pay its invoice with any wallet');
-  throw new NotDoneError(
-    exitStatus.failed,
-    'channel_not_bought',
-    text,
-    '`runnel liquidity quotes` shows other providers',
-  );
+  throw new NotDoneError(exitStatus.failed, 'channel_not_bought', text, '`runnel liquidity quotes` shows other LSPs');
 }
 
 export const buying = commands({
@@ -97,8 +94,7 @@ export const buying = commands({
   entries: {
     liquidityQuotes: {
       text: renderQuotes,
-      answer: ({ client, progress, input }) =>
-        showing(progress, 'asking providers …', () => client.liquidityQuotes(input)),
+      answer: ({ client, progress, input }) => showing(progress, 'asking LSPs …', () => client.liquidityQuotes(input)),
     },
     liquidityBuy: {
       text: renderLiquidityPurchase,

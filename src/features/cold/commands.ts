@@ -47,7 +47,7 @@ type Opening = Output<'psbtCancel'>;
 function stateOf({ state, reason, confirmations, expiresAtHeight }: Opening): string {
   if (state === 'awaitingOwner') return `waits for your signature until block ${expiresAtHeight}`;
   if (state === 'cancelled') return `cancelled, since ${reason}`;
-  return confirmations === 0 ? 'broadcast' : `in a block, confirmations: ${confirmations}`;
+  return confirmations === 0 ? 'broadcast' : `confirmed, confirmations: ${confirmations}`;
 }
 
 function renderOpening(opening: Opening & { readonly warning?: string | undefined }): string {
@@ -68,7 +68,7 @@ function adviseSigning(opening: Opening, { out, surroundings, note }: Call<unkno
   if (out === undefined && surroundings.terminal === undefined) return;
   const advice =
     'The peers have signed. Sign this PSBT, not your draft, and check that your wallet shows these addresses. Then give ' +
-    'it to `runnel psbt send`, or let the wallet broadcast it. Never change or replace it: its money would be lost.';
+    'it to `runnel psbt send`, or let the wallet broadcast it. Never modify it or fee-bump it by RBF: the funds would be lost.';
   note(`${renderOpening(opening)}\n\n${paragraph(advice)}\n`);
 }
 
@@ -83,7 +83,7 @@ function renderCold({ nextAddress, walletSat, channelsSat, movedSat, rule, moves
       rule === undefined
         ? nextAddress && 'none: only closes, sweeps and penalties go to cold storage'
         : `keep at most ${formatSat(rule.keepHotSat)} hot, and pay at most ${perVbyte(rule.maxFeeratePerKw)}`,
-    'on its way': moves.map(
+    'in transit': moves.map(
       ({ amountSat, channelId }) =>
         `${formatSat(amountSat)} from ${channelId === undefined ? 'the wallet' : `channel ${channelId.slice(0, 16)}`}`,
     ),
@@ -93,7 +93,7 @@ function renderCold({ nextAddress, walletSat, channelsSat, movedSat, rule, moves
 
 export const cold = commands({
   topic: { word: 'cold', title: 'Cold funds', after: 'splicing' },
-  groups: { psbt: 'Open channels with the coins of an outside wallet, which signs a PSBT' },
+  groups: { psbt: 'Open channels with the UTXOs of an external wallet, which signs a PSBT' },
   entries: {
     psbtOpen: {
       text: ({ psbt }) => psbt,

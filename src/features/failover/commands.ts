@@ -22,7 +22,7 @@ const moveToPostgresVerb: LocalVerb = {
     "the password out of the machine's list of processes, leave the URL out and set RUNNEL_POSTGRES_URL or postgres.url.",
   example,
   args: [new Argument('[url]', 'URL of an existing database (default: the setting postgres.url)')],
-  options: [new Option('--replace', 'Replace a log that was lost or rolled back by what this folder holds')],
+  options: [new Option('--replace', 'Replace a log that was lost or rolled back with the data in this folder')],
   async run({ args: [url], options, json: asJson, dataDir, surroundings }) {
     const config = await configOf(dataDir, surroundings, 'move-to-postgres', url);
     if (config.postgres.url === undefined) throw new UsageError('expected the URL of a PostgreSQL database', example);
@@ -45,12 +45,12 @@ const moveToSqliteVerb: LocalVerb = {
   words: 'move-to-sqlite',
   summary: 'Move the node from PostgreSQL back to this data folder alone',
   description:
-    'Stop the standbys first, and then the leader. The command brings this folder up to the log, ends the log so that ' +
+    'Stop the standbys first, and then the leader. The command syncs this folder with the log, closes the log so that ' +
     'no standby takes over, and removes the URL from runneld.toml.',
   example: 'runnel move-to-sqlite',
   args: [],
   options: [
-    new Option('--force', 'Take this folder as it is, since PostgreSQL is lost; no other one may ever run again'),
+    new Option('--force', 'Use this folder as it is, if PostgreSQL is lost; no other replica may ever run again'),
   ],
   async run({ options, json: asJson, dataDir, surroundings }) {
     const config = await configOf(dataDir, surroundings, 'move-to-sqlite', undefined);
@@ -62,9 +62,9 @@ const moveToSqliteVerb: LocalVerb = {
       !saveUrl(dataDir, undefined) && 'Remove postgres.url from runneld.toml.',
       surroundings.environment.RUNNEL_POSTGRES_URL && 'Unset RUNNEL_POSTGRES_URL.',
       force &&
-        'The log was not ended, so no other machine may start its daemon again. Keep their folders until the peers have confirmed all channels.',
+        'The log was not closed, so no other machine may start its daemon again. Keep their folders until the peers have confirmed all channels.',
       isDoubted &&
-        'This folder may be old, so no channel is force closed before its peer or `runnel confirmstate` confirms it.',
+        'This folder may be stale, so no channel is force closed before its peer or `runnel confirmstate` confirms it.',
     ];
     surroundings.out(`${asJson ? json({ isDoubted }) : lines.filter(Boolean).join('\n')}\n`);
   },
@@ -107,7 +107,7 @@ const renderHandover = ({ leader }: Output<'handover'>): string => `${leader} le
 
 const renderConfirmation = ({ channelIds }: Output<'confirmstate'>): string =>
   channelIds.length === 0
-    ? 'No channel was in doubt.'
+    ? 'No channel was unverified.'
     : ['These channels may be force closed again:', ...channelIds].join('\n');
 
 export const failover = commands({

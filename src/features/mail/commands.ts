@@ -25,12 +25,12 @@ const DELIVERY: Readonly<Record<Output<'message'>['delivery'], string>> = {
 
 export function renderSent({ messageId, topic, delivery, hops, connected }: Output<'message'>): string {
   const direct = connected
-    ? 'by a connection made for it: the node at the other end knows who sent it'
-    : 'no node in between: the next node saw it come from this one';
+    ? 'over a new direct connection, so the next node knows the sender'
+    : 'no intermediate hop, so the next node saw the message come from this node';
   const through = hops.map(({ nodeId, alias }) => cut(alias ?? nodeId, NODE_WIDTH)).join(', ');
   return list({
     delivery: DELIVERY[delivery],
-    way: hops.length === 0 ? direct : `through ${through}`,
+    route: hops.length === 0 ? direct : `through ${through}`,
     topic,
     id: messageId,
   });
@@ -91,12 +91,12 @@ function checkDelivery({ delivery }: Output<'message'>): void {
     exitStatus.inFlight,
     'message_unconfirmed',
     'it is not known whether the message arrived',
-    'the recipient or a node on the way may be away; only Runnel nodes keep and confirm messages',
+    'the recipient or a node on the route may be offline; only Runnel nodes keep and confirm messages',
   );
 }
 
 const NOT_HIDDEN =
-  'This address shows the id of this node: it has no channel with a public peer that passes onion messages on.\n';
+  'This address shows the id of this node: it has no channel with a public peer that forwards onion messages.\n';
 
 export const mail = commands({
   topic: { word: 'messages', title: 'Private messages', after: 'routes' },
@@ -104,7 +104,7 @@ export const mail = commands({
     message: { text: renderSent, after: checkDelivery },
     inbox: {
       text: renderInbox,
-      options: { follow: { help: 'Go on printing messages as they arrive, until Ctrl-C', run: followInbox } },
+      options: { follow: { help: 'Keep printing messages as they arrive, until Ctrl-C', run: followInbox } },
     },
     reply: { text: renderSent, after: checkDelivery },
     clearinbox: { text: renderCleared },

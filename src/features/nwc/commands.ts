@@ -6,7 +6,7 @@ import { harmless, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 function renderNewNwc({ uri, name, can, budget, relays }: Output<'createnwc'>): string {
-  const period = budget?.per === 'total' ? 'in all' : `per ${budget?.per}`;
+  const period = budget?.per === 'total' ? 'in total' : `per ${budget?.per}`;
   const words: Readonly<Record<string, string>> = {
     read: 'see all transactions',
     invoice: 'receive',

@@ -24,8 +24,8 @@ function invitationAdvice({ own, otherAddresses, account }: Output<'towerinvite'
   const others = places.length === 0 ? '' : `The tower also listens at ${places.join(', ')}.\n`;
   const use = own
     ? 'At each node of yours: runnel tower add <address> --own'
-    : 'The guest adds it with `runnel tower add <address>` or `lncli wtclient add <address>`.';
-  const pay = account?.standing === 'unpaid' ? 'The guest must pay the invoice first, within a week.\n' : '';
+    : 'The client adds it with `runnel tower add <address>` or `lncli wtclient add <address>`.';
+  const pay = account?.standing === 'unpaid' ? 'The client must pay the invoice first, within a week.\n' : '';
   return `${use}\n${pay}${others}`;
 }
 
@@ -39,24 +39,24 @@ function renderGuests({
   alarms,
 }: Output<'towerguests'>): string {
   const invited = table(
-    ['NAME', 'FOR', 'ADDRESS'],
-    invitations.map(({ name, own, address }) => [name, own ? 'own nodes' : 'a guest', address]),
+    ['NAME', 'FOR', 'URI'],
+    invitations.map(({ name, own, address }) => [name, own ? 'own nodes' : 'a client', address]),
     'None; `runnel tower invite --own` makes one for your nodes.',
   );
   const nodes = table(
-    ['ALIAS', 'NODE ID', 'INVITATION', 'CHANNELS', 'HEARD OF'],
+    ['ALIAS', 'NODE ID', 'URI NAME', 'CHANNELS', 'LAST SEEN'],
     ownNodes.map(({ alias, nodeId, invitation, numChannels, connected, heardAtMs }) => [
       alias,
       nodeId.slice(0, 12),
       invitation,
       numChannels,
-      `${ago(Date.now() - heardAtMs)}${connected ? '' : ', is away'}`,
+      `${ago(Date.now() - heardAtMs)}${connected ? '' : ', offline'}`,
     ]),
     '',
   );
   const accounts = invitations.flatMap(({ name, account }) => (account === undefined ? [] : { name, ...account }));
   const guests = table(
-    ['NAME', 'STATES', 'GRANTED', 'QUOTA', 'SESSIONS', 'HEARD OF', 'PAYMENT', 'STANDING'],
+    ['NAME', 'STATES', 'GRANTED', 'QUOTA', 'SESSIONS', 'LAST SEEN', 'PAYMENT', 'STATUS'],
     accounts.map((account) => [
       account.name,
       account.storedUpdates,
@@ -80,9 +80,9 @@ function renderGuests({
   );
   return [
     list({ 'listens at': listen, 'block height': blockHeight, syncing: sync?.text }),
-    section('invitations', invited),
+    section('tower URIs', invited),
     ...(ownNodes.length > 0 ? [section('own nodes', nodes)] : []),
-    ...(accounts.length > 0 ? [section('guests', guests)] : []),
+    ...(accounts.length > 0 ? [section('clients', guests)] : []),
     ...(unpaid.length > 0 ? [section('open invoices', unpaid.join('\n'))] : []),
     ...cheats,
     ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : []),
@@ -103,14 +103,14 @@ function standingOf({ standing, untilMs = 0, lapseHeight }: Account): string {
     case 'active':
       return `active until ${time(Math.floor(untilMs / 1_000))}`;
     case 'grace':
-      return `days are over, states are kept${lapseHeight === undefined ? '' : ` until block ${lapseHeight}`}`;
+      return `expired, states are kept${lapseHeight === undefined ? '' : ` until block ${lapseHeight}`}`;
     case 'lapsed':
       return 'lapsed, states are deleted';
   }
 }
 
 const renderUninvited = ({ name }: Output<'toweruninvite'>): string =>
-  `The invitation ${harmless(name)} is withdrawn. The tower no longer watches for its nodes.`;
+  `The tower URI ${harmless(name)} is revoked. The tower no longer watches the channels of its clients.`;
 
 export const tower = commands({
   topic: 'towers',

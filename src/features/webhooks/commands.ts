@@ -35,7 +35,7 @@ const renderReplay = ({ id, waiting }: Webhook): string =>
 
 export const webhooks = commands({
   topic: 'events',
-  groups: { webhook: 'Have events about money posted to your server, signed and until it acknowledges them' },
+  groups: { webhook: 'Post signed events to your server, and retry until it acknowledges them' },
   entries: {
     createwebhook: { text: renderNewWebhook },
     webhooks: { text: renderWebhooks },

@@ -2,7 +2,7 @@
 import { Argument, Option } from 'commander';
 import { perVbyte } from '../../../common/feerates.ts';
 import { parseSeconds } from '../../../common/input/durations.ts';
-import { table } from '../../../common/text.ts';
+import { counted, table } from '../../../common/text.ts';
 import type { ChainStatus } from '../chain/inputs.ts';
 import { autoMineText, durationText, feesText } from '../chain/texts.ts';
 import { MAX_BLOCKS, MAX_REORG_DEPTH } from '../choices.ts';
@@ -22,11 +22,11 @@ async function command(cluster: ControlClient, name: string, body: object, text:
 }
 
 const heightText = ({ height, mempool: { length } }: ChainStatus): string =>
-  `the chain is at block ${height}, and ${length === 1 ? '1 transaction waits' : `${length} transactions wait`}`;
+  `the chain is at block ${height}, with ${counted(length, 'transaction')} in the mempool`;
 
 const chain: ClusterVerb = {
   name: 'chain',
-  summary: 'Show the height, the transactions that wait, and how blocks are mined',
+  summary: 'Show the height, the mempool, and how blocks are mined',
   example: 'runnel cluster chain',
   async run({ cluster }) {
     const status = await statusOf(cluster);
@@ -53,12 +53,12 @@ const mine: ClusterVerb = {
 
 const automine: ClusterVerb = {
   name: 'automine',
-  summary: 'Mine at an interval, or whenever a transaction waits',
+  summary: 'Mine at an interval, or whenever a transaction enters the mempool',
   description: 'Without options, blocks are mined only on command.',
   example: 'runnel cluster automine --when-waiting',
   options: [
     new Option('--every <time>', 'Time from one block to the next, such as 5s or 10m'),
-    new Option('--when-waiting', 'Mine six blocks whenever a transaction waits that miners take'),
+    new Option('--when-waiting', 'Mine six blocks whenever the mempool has a transaction that miners accept'),
   ],
   async run({ options: { every = '0', whenWaiting }, cluster }) {
     const body = { everySeconds: parseSeconds(String(every)) ?? every, whenWaiting };
@@ -69,7 +69,7 @@ const automine: ClusterVerb = {
 const faucet: ClusterVerb = {
   name: 'faucet',
   summary: 'Send play money to a node of the cluster or to any address',
-  description: 'The command also mines a block, so that the coins are confirmed at once.',
+  description: 'The command also mines a block, so that the funds are confirmed at once.',
   example: 'runnel cluster faucet alice 0.5btc',
   args: [
     new Argument('<node>', 'Name of a node of the cluster, or a Bitcoin address, such as one from `runnel newaddress`'),
@@ -85,7 +85,7 @@ const faucet: ClusterVerb = {
 const reorg: ClusterVerb = {
   name: 'reorg',
   summary: 'Replace the last blocks by empty ones',
-  description: 'The new branch is one block longer. What the old blocks held waits for a block again.',
+  description: 'The new branch is one block longer. The transactions of the old blocks return to the mempool.',
   example: 'runnel cluster reorg 3',
   args: [new Argument('<depth>', `Number of blocks to replace, up to ${MAX_REORG_DEPTH}`)],
   run: ({ args: [depth], cluster }) => command(cluster, 'reorg', { depth: numberIn(depth) }, heightText),
@@ -94,11 +94,12 @@ const reorg: ClusterVerb = {
 const fees: ClusterVerb = {
   name: 'fees',
   summary: 'Make a fee spike, or end it',
-  description: 'What is left out is as without a spike, so the command alone ends one. A bitcoind takes only --miners.',
+  description:
+    'Omitted options return to their defaults, so the bare command ends a spike. With bitcoind, use only --miners.',
   example: 'runnel cluster fees --miners 50sat/vB --estimate 50sat/vB',
   options: [
-    new Option('--miners <feerate>', 'Miners take only what pays this much, alone or with its children'),
-    new Option('--minimum <feerate>', 'The mempool drops and refuses what pays less'),
+    new Option('--miners <feerate>', 'Minimum feerate that miners accept, counting CPFP'),
+    new Option('--minimum <feerate>', 'Minimum feerate of the mempool, which evicts and rejects cheaper transactions'),
     new Option('--estimate <feerate>', 'The estimate that nodes get for every target'),
   ],
   run: ({ options: { miners, minimum, estimate }, cluster }) =>
@@ -107,10 +108,13 @@ const fees: ClusterVerb = {
 
 const withhold: ClusterVerb = {
   name: 'withhold',
-  summary: 'Keep a transaction and its children out of the next blocks',
-  description: '`runnel cluster chain` lists the transactions that wait. A replacement has another txid, and is mined.',
+  summary: 'Keep a transaction and its descendants out of the next blocks',
+  description: '`runnel cluster chain` lists the mempool. An RBF replacement has another txid, and is mined.',
   example: 'runnel cluster withhold <txid> 10',
-  args: [new Argument('<transaction>', 'Its txid'), new Argument('<blocks>', 'Number of blocks; 0 lets it in again')],
+  args: [
+    new Argument('<transaction>', 'Its txid'),
+    new Argument('<blocks>', 'Number of blocks; 0 releases the transaction'),
+  ],
   run: ({ args: [txid, blocks], cluster }) =>
     command(cluster, 'withhold', { txid, blocks: numberIn(blocks) }, ({ height }) =>
       Number(blocks) === 0 ? 'the transaction is not withheld' : `blocks up to ${height + Number(blocks)} leave it out`,

@@ -11,9 +11,9 @@ const POLL_MS = 250;
 
 const answers: Readonly<Record<LessonCommand, string>> = {
   pause: 'The lesson is paused.',
-  resume: 'The lesson goes on.',
+  resume: 'The lesson continues.',
   next: 'The next step is being played.',
-  stop: 'The lesson stops, and the cluster is put in order.',
+  stop: 'The lesson stops, and the cluster is cleaned up.',
 };
 
 const lesson: ClusterVerb = {

@@ -1,4 +1,4 @@
-/** The verbs that shape, cut and mend the links of a running cluster. */
+/** The verbs that shape, cut and restore the links of a running cluster. */
 import { Argument, InvalidArgumentError, Option } from 'commander';
 import { readKbps, readMilliseconds, readShare } from '../../../common/input/link-figures.ts';
 import { linkProfiles, profileNames, shapeOf, shapeText, type ShapeSettings } from '../../link-shaping/shape.ts';
@@ -18,10 +18,10 @@ const ends = (): Argument[] => [
   new Argument('<node-b>', 'Name of another'),
 ];
 const profile = (): Argument =>
-  new Argument('[profile]', 'Profile whose figures hold unless an option gives another').choices(profileNames);
+  new Argument('[profile]', 'Profile with default values, which the options override').choices(profileNames);
 const figures = (): Option[] => [
-  figure('--latency <ms>', 'Time from one end to the other', readMilliseconds, '150ms or 2s'),
-  figure('--jitter <ms>', 'How much less or more a message may take', readMilliseconds, '40ms'),
+  figure('--latency <ms>', 'One-way latency', readMilliseconds, '150ms or 2s'),
+  figure('--jitter <ms>', 'Variation of the latency', readMilliseconds, '40ms'),
   figure('--stall <share>', 'Share of the packets that stall', readShare, '0.01 or 1%'),
   figure('--stall-ms <ms>', 'Length of a stall', readMilliseconds, '2s'),
   figure('--kbps <rate>', 'Bandwidth of each direction', readKbps, '256 or 2Mbit/s'),
@@ -35,7 +35,7 @@ async function shapeIn(profile: string | undefined, options: ClusterCall['option
   if (Object.values(settings).some((value) => value !== undefined)) return settings as ShapeSettings;
   const { ApiError } = await import('../../../api/api-error.ts');
   throw new ApiError('invalid', 'invalid_request', 'expected a profile or a figure, such as tor or --latency 150ms', {
-    hint: 'the profile none takes all delay away, and `runnel cluster links` shows what is set',
+    hint: 'the profile none removes all delay, and `runnel cluster links` shows what is set',
   });
 }
 
@@ -86,31 +86,31 @@ const linkAll: ClusterVerb = {
 
 const cut: ClusterVerb = {
   name: 'cut',
-  summary: 'Cut the link between two nodes until it is mended',
+  summary: 'Cut the link between two nodes until it is restored',
   example: 'runnel cluster cut alice bob --one-way',
   args: ends(),
-  options: [new Option('--one-way', 'Keep the connection, but let nothing of the first node reach the second')],
+  options: [new Option('--one-way', 'Keep the connection, but block all traffic from the first node to the second')],
   async run({ args: [a, b], options: { oneWay }, cluster }) {
     const json = linksOf(await cluster.post('/cluster/links/cut', { a, b, oneWay }));
-    return { json, text: oneWay ? `Nothing of ${a} reaches ${b}.` : `The link between ${a} and ${b} is cut.` };
+    return { json, text: oneWay ? `No traffic from ${a} reaches ${b}.` : `The link between ${a} and ${b} is cut.` };
   },
 };
 
-const mend: ClusterVerb = {
+const restore: ClusterVerb = {
   name: 'mend',
-  summary: 'Mend the link between two nodes',
+  summary: 'Restore the link between two nodes',
   example: 'runnel cluster mend alice bob',
   args: ends(),
   async run({ args: [a, b], cluster }) {
     const json = linksOf(await cluster.post('/cluster/links/mend', { a, b }));
-    return { json, text: `The link between ${a} and ${b} is whole.` };
+    return { json, text: `The link between ${a} and ${b} is restored.` };
   },
 };
 
 const partition: ClusterVerb = {
   name: 'partition',
   summary: 'Cut all links between groups of nodes',
-  description: 'The nodes that no group names are one more group.',
+  description: 'All remaining nodes form one more group.',
   example: 'runnel cluster partition alice,bob carol',
   args: [new Argument('<groups...>', 'Names of the nodes of each group, with commas between them')],
   async run({ args, cluster }) {
@@ -122,19 +122,19 @@ const partition: ClusterVerb = {
     const rest = mesh.nodes.map(({ name }) => name).filter((name) => !groups.flat().includes(name));
     const all = [...groups, rest].filter((group) => group.length > 0).map((group) => group.join(', '));
     const said =
-      all.length > 1 ? `These groups are apart: ${all.join(' | ')}.` : 'One group has all nodes: no link is cut.';
+      all.length > 1 ? `These groups are partitioned: ${all.join(' | ')}.` : 'One group has all nodes: no link is cut.';
     return { json: linksOf(mesh), text: said };
   },
 };
 
 const heal: ClusterVerb = {
   name: 'heal',
-  summary: 'Mend all links; their delays stay',
+  summary: 'Restore all links; their delays stay',
   example: 'runnel cluster heal',
   run: async ({ cluster }) => ({
     json: linksOf(await cluster.post('/cluster/links/heal', {})),
-    text: 'All links are whole.',
+    text: 'All links are restored.',
   }),
 };
 
-export const linkVerbs: readonly ClusterVerb[] = [links, link, linkAll, cut, mend, partition, heal];
+export const linkVerbs: readonly ClusterVerb[] = [links, link, linkAll, cut, restore, partition, heal];

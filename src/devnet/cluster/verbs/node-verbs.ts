@@ -55,8 +55,8 @@ const traffic: ClusterVerb = {
 
 export const nodeVerbs: readonly ClusterVerb[] = [
   status,
-  lifeVerb('kill', 'End a node at once, as in a crash', 'is killed'),
-  lifeVerb('stop', 'End a node in order', 'has stopped'),
+  lifeVerb('kill', 'Kill a node, as in a crash', 'is killed'),
+  lifeVerb('stop', 'Stop a node gracefully', 'has stopped'),
   lifeVerb('restart', 'Start a node again', 'is up'),
   traffic,
 ];

@@ -17,15 +17,16 @@ const pathOf = (node: string, verb: string): string => `/cluster/nodes/${encodeU
 
 const hold: ClusterVerb = {
   name: 'hold',
-  summary: 'Make a node keep the HTLCs that it receives, and fail them late',
-  description: 'Without options, it keeps all until 6 blocks before their expiry. A restart of the node ends this.',
+  summary: 'Make a node hold the HTLCs that it receives, and fail them late',
+  description:
+    'Without options, the node holds all HTLCs until 6 blocks before their expiry. It stops holding when it restarts.',
   example: 'runnel cluster hold carol --share 50% --until-blocks 10',
   args: [new Argument('<node>', 'Name of the node')],
   options: [
-    new Option('--share <share>', 'Part of the payments to keep, such as 0.5 or 50% (default: all)'),
-    new Option('--until-blocks <n>', 'Blocks after which the node fails all and keeps no more'),
-    new Option('--seconds <n>', 'Seconds for which each HTLC is kept at most'),
-    new Option('--past-expiry', 'Keep HTLCs beyond their expiry, so that the peer has to close the channel'),
+    new Option('--share <share>', 'Part of the payments to hold, such as 0.5 or 50% (default: all)'),
+    new Option('--until-blocks <n>', 'Blocks after which the node fails all held HTLCs and stops holding'),
+    new Option('--seconds <n>', 'Maximum seconds for which each HTLC is held'),
+    new Option('--past-expiry', 'Hold HTLCs beyond their expiry, so that the peer has to close the channel'),
   ],
   async run({ args: [node = ''], options: { share = '1', untilBlocks, seconds, pastExpiry }, cluster }) {
     const terms = {
@@ -36,13 +37,13 @@ const hold: ClusterVerb = {
     };
     const json = await cluster.request('POST', pathOf(node, 'hold'), terms);
     const percent = Number((100 * Number(terms.share)).toFixed(2));
-    return { json, text: `${node} keeps the HTLCs of ${percent} % of the payments that come to it.` };
+    return { json, text: `${node} holds the HTLCs of ${percent} % of its incoming payments.` };
   },
 };
 
 const release: ClusterVerb = {
   name: 'release',
-  summary: 'Make a node fail the HTLCs that it keeps, and keep no more',
+  summary: 'Make a node fail the HTLCs that it holds, and stop holding',
   example: 'runnel cluster release carol',
   args: [new Argument('<node>', 'Name of the node')],
   async run({ args: [node = ''], cluster }) {
@@ -51,7 +52,7 @@ const release: ClusterVerb = {
       amountMsat: string;
     };
     const htlcs = json.numHtlcs === 1 ? '1 HTLC' : `${json.numHtlcs} HTLCs`;
-    return { json, text: `${node} gives back ${htlcs} with ${formatMsat(BigInt(json.amountMsat))}.` };
+    return { json, text: `${node} fails ${htlcs} with ${formatMsat(BigInt(json.amountMsat))}.` };
   },
 };
 

@@ -88,7 +88,7 @@ export function booksPage(summary: Summary, period: ZonedPeriod, entries: readon
 <h1>${title}</h1>
 <dl>${head.join('')}</dl>
 <p class="verdict ${tone}">${verdictOf(summary)}</p>
-<p class="soft">The balances come from the channels' journals and the wallet's coins, the entries from payments and
+<p class="soft">The balances come from the channels' journals and the wallet's UTXOs, the entries from payments and
 transactions. A remainder is what the entries do not explain.</p>
 ${notes.length === 0 ? '' : `<h2>Notes</h2><ul>${notes.join('')}</ul>`}
 ${Object.entries(tablesOf(summary))

@@ -37,8 +37,8 @@ export function renderProof(proof: StreamProof): string {
     section('CHANNEL', facts),
     section(
       'WHAT THIS DOES NOT PROVE',
-      `- That the chain holds the money: look for this output, with this script and ${satCell(capacitySat)}.\n` +
-        `- That the payee has taken it: it can do so until block ${expiryHeight}.\n` +
+      `- That the funding output is confirmed: look for this output, with this script and ${satCell(capacitySat)}.\n` +
+        `- That the payee has claimed the amount, which is possible until block ${expiryHeight}.\n` +
         '- What was bought for it.',
     ),
   ].join('\n\n');
@@ -73,7 +73,7 @@ export function renderReport(report: AuditReport): string {
     ...(failure ? [section('WHAT IS WRONG', failureText(failure))] : []),
     ...(report.story ? [section('WHAT HAPPENED', storyText(report.story))] : []),
     ...channelText(report),
-    ...(report.fundings ? [section('FUNDINGS', fundingsText(report.fundings))] : []),
+    ...(report.fundings ? [section('FUNDING OUTPUTS', fundingsText(report.fundings))] : []),
     section(holds ? 'WHAT IS CORRECT' : 'WHAT IS CORRECT BEFORE THAT', checkedText(report)),
     ...(notChecked.length > 0
       ? [section('WHAT THIS DOES NOT PROVE', notChecked.map((each) => `- ${each}`).join('\n'))]
@@ -128,10 +128,10 @@ function channelText({ channel, state, entries }: AuditReport): string[] {
   return [section('CHANNEL', facts)];
 }
 
-const fundingsText = (fundings: readonly AuditedFunding[]): string =>
+const fundingsText = (outputs: readonly AuditedFunding[]): string =>
   table(
     ['FUNDING', 'SHORT ID', 'STATUS', 'NODE ADDS', 'PEER ADDS', "NODE'S FEE", 'CAPACITY'],
-    fundings.map((each) => [
+    outputs.map((each) => [
       each.outpoint,
       each.shortChannelId,
       each.status,
@@ -146,10 +146,10 @@ const fundingsText = (fundings: readonly AuditedFunding[]): string =>
 function checkedText({ checked }: AuditReport): string {
   return list({
     'entries, in an unbroken hash chain': checked.entries,
-    'turns, each with the row that follows': checked.turns,
+    'turns, each with its resulting state': checked.turns,
     checkpoints: checked.checkpoints,
-    "commitments of the node's that the peer signed": checked.commitmentsSignedByPeer,
-    "commitments of the peer's that the node signed": checked.commitmentsSignedByUs,
+    "node's commitments signed by the peer": checked.commitmentsSignedByPeer,
+    "peer's commitments signed by the node": checked.commitmentsSignedByUs,
     'HTLC signatures of the peer': checked.htlcSignaturesByPeer,
     'HTLC signatures of the node': checked.htlcSignaturesByUs,
     'revocation secrets of the peer': checked.revocationSecretsOfPeers,
@@ -157,7 +157,7 @@ function checkedText({ checked }: AuditReport): string {
     'closing signatures of the peer': checked.closingSignaturesByPeer,
     'closing signatures of the node': checked.closingSignaturesByUs,
     'gossip signatures': checked.gossipSignatures,
-    ...(checked.refusedMessages > 0 && { 'messages of the peer that the node refused': checked.refusedMessages }),
+    ...(checked.refusedMessages > 0 && { 'messages of the peer that the node rejected': checked.refusedMessages }),
     'HTLCs that the node offered': checked.htlcsOffered,
     'HTLCs that the peer offered': checked.htlcsReceived,
   });
@@ -194,7 +194,7 @@ export function renderCompare(report: CompareReport, names: readonly [string, st
     ...(divergence ? [section('FIRST DIFFERENCE', divergenceText(divergence))] : []),
     section('FILES', table(['FILE', 'NODE', 'ENTRIES', 'BY ITSELF'], rows, '')),
     ...files.flatMap((file, index) =>
-      file.failure ? [section(`WHAT DOES NOT HOLD IN ${names[index]}`, failureText(file.failure))] : [],
+      file.failure ? [section(`WHAT IS WRONG IN ${names[index]}`, failureText(file.failure))] : [],
     ),
     ...(compared.length > 0
       ? [

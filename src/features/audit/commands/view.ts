@@ -19,9 +19,9 @@ const otherFiles = () =>
 
 export const auditViewVerb: LocalVerb = {
   words: 'audit view',
-  summary: 'Open an exported channel in the browser, and step through its life',
+  summary: 'Open an exported channel in the browser, and step through its history',
   description:
-    'The page checks the files itself, and shows the verdict, why the channel ended, and each step with its chart, ' +
+    'The page checks the files itself, and shows the verdict, why the channel closed, and each step with its chart, ' +
     'balances and commitments. It follows a payment through all files. Without a file it waits for some to be ' +
     'dropped into it. Save that empty page with --out for somebody who has no Runnel: it is one file, and ' +
     'loads nothing.',
@@ -42,8 +42,8 @@ export const auditReportVerb: LocalVerb = {
   words: 'audit report',
   summary: 'Write an exported channel as one page, to mail or to print',
   description:
-    'The page is that of `runnel audit view`, with the files inside. Where scripts do not run, it shows the report ' +
-    'of `runnel audit verify` as text. It reveals all that the files do.\n\n' +
+    'The page is the viewer of `runnel audit view`, with the files inside. Where scripts do not run, it shows the report ' +
+    'of `runnel audit verify` as text. The page reveals everything in the files.\n\n' +
     'The page is also written if a file is wrong, and the exit status is then 1.',
   example: 'runnel audit report channel.audit --html',
   args: [new Argument('<file>', 'File written by `runnel audit export`'), otherFiles()],

@@ -25,7 +25,7 @@ export async function buyLiquidity(call: Call<Order>): Promise<Purchase> {
   const { paymentHash } = purchase;
   if (!json && UNDER_WAY.has(purchase.state))
     surroundings.err(
-      `Ordered from ${providerName(purchase)} for ${formatMsat(purchase.priceMsat)}. Ctrl-C ends only the waiting: see \`runnel liquidity list\`.\n`,
+      `Ordered from ${providerName(purchase)} for ${formatMsat(purchase.priceMsat)}. Ctrl-C does not cancel the order: see \`runnel liquidity list\`.\n`,
     );
   let shown: string | undefined;
   while (UNDER_WAY.has(purchase.state)) {
@@ -44,7 +44,7 @@ export async function buyLiquidity(call: Call<Order>): Promise<Purchase> {
         exitStatus.inFlight,
         'order_under_way',
         `the order is placed, but ${error.message}`,
-        'do not buy again yet; `runnel liquidity list` shows how it ends',
+        'do not buy again yet; `runnel liquidity list` shows the result',
       );
     });
     purchase = purchases[0] ?? purchase;
@@ -64,13 +64,11 @@ async function agreedOrder({
   const { amountSat, provider } = order;
   const {
     quotes: [best],
-  } = await showing(progress, 'asking providers …', () => client.liquidityQuotes({ amountSat, provider }));
+  } = await showing(progress, 'asking LSPs …', () => client.liquidityQuotes({ amountSat, provider }));
   // The node says why nobody sells. The limit keeps it from paying a price that has come up meanwhile.
   if (best?.priceSat === undefined) return { ...order, maxPriceSat: 0n };
   const warning =
-    best.cheated === undefined
-      ? ''
-      : `Warning: this provider has not kept its word before: ${harmless(best.cheated)}.\n`;
+    best.cheated === undefined ? '' : `Warning: this LSP has broken an agreement before: ${harmless(best.cheated)}.\n`;
   const offer = `${providerName(best)} asks ${formatSat(best.priceSat)} for a channel of ${formatSat(amountSat)}, leased for ${blocksText(best.leaseBlocks ?? 0)}`;
   if (isYes(await ask(`${warning}${offer}. Buy it? [y/N] `)))
     return { ...order, provider: best.provider, maxPriceSat: best.priceSat };
