@@ -75,7 +75,7 @@ describe('Lightning addresses', () => {
     const [, digits = ''] = /^payment hash +(\w{8})/m.exec(printed) ?? [];
     const proof = await runnel(payer, 'payerproof', digits, '--show', 'amount,address', '--note', 'For Carol');
     const checked = await runnel(payee, 'decode', proof);
-    expect(checked).toMatch(/^kind +payer proof, valid$[^]*^amount \(sat\) +21$[^]*^address +bob@shop.test$/m);
+    expect(checked).toMatch(/^kind +payer proof, valid$[^]*^amount +21 sat$[^]*^address +bob@shop.test$/m);
     expect(checked).not.toContain('Thanks');
     expect(await runnel(payer, 'pay', proof)).toMatch(/^status 2: .*got a payer proof/);
 

@@ -169,7 +169,9 @@ async function expectEnd(daemon: Program, status: number, why: RegExp): Promise<
   expect([await daemon.end(), daemon.stderr]).toEqual([status, expect.stringMatching(why)]);
   expect(daemon.stderr).toMatch(/^runneld: /);
   expect(daemon.stderr.match(/^runneld: /gm)).toHaveLength(1);
-  expect(daemon.stdout + daemon.stderr).not.toMatch(/mistake in the program|because of a bug|Warning|UnhandledPromise/);
+  expect(daemon.stdout + daemon.stderr).not.toMatch(
+    /mistake in the program|internal error|because of a bug|Warning|UnhandledPromise/,
+  );
   expect(existsSync(join(dataDir, 'api'))).toBe(false);
 }
 

@@ -102,7 +102,7 @@ describe('a daemon that runs', SLOW, () => {
     const daemon = await startDaemon(dataDir);
     await finds(dataDir, 0, {
       node: /^ok/,
-      chain: /^ok.*bitcoind/,
+      chain: /^ok.*full node/,
       clock: /^ok/,
       backup: /^ok/,
       liquidity: /^warning.*newaddress/,
@@ -164,7 +164,7 @@ describe('a daemon that runs', SLOW, () => {
     writeFileSync(join(folder, 'cookie'), 'a:b');
     const url = `http://127.0.0.1:${(downloading.address() as AddressInfo).port}`;
     const dataDir = configure(`network = "testnet4"\n${rpcSettings(url, join(folder, 'cookie'))}`);
-    await finds(dataDir, 3, { chain: /^warning: bitcoind still downloads/ });
+    await finds(dataDir, 3, { chain: /^warning: bitcoind is still downloading/ });
     const progress = /waits for bitcoind: block [0-9]+ of 90000 \([0-9]+%, about [0-9]+ \w+ left\)/;
     await start('runneld', ['--datadir', dataDir]).says(progress);
     await finds(dataDir, 0, { node: /^warning/, chain: progress, liquidity: /^skipped/ });
@@ -179,13 +179,13 @@ describe('a daemon that runs', SLOW, () => {
     const [tower] = await Promise.all([startDaemon(towerDir), startDaemon(nodeDir)]);
     await finds(towerDir, 0, {
       chain: /^ok/,
-      towers: /^warning.*nobody/,
+      towers: /^warning.*no clients/,
       liquidity: /^skipped: a tower has no wallet/,
     });
     const { address } = await createClient(findApi(towerDir)!).towerinvite({ own: true });
     await createClient(findApi(nodeDir)!).addtower({ address, own: true, name: 'attic' });
     await finds(towerDir, 0, { towers: /^ok.*1 own node/ });
-    await finds(nodeDir, 0, { towers: /^ok: covered.*attic/ });
+    await finds(nodeDir, 0, { towers: /^ok: watched.*attic/ });
     await kill(tower);
     await finds(towerDir, 3, { node: /the tower does not run.*--tower-only/, chain: /^ok/ });
   });
@@ -209,7 +209,7 @@ describe('a daemon that does not run', SLOW, () => {
 
   const mayMount = spawnSync('unshare', ['-Urm', 'mount', '-t', 'tmpfs', 'none', folder]).status === 0;
   it.skipIf(!mayMount).each([
-    ['20m', /^FAILED +disk +only 20 MB free → make room/m],
+    ['20m', /^FAILED +disk +only 20 MB free → free some space/m],
     ['500m', /^warning +disk +only 524 MB free/m],
   ])('is told of a disk of %s', (size, line) => {
     const dataDir = join(folder, size);
@@ -228,11 +228,11 @@ it('a node with channels is told of its liquidity, towers, fee reserve and peers
     await mesh.bob.withdraw({ address, all: true });
     await mesh.alice.connect({ nodeId: mesh.bob.nodeId });
     await mesh.alice.open({ nodeId: mesh.bob.nodeId, amountSat: 1_000_000n });
-    await finds(alice!, 0, { liquidity: /^warning.*opening/ });
+    await finds(alice!, 0, { liquidity: /^warning.*pending channel/ });
     await mesh.mine(6);
     await finds(alice!, 0, {
       liquidity: /^warning.*receive 0 sat → to be paid/,
-      feeReserve: /^ok.*10000 sat/,
+      feeReserve: /^ok.*10\u202f000 sat/,
       towers: /^ok/,
     });
     await finds(bob!, 1, { liquidity: /^warning.*send 0 sat/, feeReserve: /^failed.*newaddress/ });
@@ -240,7 +240,10 @@ it('a node with channels is told of its liquidity, towers, fee reserve and peers
     await mesh.wait(60_000);
     await finds(alice!, 0, { liquidity: /^ok/, towers: /^warning: no tower watches 1 channel/, backup: /^ok.*1 peer/ });
     await mesh.kill('bob');
-    await finds(alice!, 0, { reachability: /^warning.*no peer of its channels/, liquidity: /1 channel offline/ });
+    await finds(alice!, 0, {
+      reachability: /^warning.*not connected to any channel peer/,
+      liquidity: /1 channel offline/,
+    });
     await finds(bob!, 3, { node: /^failed.*node's own machine/ });
   } finally {
     await mesh.stop();

@@ -279,7 +279,7 @@ describe.skipIf(bitcoind === undefined || !hasPostgres)('a node with a log in Po
     const [standby] = others(leader) as [Machine];
     await standby.daemon.process.stop();
     await leader.daemon.process.stop();
-    expect((await runnel(leader.dataDir, 'move-to-sqlite', '--force')).output).toContain('The log was not ended');
+    expect((await runnel(leader.dataDir, 'move-to-sqlite', '--force')).output).toContain('The log was not closed');
     writeFileSync(join(leader.dataDir, 'runneld.toml'), `[postgres]\nurl = "${site.urlOf(leader)}"\n`);
     expect(await (await site.start(leader.name)).daemon.process.ended).toBe('ended with exit status 2');
     expect(leader.daemon.log).toContain('move-to-postgres --replace');

@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { ungrouped } from '../../src/common/amounts.ts';
 import { freePorts } from '../../src/devnet/cluster/ports.ts';
 import { repo } from '../harness/cluster/programs.ts';
 import { ClusterRun } from '../harness/cluster/run.ts';
@@ -69,7 +70,8 @@ it("a new shop's first sale is paid in full, costs what the docs say, and leaves
   const page = textOf('docs/building/checkout.md').replaceAll(/\s+/g, ' ');
   const grouped = (msat: string): string => (BigInt(msat) / 1_000n).toLocaleString('en-US');
   const { checks } = await ask('shop doctor');
-  const [, leastSat] = /a payment of (\d+) to/.exec(JSON.stringify(checks)) ?? expect.fail(JSON.stringify(checks));
+  const [, leastSat] =
+    /a payment of (\d+) sat to/.exec(ungrouped(JSON.stringify(checks))) ?? expect.fail(JSON.stringify(checks));
   expect(page).toContain(`at least ${grouped(`${leastSat}000`)} sat`);
 
   async function sell(path: string) {

@@ -49,12 +49,12 @@ it(
     const invoice = codeIn(await runnel(customer, 'fetchinvoice', offer));
     expect(await runnel(customer, 'pay', invoice)).toMatch(/status +succeeded/);
     expect(await runnel(shop, 'invoices', '--offer', offer)).toContain('with milk');
-    expect(await runnel(shop, 'disableoffer', offer)).toMatch(/uses +2\nreceived \(sat\) +300000\n/);
+    expect(await runnel(shop, 'disableoffer', offer)).toMatch(/uses +2\nreceived +300\u202f000 sat\n/);
     expect(await runnel(customer, 'pay', offer)).toContain('no longer available');
 
     const request = codeIn(await runnel(shop, 'payout', '1000.001', 'cold coffee'));
-    expect(await runnel(customer, 'sendinvoice', request)).toMatch(/received \(sat\) +1000.001/);
-    expect(await runnel(customer, 'sendinvoice', request)).toContain('Nothing came now');
+    expect(await runnel(customer, 'sendinvoice', request)).toMatch(/received +1\u202f000.001 sat/);
+    expect(await runnel(customer, 'sendinvoice', request)).toContain('Nothing was received now');
     expect(cluster.failed).toEqual([]);
   },
   TIMEOUT_MS,

@@ -49,7 +49,7 @@ it(
     );
     const channel = (await payer.client.streams()).streams[0]?.channel ?? '';
     expect(await runnel(payer, 'stream', 'pay', channel.slice(0, 16), '10000', '--message', 'track 7')).toBe(
-      'paid 10000 sat; 10000 sat in all, 39646 sat left\n',
+      'paid 10\u202f000 sat; 10\u202f000 sat in total, 39\u202f646 sat left\n',
     );
 
     for (const victim of [payer, payee]) {

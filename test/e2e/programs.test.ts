@@ -176,7 +176,7 @@ describe('runneld', () => {
     expect(await client.debuglevel()).toEqual({ level: 'debug' });
     writeFileSync(join(dataDir, 'runneld.toml'), '[log]\nlevel = "loud"\n');
     kill('SIGHUP');
-    while (!output().includes('was not taken up')) await pause();
+    while (!output().includes('was not applied')) await pause();
     expect(await client.debuglevel()).toEqual({ level: 'debug' });
     kill('SIGTERM');
     expect(await done).toMatchObject({ status: 0, stderr: '' });
@@ -212,14 +212,14 @@ describe('runneld', () => {
     kill('SIGINT');
     while (!output().includes('stopping')) await pause();
     kill('SIGINT');
-    expect(await done).toMatchObject({ status: 1, stderr: 'runneld: SIGINT again: ending at once\n' });
+    expect(await done).toMatchObject({ status: 1, stderr: 'runneld: SIGINT again: exiting immediately\n' });
   });
 
   it.each([
     ['locked', 'runneld: another process works on this folder\n'],
     ['fails', 'runneld: the disk is full; free some space on the disk of the data folder\n'],
-    ['broken', /^runneld: ended by a mistake in the program: TypeError: boom\n/],
-    ['throws', /^runneld: ended by a mistake in the program: TypeError: boom later\n/],
+    ['broken', /^runneld: stopped by an internal error: TypeError: boom\n/],
+    ['throws', /^runneld: stopped by an internal error: TypeError: boom later\n/],
   ])('says in one line what ended it: %s', async (alias, expected) => {
     const { status, stderr } = await runneld('--api-port', '0', '--alias', alias);
     expect(status).toBe(1);

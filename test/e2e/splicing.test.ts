@@ -41,7 +41,7 @@ it(
 
     const first = txidIn(await runnel(customer, 'splice', 'in', firstId, '500000', '--feerate', '2sat/vB'));
     await pay('200000');
-    await shows(shop, 'channels', 'normal (splice +500000, 0/3)');
+    await shows(shop, 'channels', 'normal (splice +500\u202f000 sat, 0/3)');
     expect(await metricsOf(shop)).toContain('runnel_splices_pending{state="unconfirmed"} 1');
     const second = txidIn(await runnel(customer, 'bumpfee', first.slice(0, 8), '--feerate', '5sat/vB'));
     await shows(shop, 'pending', new RegExp(`${first} +2.0 sat/vB.*\n +${second} +5.0 sat/vB`));
@@ -51,21 +51,23 @@ it(
     await cluster.chain.mine(3);
     await shows(shop, 'pending', 'waits for the peer to lock it too; the peer is offline');
     await customer.restart();
-    await shows(customer, 'channels', /normal +online +1500000/);
+    await shows(customer, 'channels', /normal +online +1\u202f500\u202f000 sat/);
     // The customer has this much only by the splice.
     await pay('700000');
-    expect(await runnel(shop, 'channel', firstId)).toMatch(new RegExp(`former fundings.*\n.*\n +${firstId} +1000000`));
+    expect(await runnel(shop, 'channel', firstId, '--verbose')).toMatch(
+      new RegExp(`previous funding outputs.*\n.*\n +${firstId} +1\u202f000\u202f000 sat`),
+    );
 
-    await shows(shop, 'channels', /normal +online +1500000 +1400000 /);
+    await shows(shop, 'channels', /normal +online +1\u202f500\u202f000 sat +1\u202f400\u202f000 sat /);
     expect(await runnel(shop, 'splice', 'out', firstId, '1400000')).toMatch(
       /at most 1\u202f38\d\u202f\d{3} sat can be spliced out/,
     );
     const waiting = runnel(shop, 'splice', 'out', firstId, '1000000', ADDRESS, '--wait');
-    await shows(customer, 'channels', /normal \(splice -1000\d{3}, 0\/3\)/);
+    await shows(customer, 'channels', /normal \(splice -1\u202f000\u202f\d{3} sat, 0\/3\)/);
     await pay('1000');
     await isInMempool((await shop.client.channel({ channel: firstId })).splice?.txid ?? '');
     await cluster.chain.mine(3);
-    expect(await waiting).toMatch(/normal +online +499\d{3} /);
+    expect(await waiting).toMatch(/normal +online +499\u202f\d{3} sat /);
     expect(await metricsOf(shop)).toContain('runnel_splices_locked 2');
     await pay('1000');
     expect(cluster.failed).toEqual([]);

@@ -41,7 +41,7 @@ it(
       stderr: expect.stringContaining('holds a node, which would not run; use --tower for both'),
     });
     await bob.restart();
-    expect(await runnel(bob, 'tower', 'guests')).toMatch(/alice +[0-9a-f]{12} +own +1 .*is away/);
+    expect(await runnel(bob, 'tower', 'guests')).toMatch(/alice +[0-9a-f]{12} +own +1 .*, offline/);
   },
   TIMEOUT_MS,
 );

@@ -4,12 +4,14 @@ import { mkdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
+import { ungrouped } from '../../src/common/amounts.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
 import { Reader } from '../harness/docs/reader.ts';
 
 beforeAll(() => compilePrograms(), 300_000);
 
-const satIn = (balance: string, row: string): number => Number(new RegExp(`${row} +([0-9]+)`).exec(balance)?.[1]);
+const satIn = (balance: string, row: string): number =>
+  Number(new RegExp(`${row} +([0-9]+)`).exec(ungrouped(balance))?.[1]);
 
 it('the README leads from a cluster to an audit, and its test mesh pays', { timeout: 400_000 }, async () => {
   const readme = readFileSync(join(repo, 'README.md'), 'utf8');

@@ -33,10 +33,10 @@ it(
     const keysend = { pubkey: mesh.node('bob').nodeId, amount: 1_000_000 };
     const printed = await nwc('create --budget-sat 10000 --per day');
     const uri = scanTerminal(printed)!;
-    expect(printed).toContain(`${uri}\n\nThe connection nwc-1 may receive and spend 10000 sat per day.`);
+    expect(printed).toContain(`${uri}\n\nThe connection nwc-1 may receive and spend 10\u202f000 sat per day.`);
     const phone = albyApp(uri);
     await phone.payKeysend(keysend);
-    expect(await nwc('list')).toMatch(/nwc-1 .* 9000 .*ws:\/\/127\.0\.0\.1:\d+ +connected/s);
+    expect(await nwc('list')).toMatch(/nwc-1 .* 9\u202f000 sat .*ws:\/\/127\.0\.0\.1:\d+ +connected/s);
 
     const relay = await startRelay();
     const other = rawApp(JSON.parse(await nwc(`create --budget-sat 5000 --relay ${relay.url} --json`)).uri, relay);

@@ -61,7 +61,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
 
   /** Resolves when the tower has the penalty of every commitment that mallory has revoked since it was added. */
   const caughtUp = () =>
-    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +last confirmed +[0-4]\.\d s ago/);
+    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +last updated +[0-4]\.\d s ago/);
 
   /** Waits for transactions, mines a block, and returns those that it holds beside its coinbase. */
   async function intoBlock(): Promise<Transaction[]> {
@@ -106,7 +106,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
     await pay(1_000_000n);
     const address = await tower.towerAddress();
     expect(await runnel('tower', 'add', address, '--name', 'friend')).toContain(
-      'it cannot cover 2 states of 1 channel, revoked before it was added',
+      'it cannot cover 2 states of 1 channel, revoked before the tower was added',
     );
     expect(lndHas(/Accepted session/g)).toBe(1);
   });
@@ -151,7 +151,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
   });
 
   it('deletes its sessions when it is removed', async () => {
-    expect(await runnel('tower', 'remove', 'friend')).toContain('was told to delete');
+    expect(await runnel('tower', 'remove', 'friend')).toContain('was asked to delete');
     expect(lndHas(/Session \w+ deleted/g)).toBe(2);
   });
 });

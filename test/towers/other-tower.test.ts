@@ -77,7 +77,9 @@ describe("somebody else's tower", () => {
     const api = towersApi(bob.node);
     const address = towerAddressText(await attic.invite('bob'));
     const added = await mesh.outcome(api.addtower({ address, name: 'friend' }));
-    expect(renderAdded(added as never)).toContain('cannot cover 2 states of 1 channel, revoked before it was added');
+    expect(renderAdded(added as never)).toContain(
+      'cannot cover 2 states of 1 channel, revoked before the tower was added',
+    );
     await hosted.pay();
     expect(hosted.lacking()).toEqual([0, 1]);
     const listed = await api.towers({});

@@ -11,6 +11,7 @@ import { SweepBuilder } from '../../src/bitcoin/sweep/sweep-builder.ts';
 import { isPenalty } from '../../src/bitcoin/sweep/worth.ts';
 import { renderClosingTree } from '../../src/cli/render/closing.ts';
 import { renderTransactions } from '../../src/cli/render/wallet.ts';
+import { formatSat } from '../../src/common/amounts.ts';
 import { walletSat } from '../harness/endings/books.ts';
 import { isClosed, mine, mineUntil, quiet } from '../harness/endings/endings.ts';
 import { Guarded, stolenSat } from '../harness/towers/guarded.ts';
@@ -77,13 +78,15 @@ describe('the views of a channel', () => {
     expect(stolen?.text).toBe("ours: a watchtower's penalty claimed it; final");
     expect(penalty).toMatchObject({ byTower: true, isOurs: false, txid, feeSat, amountSat });
     expect(renderClosingTree(detail.closingTree!)).toContain(
-      `a watchtower's penalty transaction, to the wallet: ${txid.slice(0, 16)}, ${amountSat} sat, fee ${feeSat} sat`,
+      `a watchtower's penalty transaction, to the wallet: ${txid.slice(0, 16)}, ${formatSat(amountSat)}, fee ${formatSat(feeSat)}`,
     );
     expect(nodes.filter(({ byTower }) => byTower)).toHaveLength(1);
     expect(history.transactions.filter(({ byTower }) => byTower)).toMatchObject([
       { txid, kind: 'sweep', inSat: amountSat, feeSat },
     ]);
-    expect(renderTransactions(history)).toMatch(new RegExp(`a tower's penalty +${amountSat} +- +${feeSat} `));
+    expect(renderTransactions(history)).toMatch(
+      new RegExp(`a tower's penalty +${formatSat(amountSat)} +- +${formatSat(feeSat)} `),
+    );
     const { recoveredSat, feesSat, lostSat } = detail.pending!.totals;
     const gainedSat = walletSat(bob) - beforeSat;
     expect([recoveredSat - feesSat, lostSat]).toEqual([gainedSat, 0n]);

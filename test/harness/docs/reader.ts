@@ -10,6 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, vi } from 'vitest';
 import { HttpChainRpc } from '../../../src/adapters/bitcoind/rpc.ts';
+import { ungrouped } from '../../../src/common/amounts.ts';
 import { freePorts } from '../../../src/devnet/cluster/ports.ts';
 import { programPath } from '../../../src/devnet/cluster/programs.ts';
 import { CTRL_D, Terminal, writeDownWords } from '../cli/terminal.ts';
@@ -36,7 +37,9 @@ const PLACEHOLDER = /<[a-z][^<>]+>/g;
 const VARYING = /\b(?:[0-9a-f]{16,}|[0-9]+x[0-9]+x[0-9]+|(?![0-9]*00\b)[0-9]{3,}(?<!\.[0-9]{3}))\b/;
 
 function patternOf(line: string): RegExp {
-  const parts = line.trim().split(new RegExp(`(<[^<>]+>| ?… ?| +|${VARYING.source})`));
+  const parts = ungrouped(line)
+    .trim()
+    .split(new RegExp(`(<[^<>]+>| ?… ?| +|${VARYING.source})`));
   const source = parts.map((part, index) => {
     if (index % 2 === 0) return part.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
     if (part.startsWith('<')) return '(\\S+)';
@@ -110,13 +113,12 @@ export class Reader {
     const [name] = line.match(PLACEHOLDER) ?? [];
     if (name === undefined) return;
     this.#known.set(name, value);
-    if (name.endsWith('address>')) this.#known.set(name.replace('address', 'id'), value.split('@')[0]!);
   }
 
   #play({ command, lines }: Step): Promise<string> {
     const once = async (): Promise<string> => {
       const output = await this.#run(command);
-      let rest = output;
+      let rest = ungrouped(output);
       for (const line of lines) {
         const match = patternOf(line).exec(rest) ?? expect.fail(`\`${command}\` does not print "${line}":\n${output}`);
         rest = rest.slice(match.index + match[0].length);

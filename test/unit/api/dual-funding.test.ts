@@ -29,10 +29,12 @@ describe('a dual funding', { timeout: 120_000 }, () => {
     };
     const opened = await openDual(pair);
     const { fundingTxid: txid, channelId } = opened;
-    expect(render('open', opened)).toMatch(/we put in \(sat\):? +1000000\npeer put in \(sat\):? +400000\n[^\n]+$/);
-    expect(render('getinfo', { ...(await apiOfNode(accepter.node).getinfo({})), version: '', apiPort: 0 })).toContain(
-      `400000 sat for ${opener.nodeId}`,
+    expect(render('open', opened)).toMatch(
+      /our contribution +1\u202f000\u202f000 sat\npeer's contribution +400\u202f000 sat\n[^\n]+$/,
     );
+    expect(
+      render('getinfo', { ...(await apiOfNode(accepter.node).getinfo({})), version: '', apiPort: 0 }, true),
+    ).toContain(`400\u202f000 sat for ${opener.nodeId}`);
     await expectNothingLost();
 
     const { feeSat } = await mesh.outcome(api.estimatefee({ action: 'bumpfee', txid, feeratePerKw: 1_500 }));
@@ -87,7 +89,7 @@ describe('a dual funding', { timeout: 120_000 }, () => {
     expect((await api.pending({})).channels[0]?.text).toContain("waits for the peer's signatures");
     expect((await shownSat(opener)) + dualFunding!.ownFeeSat).toBe(WALLET_SAT);
     const closed = await mesh.outcome(api.close({ channel, force: true }));
-    expect(render('close', closed)).toContain('takes back any coins');
+    expect(render('close', closed)).toContain('reclaims any UTXOs');
     await quiet(mesh);
     const { channels, transactions } = await api.pending({});
     expect(channels[0]?.text).toContain('our inputs are spent back to the wallet');

@@ -10,6 +10,7 @@ import { deadlinesOf } from '../../../src/api/answers/closing/pending-api.ts';
 import { pendingView, totalsOf, type PendingView } from '../../../src/api/answers/closing/pending-channel-view.ts';
 import { pendingChannel } from '../../../src/api/contract/pending-types.ts';
 import { renderPendingBody } from '../../../src/cli/render/pending.ts';
+import { formatSat } from '../../../src/common/amounts.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import {
   addHtlc,
@@ -211,8 +212,8 @@ describe('a channel that closes by our commitment', () => {
       'HTLC 0 that we offered',
     ]);
     const shown = renderPendingBody(view);
-    expect(shown).toMatch(new RegExp(`^ours, not yet in the wallet \\(sat\\) +${toLocal}$`, 'm'));
-    expect(shown).toMatch(/^in HTLCs that the peer may still take \(sat\) +10000$/m);
+    expect(shown).toMatch(new RegExp(`^ours, not yet in the wallet +${formatSat(toLocal)}$`, 'm'));
+    expect(shown).toMatch(/^in HTLCs that the peer may still claim +10\u202f000 sat$/m);
   });
 
   it('goes through its outputs to the end, and every satoshi of ours is somewhere', () => {

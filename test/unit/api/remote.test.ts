@@ -182,7 +182,7 @@ describe('runnel --host', () => {
     });
     const { stdout, stderr } = await runnel(['dashboard'], variables);
     expect(stdout).toBe(`https://${address()}/#token=${TOKEN}\n`);
-    expect(stderr).toContain('The browser will warn of the certificate');
+    expect(stderr).toContain('The browser will warn that the certificate is self-signed');
   });
 
   it('says what is missing or wrong', async () => {

@@ -88,10 +88,10 @@ describe('at the ends of the types on the wire', () => {
           [],
           undefined,
         );
-        const text = await printed('channel', channel);
+        const text = await printed('channel', channel, '--verbose');
         const { maxHtlcValueInFlightMsat: limitMsat } = theirs;
         const shown = limitMsat >= MAX_MSAT ? 'no limit' : formatMsat(limitMsat);
-        expect(/^ *most in flight .* {2}(\S.*)$/m.exec(text)?.[1]).toBe(shown);
+        expect(/^ *max in flight .* {2}(\S.*)$/m.exec(text)?.[1]).toBe(shown);
         expect(JSON.parse(await printed('channel', channel, '--json'))).toMatchObject({
           limits: {
             remote: {

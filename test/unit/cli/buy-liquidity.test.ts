@@ -28,18 +28,18 @@ async function openShop() {
 
 it('shows the price before anything is bought', async () => {
   const { shop } = await openShop();
-  expect((await runnel('liquidity', 'quotes', '1000000')).stdout).toMatch(/provider \(\w+\) +\d+ +30 days/);
+  expect((await runnel('liquidity', 'quotes', '1000000')).stdout).toMatch(/provider \(\w+\) +[\d\u202f]+ sat +30 days/);
   const questions: string[] = [];
   const refused = await run(['liquidity', 'buy', '1000000'], {
     ask: async (question) => void questions.push(question),
   });
   expect([refused.status, questions]).toEqual([
     exitStatus.failed,
-    [expect.stringMatching(/asks \d+ sat for a channel/)],
+    [expect.stringMatching(/asks [\d\u202f]+ sat for a channel/)],
   ]);
   expect((await runnel('liquidity', 'buy', '1000000', '--max-price', '5')).stderr).toContain('the limit is 5 sat');
   expect((await shop.liquidityPurchases({})).purchases).toEqual([]);
-  expect((await runnel('invoice', '50000')).stderr).toMatch(/buys a channel from provider.*deducts \d+ sat/);
+  expect((await runnel('invoice', '50000')).stderr).toMatch(/buys a channel from provider.*deducts [\d\u202f]+ sat/);
 });
 
 it('gives a script the invoice at once', async () => {

@@ -20,7 +20,7 @@ it.each([
   ['node,amount\rbob,100000\r', 'bob', 100_000n],
   ['"bob","100000"', 'bob', 100_000n],
   ['bob 100000 # the shop, since 2026', 'bob', 100_000n],
-  ['sep=;\r\nNode;Capacity (sat);\r\n;;\r\nbob;100 000;\r\n', 'bob', 100_000n],
+  ['sep=;\r\nNode;Capacity;\r\n;;\r\nbob;100 000;\r\n', 'bob', 100_000n],
   ['node,BTC\nbob,0.001', 'bob', 100_000n],
   ['node,amount_msat\nbob,100000000', 'bob', 100_000n],
   ['my friend\t100000', 'my friend', 100_000n],

@@ -33,7 +33,7 @@ describe('a fee of more than a tenth of the amount', () => {
         stdout: '',
         stderr: expect.stringContaining('nothing was sent'),
       });
-      expect(refusing.questions).toEqual(['The fee is 562000 sat, 1124 % of 50000 sat. Pay it? [y/N] ']);
+      expect(refusing.questions).toEqual(['The fee is 562\u202f000 sat, 1124 % of 50\u202f000 sat. Pay it? [y/N] ']);
       expect(names()).toEqual(['estimatefee']);
       expect(await run(args, person('y'))).toMatchObject({ status: 0, stderr: '' });
       expect(names()).toEqual(['estimatefee', 'estimatefee', name]);
@@ -52,7 +52,7 @@ describe('a fee of more than a tenth of the amount', () => {
 
   it('is a warning where nobody can answer, once it is paid', async () => {
     await start(dear);
-    const warned = { status: 0, stderr: 'Warning: the fee is 562000 sat, 1124 % of 50000 sat.\n' };
+    const warned = { status: 0, stderr: 'Warning: the fee is 562\u202f000 sat, 1124 % of 50\u202f000 sat.\n' };
     expect(await run(withdraw)).toMatchObject(warned);
     const { ask, questions } = person('y');
     expect(await run([...withdraw, '--json'], { ask })).toMatchObject(warned);
@@ -134,9 +134,9 @@ it('tells an owner who declines to force close a channel in doubt to wait for th
   await start({ estimatefee: async () => ({ feeSat: 1n, amountSat: 50_000n, doubtWarning: 'it may be old' }) });
   const refusing = person('');
   const { status, stderr } = await run(['close', '103x1x0', '--force'], refusing);
-  expect(refusing.questions).toEqual(['Warning: it may be old.\nGo on? [y/N] ']);
+  expect(refusing.questions).toEqual(['Warning: it may be old.\nContinue? [y/N] ']);
   expect([status, names()]).toEqual([1, ['estimatefee']]);
-  expect(stderr).toContain('the doubt ends when the peer connects');
+  expect(stderr).toContain('verified when the peer reconnects');
 });
 
 describe('a command that leaves HTLCs without coins', () => {
@@ -149,7 +149,7 @@ describe('a command that leaves HTLCs without coins', () => {
     await start(risky);
     const refusing = person('');
     expect(await run(withdraw, refusing)).toMatchObject({ status: 1, stdout: '' });
-    expect(refusing.questions).toEqual([`Warning: ${reserveWarning}.\nGo on? [y/N] `]);
+    expect(refusing.questions).toEqual([`Warning: ${reserveWarning}.\nContinue? [y/N] `]);
     expect(names()).toEqual(['estimatefee']);
     expect(await run(withdraw, person('y'))).toMatchObject(warned);
   });

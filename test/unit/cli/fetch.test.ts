@@ -32,11 +32,11 @@ describe('runnel fetch', () => {
     expect(await runnel('fetch', ` '${shop.url}/quote' `, '--max-sat', '1')).toEqual({
       status: 0,
       stdout: '{"price":42}',
-      stderr: `cost 0.250 sat, 1 sat paid now; 0.750 sat left at ${host}\n`,
+      stderr: `cost 0.25 sat, 1 sat paid now; 0.75 sat left at ${host}\n`,
     });
     // The next call spends what is left. On this machine, http:// may be left out.
     const next = await runnel('fetch', `${host}/quote`, '--max-sat', '1');
-    expect(next.stderr).toBe(`cost 0.250 sat, from credit; 0.500 sat left at ${host}\n`);
+    expect(next.stderr).toBe(`cost 0.25 sat, from credit; 0.5 sat left at ${host}\n`);
     const asJson = JSON.parse((await runnel('fetch', `${host}/quote`, '--max-sat', '1', '--json')).stdout);
     expect(asJson).toMatchObject({
       status: 200,

@@ -21,8 +21,8 @@ const pendingWith = (changes: object): string =>
 it('does not call the balance of a restored channel 0, nor speak to its peer', () => {
   const text = pendingWith({ state: 'fallenBehind', closing: undefined, reason });
   expect(text).toContain('with bob: state lost');
-  expect(text).toContain("with the peer's commitment");
-  expect(text.match(/(?<=ours, not yet in the wallet \(sat\) +)\w+/g)).toEqual(['unknown', 'unknown']);
+  expect(text).toContain('asks the peer to force close it');
+  expect(text.match(/(?<=ours, not yet in the wallet +)\w+/g)).toEqual(['unknown', 'unknown']);
 });
 
 it('does not blame the loss for a close before it', () => {
@@ -36,7 +36,7 @@ it('calls a force close as `close` does', () => {
 
 it('writes the singular for one channel', () => {
   const info = { ...exampleOutput('getinfo'), numGraphNodes: 2, numGraphChannels: 1 };
-  expect(render('getinfo', info)).toMatch(/2 nodes, 1 channel$/m);
+  expect(render('getinfo', info, true)).toMatch(/2 nodes, 1 channel$/m);
   const graph = exampleOutput('graph');
   expect(render('graph', { ...graph, channels: graph.channels.slice(0, 1) })).toMatch(/^1 channel$/m);
 });

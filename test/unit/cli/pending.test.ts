@@ -35,13 +35,13 @@ describe('runnel pending', () => {
     expect(found).not.toContain(-1);
     expect(cells(stdout, 'e5f61708192a4b5c…:1')).toEqual([
       'e5f61708192a4b5c…:1',
-      '98745',
+      '98\u202f745 sat',
       'our balance',
-      'waits',
+      'waiting',
       '142 blocks until its CSV delay ends, at height 251',
     ]);
-    expect(cells(stdout, '104x1x0').slice(1, 5)).toEqual(['received 3', '250', '121', '12']);
-    expect(cells(stdout, 'ours, not yet')).toEqual(['ours, not yet in the wallet (sat)', '98745']);
+    expect(cells(stdout, '104x1x0').slice(1, 5)).toEqual(['received 3', '250 sat', '121', '12']);
+    expect(cells(stdout, 'ours, not yet')).toEqual(['ours, not yet in the wallet', '98\u202f745 sat']);
     expect(stdout).not.toMatch(/ $/m);
   });
 
@@ -54,9 +54,12 @@ describe('runnel pending', () => {
     };
     await start({ pending: () => Promise.resolve({ ...pending, channels: [waiting] }) });
     const { stdout } = await runnel('pending');
-    expect(cells(stdout, 'waits since')).toEqual(['waits since', localTime(1_795_000_000_000)]);
-    expect(cells(stdout, 'closing fee')).toEqual(['closing fee', '2810 sat (10.0 sat/vB)']);
-    expect(cells(stdout, 'fee raised by')).toEqual(['fee raised by', `${bump.txid}, 1500 sat, both at 20.0 sat/vB`]);
+    expect(cells(stdout, 'unconfirmed since')).toEqual(['unconfirmed since', localTime(1_795_000_000_000)]);
+    expect(cells(stdout, 'closing fee')).toEqual(['closing fee', '2\u202f810 sat (10.0 sat/vB)']);
+    expect(cells(stdout, 'fee-bumped by')).toEqual([
+      'fee-bumped by',
+      `${bump.txid}, 1\u202f500 sat, package feerate 20.0 sat/vB`,
+    ]);
   });
 
   it('says so if nothing is pending', async () => {
@@ -121,7 +124,8 @@ describe('other verbs', () => {
         }),
     });
     const { stdout } = await runnel('getinfo');
-    expect(cells(stdout, 'pending channels')[1]).toBe('3, 2 of them closing (see `runnel pending`)');
+    const details = await runnel('getinfo', '--verbose');
+    expect(cells(details.stdout, 'pending channels')[1]).toBe('3, 2 of them closing (see `runnel pending`)');
     expect(stdout).toMatch(
       /no_fee_coins, channel \w{16}, since .*\n *the wallet has no coins[^]*What to do: send some sat/,
     );
@@ -151,7 +155,12 @@ describe('other verbs', () => {
     expect(cells(forced, 'state')).toEqual(['state', 'force closing']);
     expect(forced).toContain('ab'.repeat(32));
     const { stdout } = await runnel('close', '103x1x0');
-    for (const part of ['peer is offline', '--force 4f1e5e2d0f6f3ac4`', 'locked for 144 blocks', 'costs 3470 sat']) {
+    for (const part of [
+      'peer is offline',
+      '--force 4f1e5e2d0f6f3ac4`',
+      'locked for 144 blocks',
+      'costs 3\u202f470 sat',
+    ]) {
       expect(stdout).toContain(part);
     }
     const closes = fake.calls.filter(({ name }) => name === 'close');

@@ -39,7 +39,7 @@ describe('the amount 12.500', () => {
     const file = join(dataDir, 'prices.yaml');
     writeFileSync(file, '/*: 12.500\n');
     const args = line.split(' ').map((word) => ({ FILE: file, URL: `http://127.0.0.1:${server?.port}` })[word] ?? word);
-    expect(await answering('', args)).toMatchObject({ status: 1, questions: [`${WARNING}Go on? [y/N] `] });
+    expect(await answering('', args)).toMatchObject({ status: 1, questions: [`${WARNING}Continue? [y/N] `] });
     expect(fake.calls).toEqual([]);
   });
 
@@ -47,7 +47,7 @@ describe('the amount 12.500', () => {
     const { shop } = await meshFor({ channels: [['buyer', 'shop']] });
     await start({ order: (input) => shop.order(input) });
     const warned = await runnel('order', '12.500');
-    expect(warned).toMatchObject({ status: 0, stderr: WARNING, stdout: expect.stringMatching(/\(sat\) +12\.5\n/) });
+    expect(warned).toMatchObject({ status: 0, stderr: WARNING, stdout: expect.stringMatching(/amount +12\.5 sat\n/) });
     expect(await answering('y', ['order', '12.500'])).toMatchObject({ status: 0, stderr: '' });
     const asJson = await answering('', ['order', '12.500', '--json']);
     expect(asJson).toMatchObject({ status: 0, stderr: WARNING, questions: [] });
@@ -113,13 +113,13 @@ describe('a link', () => {
     await start();
     const { stderr } = await runnel(...argsOf(line, `lightning=${invoiceFor()}&lno=${offerFor()}`));
     expect(inputOf(method)).toMatchObject(input ?? {});
-    expect(stderr.includes('Warning: the link asks for 21000 sat, ')).toBe(input === undefined);
+    expect(stderr.includes('Warning: the link asks for 21\u202f000 sat, ')).toBe(input === undefined);
   });
 
   it.each(verbs)('that contradicts itself is named as such by `runnel %s`', async (line, method) => {
     await start();
     const args = argsOf(line, `lightning=${invoiceFor(210_000_000n)}&lno=${offerFor()}`);
-    const said = 'the link contradicts itself: its amount says 21000 sat, and its invoice says 210000 sat';
+    const said = 'the link contradicts itself: its amount says 21\u202f000 sat, and its invoice says 210\u202f000 sat';
     const { questions } = await answering('', args);
     const isRead = method === 'decode';
     expect([questions, fake.calls.length]).toEqual(isRead ? [[], 1] : [[expect.stringContaining(said)], 0]);

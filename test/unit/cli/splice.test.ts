@@ -48,6 +48,6 @@ it('does not call a splice failed if the node stops during it', async () => {
 
 it('--wait fails if the channel no longer has the splice', async () => {
   await start({ channel: async () => ({ ...exampleOutput('channel'), error: 'the peer closed the channel' }) });
-  const stderr = expect.stringContaining('the splice has ended without a block: the peer closed the channel');
+  const stderr = expect.stringContaining('the splice did not confirm: the peer closed the channel');
   expect(await runnel('splice', 'in', 'bob', '50000', '--wait')).toMatchObject({ status: 1, stderr });
 });

@@ -57,16 +57,20 @@ describe('runnel stream open', () => {
     expect(stdout).not.toContain('runnel-purse');
     expect(wallet.funded).toMatchObject([{ payee: url, capacitySat: 20_000n, blocks: 2_016 }]);
     const fetched = await runnel('fetch', url, '--max-sat', '1');
-    expect(fetched.stderr).toBe('cost 0.250 sat, by stream channel; 19645.750 sat left in it\n');
+    expect(fetched.stderr).toBe('cost 0.25 sat, by stream channel; 19\u202f645.75 sat left in it\n');
     const next = await runnel('fetch', url, '--max-sat', '1');
     expect(next.stderr).toContain('; 19645.500 sat left in it');
     expect(wallet.paidMsat).toBe(0n);
   });
 
   it.each([
-    [['19999'], 'takes no channel below 20000 sat', undefined],
+    [['19999'], 'accepts no channel below 20\u202f000 sat', undefined],
     [['20000'], 'asks for no payment: it answered with status 200', () => new Response('free')],
-    [['20000'], 'takes no stream channels', () => new FakeSeller({ priceMsat: 1n }).challenge(new Request('http://a'))],
+    [
+      ['20000'],
+      'accepts no stream channels',
+      () => new FakeSeller({ priceMsat: 1n }).challenge(new Request('http://a')),
+    ],
   ])('says what is wrong: %s %s', async (args, message, answer) => {
     if (answer !== undefined) payee.disturb = answer;
     const { status, stderr } = await runnel('stream', 'open', url, ...args);
@@ -106,7 +110,7 @@ describe('runnel stream close', () => {
     await runnel('stream', 'open', url, '20000');
     for (let count = 0; count < 3; count++) await runnel('fetch', url, '--max-sat', '1');
     const { status, stdout, stderr } = await runnel('stream', 'close', 'abab');
-    expect([status, stdout, stderr]).toEqual([0, `${url} closes the channel, and takes 0.750 sat of it\n${REST}`, '']);
+    expect([status, stdout, stderr]).toEqual([0, `${url} closes the channel, and takes 0.75 sat of it\n${REST}`, '']);
     expect(payee.sums.signedMsat).toBe(750n);
     expect(closed).toEqual([`${CHANNEL} at 750 msat`]);
   });
@@ -120,6 +124,6 @@ describe('runnel stream close', () => {
   it('says when the coins come back if the server does not close', async () => {
     const { status, stderr } = await runnel('stream', 'close', 'abab');
     expect(status).toBe(1);
-    expect(stderr).toMatch(/does not know the channel.*takes back what .* has not taken from block 2119 on/s);
+    expect(stderr).toMatch(/does not know the channel.*reclaims the funds at block 2119, unless .* closes first/s);
   });
 });

@@ -15,7 +15,7 @@ describe('`tower add`', () => {
     const questions: string[] = [];
     const ask = async (question: string): Promise<string> => (questions.push(question), reply);
     const { status } = await run(['tower', 'add', 'key@attic', ...flags], { ask });
-    expect(questions).toEqual([expect.stringContaining('can take\nthe money of a channel together with its peer')]);
+    expect(questions).toEqual([expect.stringContaining('colludes with\na peer, they can steal the funds')]);
     expect([status, fake.calls.length]).toEqual(isAdded ? [0, 1] : [1, 0]);
   });
 

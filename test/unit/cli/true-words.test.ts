@@ -69,7 +69,7 @@ it("quotes a peer's refusal of a channel as the peer's", async () => {
 
 describe('"back in the wallet"', () => {
   const backSat = (text: string): bigint[] =>
-    [...text.matchAll(/back in the wallet \(sat\):? (\d+)/g)].map(([, digits]) => BigInt(digits!));
+    [...text.matchAll(/back in the wallet:? (\d+)/g)].map(([, digits]) => BigInt(digits!));
 
   it('is what the wallet got from a penalty', async () => {
     await gather();

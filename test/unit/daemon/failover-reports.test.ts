@@ -20,7 +20,7 @@ describe('getinfo', () => {
   const text = (failover: FailoverInfo): string => render('getinfo', { ...exampleOutput('getinfo'), failover });
 
   it('shows a leader with its standbys and its node', () => {
-    expect(text(LEADER)).toMatch(/role +leader\n.*standbys +berlin-2, 4 records behind\n.*active channels +2/s);
+    expect(text(LEADER)).toMatch(/role +leader\n.*standbys +berlin-2, 4 records behind\n.*channels +2 active/s);
     expect(text({ ...LEADER, standbys: [] })).toMatch(/standbys +none/);
   });
 

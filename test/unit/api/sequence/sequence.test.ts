@@ -131,7 +131,7 @@ describe('a payment over two channels', () => {
 
   it('is told by one node for its own channels, with what is missing', async () => {
     const text = renderSequence(await nodeApi(bob.node).sequence({ paymentHash: hexOf(hash).slice(0, 6) }));
-    expect(text).toMatch(/ 0 +bob +carol +25000\.001 +paid\n/);
+    expect(text).toMatch(/ 0 +bob +carol +25\u202f000\.001 sat +paid\n/);
     expect(text).toMatch(/is shown without alice's journal[^]*channels of alice or carol/);
     expectForwarded(sequenceOf(await tracesOf([bob], hash), new Set()));
   });

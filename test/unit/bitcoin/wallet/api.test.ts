@@ -59,7 +59,7 @@ describe("the wallet's API", () => {
     expect(bumped).toMatchObject({ kind: 'replacement', bumpedTxid: sent.txid });
     expect(rig.chain.mempool).toEqual([bumped.txid]);
     expect(bumped.feeSat).toBeGreaterThan(sent.feeSat);
-    expect(render('bumpfee', bumped)).toContain(`replaces   ${sent.txid}`);
+    expect(render('bumpfee', bumped)).toContain(`replaces  ${sent.txid}`);
     await expect(api.bumpfee({ txid: bumped.txid, feeratePerKw: 300 })).rejects.toMatchObject({ code: 'fee_too_low' });
   });
 

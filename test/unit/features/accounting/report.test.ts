@@ -82,7 +82,7 @@ describe('runnel audit report', () => {
     const { status, stdout } = await report();
     expect(status).toBe(0);
     expect(stdout).toMatch(/From +2023-11-01 00:00:00\+09:00\nTo +2023-11-30 23:59:59\+09:00/);
-    expect(stdout).toMatch(/Payment +1 +0 +-1234\.567 +-1234\.567\n/);
+    expect(stdout).toMatch(/Payment +1 +0 sat +-1\u202f234\.567 sat +-1\u202f234\.567 sat\n/);
     expect(stdout).toContain('The accounts balance to the millisatoshi.');
   });
 

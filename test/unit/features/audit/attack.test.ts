@@ -12,7 +12,7 @@ import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import { openChannel, ChannelEnd } from '../../../../scripts/bench/audit/channel-ends.ts';
 import { batch } from '../../../../scripts/bench/audit/traffic.ts';
 import { auditLines, verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
-import { renderCompare } from '../../../../src/features/audit/commands/text.ts';
+import { briefReport, renderCompare } from '../../../../src/features/audit/commands/text.ts';
 import { compareAudits, type CompareReport } from '../../../../src/features/audit/compare.ts';
 import { headerHash, headerLine, type AuditHeader } from '../../../../src/features/audit/header.ts';
 import type { AuditReport } from '../../../../src/features/audit/report.ts';
@@ -90,6 +90,7 @@ describe('whoever invents the peer', () => {
 
   it('is told that nothing in the file shows who the peer is', () => {
     const report = verifyTexts(linesOf(invented[0]));
+    expect(briefReport(report)).toMatch(new RegExp(`Not proven:[^]*${nodeIdOf(ends[1])}`));
     expect(report.notChecked[0]).toContain(`that the peer is ${nodeIdOf(ends[1])}`);
     expect(report.channel?.peerFundingKey).toBe(hexOf(invented[1].signer.channel(0).publicKeys.fundingPubkey));
   });

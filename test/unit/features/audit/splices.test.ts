@@ -74,7 +74,7 @@ describe('a channel with three splices', () => {
     const paidMsat = 25_000_001n - 4_000_000n + 800_000_000n - 7_000_000n;
     expect(report.state).toMatchObject({ localMsat: `${(1_150_000n - outFee) * 1_000n - paidMsat}`, inHtlcsMsat: '0' });
     expect(report.notChecked.join()).not.toMatch(/that the peer is|the file has none|tx_signatures/);
-    expect(renderReport(report)).toMatch(/FUNDINGS\n.*\n.* former +1000000 +0 /);
+    expect(renderReport(report)).toMatch(/FUNDING OUTPUTS\n.*\n.* former +1\u202f000\u202f000 sat +0 sat /);
     expect(data.local.maxHtlcValueInFlightMsat).toBe(MAX_MSAT);
   });
 

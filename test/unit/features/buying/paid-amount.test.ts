@@ -85,10 +85,10 @@ it('tells wallet apps, the feed and the lists the whole payment, and refunds no 
   const amounts = { paidMsat: 20_000_000n, liquidityFeeMsat, receivedMsat: 20_000_000n - liquidityFeeMsat! };
   expect(paid).toMatchObject(amounts);
   expect((await shop.feed({ types: ['invoice.paid'] })).events).toMatchObject([{ data: amounts }]);
-  expect(renderInvoice(paid)).toMatch(/paid \(sat\) +20,?000\n/);
+  expect(renderInvoice(paid)).toMatch(/paid +20\u202f000 sat\n/);
   // Scripts find the columns of earlier versions in their places.
   expect(renderInvoices({ total: 1, invoices: [paid] })).toMatch(
-    /^PAYMENT HASH +STATUS +SAT +RECEIVED +CREATED +DESCRIPTION +LABEL +PAID +CHANNEL PRICE\n.* 20000 +\d+$/,
+    /^PAYMENT HASH +STATUS +AMOUNT +RECEIVED +CREATED +DESCRIPTION +LABEL +PAID +CHANNEL PRICE\n.* 20\u202f000 sat +[\d\u202f]+ sat$/,
   );
   const table = tables.invoices({});
   const [line] = (await table.read(shop, {})).lines;

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { parseDescriptor } from '../../../../src/bitcoin/cold/descriptor.ts';
 import { renderClosingTree } from '../../../../src/cli/render/closing.ts';
+import { formatSat } from '../../../../src/common/amounts.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
@@ -63,7 +64,7 @@ describe('a node with cold storage', () => {
       expect(nets.sweepFee).toBeGreaterThan(-3_000_000n);
       const { closingTree } = await apiOf(shop).channel({ channel });
       expect(renderClosingTree(closingTree!)).toMatch(
-        new RegExp(`to cold storage: \\w+, fee ${300_000n - paidSat!} sat`),
+        new RegExp(`to cold storage: \\w+, fee ${formatSat(300_000n - paidSat!)}`),
       );
       expect(await bookFaults(mesh, 1)).toEqual([]);
     },

@@ -93,7 +93,7 @@ describe('a message', () => {
     });
     const sent = await send('a', { recipient: id('s'), text: 'x' });
     expect(sent).toMatchObject({ delivery: 'arrived', hops: [], connected: true });
-    expect(renderSent(sent)).toContain('knows who sent it');
+    expect(renderSent(sent)).toContain('knows the sender');
     await mesh.runFor(150_000);
     const [got] = await inbox('s');
     expect(await reply('s', { number: got!.number, text: 'much later' })).toMatchObject({ delivery: 'arrived' });

@@ -28,7 +28,7 @@ it('holds the payment of an order until its channel is funded, and reports the i
     chainFeesSat,
   });
   expect(report.yieldPercent).toBeCloseTo(((2_394.016 - Number(chainFeesSat)) / 200_000) * (365 / 30) * 100, 1);
-  expect(renderLiquiditySales(report)).toMatch(/order +200000 +2388 +leased +4320 blocks left/);
+  expect(renderLiquiditySales(report)).toMatch(/order +200\u202f000 sat +2\u202f388 sat +leased +4320 blocks left/);
   await mesh.settle();
   expect(faultsOf(mesh).filter((fault) => !fault.includes('it needs for fees'))).toEqual([]);
 });

@@ -66,7 +66,7 @@ describe('a splice in', () => {
       const { matches } = await mesh.bob.search({ query: former });
       expect(matches.map((match) => match.channelId ?? match.id)).toContain(channelId);
     }
-    expect(render('channel', after)).toMatch(/most in flight \(sat\) +no limit +no limit/);
+    expect(render('channel', after, true)).toMatch(/max in flight +no limit +no limit/);
   });
 
   it('takes all but the fee reserve, which is the most that its refusal names', async () => {

@@ -73,7 +73,7 @@ describe('a promised address', () => {
     });
     const { pending } = await apiOf(alice).channel({ channel });
     expect(renderPendingBody(pending!)).toMatch(
-      new RegExp(`back in the wallet \\(sat\\):? +0\\npaid to another wallet \\(sat\\):? +[\\d,]+\\n`),
+      new RegExp(`back in the wallet +0 sat\\npaid to another wallet +[\\d\u202f]+ sat\\n`),
     );
     expect((await apiOf(alice).balance({})).channels).toMatchObject({ localMsat: 0n, closingMsat: 0n });
     const { transactions } = await apiOf(alice).transactions({});

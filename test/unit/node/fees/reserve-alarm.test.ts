@@ -12,7 +12,9 @@ it('the alarm is mild after the first sale, and serious while a payment stays in
   const street = await Street.create();
   const { mesh, api, shop, provider } = street;
   const alarms = async () => (await api.overview({})).alarms.map(({ code, mild }) => [code, mild]);
-  expect((await checksOf(street)).liquidity).toMatch(/^ok: .* a payment of \d+ to 250000 sat buys a channel/);
+  expect((await checksOf(street)).liquidity).toMatch(
+    /^ok: .* a payment of [\d\u202f]+ sat to 250\u202f000 sat buys a channel/,
+  );
   await street.pay(await street.invoice(50_000n));
   expect((await checksOf(street)).feeReserve).toMatch(/^warning/);
   await street.mine(3);

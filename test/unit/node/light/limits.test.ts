@@ -80,7 +80,9 @@ describe('a light node', () => {
     expect(await getinfo()).not.toHaveProperty('bitcoinPeers');
     await makeLight(mesh, node);
     const info = { ...(await getinfo()), version: '1', apiPort: 1 };
-    expect(render('getinfo', info)).toMatch(/chain backend:? +p2p\nBitcoin peers:? +10.0.0.1:18444\n +10.0.0.2:18444/);
-    expect(render('overview', await nodeApi(node.node).overview({}))).toMatch(/light node:? +Bitcoin peers: 2/);
+    expect(render('getinfo', info)).toMatch(
+      /chain backend:? +light node \(p2p\)\nBitcoin peers +10.0.0.1:18444, 10.0.0.2:18444/,
+    );
+    expect(render('overview', await nodeApi(node.node).overview({}))).toMatch(/Bitcoin peers +2/);
   });
 });

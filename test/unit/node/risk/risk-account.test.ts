@@ -132,8 +132,10 @@ describe('the sum of the money at risk', { timeout: 120_000 }, () => {
     await hold(mesh, alice, bob, 70_000n, 200n);
     const [brief, full] = [await apiOf(bob).balance({}), await apiOf(bob).balance({ risk: true })];
     expect(brief.risk).toEqual({ totalSat: 70_200n });
-    expect(renderBalance(brief)).toContain('If all peers cheat now, you can lose at most 70200 sat');
-    expect(renderBalance(full)).toMatch(/dust in flight +200\n[^]*\nalice +70200 +200 +350000\n/);
+    expect(renderBalance(brief)).toContain('If all peers cheat now, you can lose at most 70\u202f200 sat');
+    expect(renderBalance(full)).toMatch(
+      /dust in flight +200 sat\n[^]*\nalice +70\u202f200 sat +200 sat +350\u202f000 sat\n/,
+    );
     expect(renderBalance(full)).toMatch(/excludes stream channels[^]*revoked commitment[^]*468\u202f190 sat/);
     expect((await apiOf(bob).overview({})).risk).toEqual(full.risk);
   });

@@ -55,7 +55,7 @@ it('an offer shows its terms, and its text stays text', async () => {
     expired: false,
     blindedPaths: [{ firstChannel: { shortChannelId: '1x0x0', direction: 1 }, hops: 2 }],
   });
-  expect(text).toMatch(/^issuer +Café\ufffd\[2J\namount \(sat\) +5\nitems at a time +any number$/m);
+  expect(text).toMatch(/^issuer +Café\ufffd\[2J\namount +5 sat\nitems at a time +any number$/m);
 });
 
 it('a price in a currency is not taken for millisatoshis', async () => {
@@ -87,6 +87,6 @@ it('a payer proof shows only what it proves', async () => {
   const { json, text } = await decoded(proof);
   expect(json).toMatchObject({ kind: 'payerProof', networks: [], description: 'Coffee', proof: { note: 'For Carol' } });
   expect(Object.keys(json).filter((name) => ['amountMsat', 'offerId', 'createdAt'].includes(name))).toEqual([]);
-  expect(text).toMatch(/^amount \(sat\) +hidden$/m);
+  expect(text).toMatch(/^amount +hidden$/m);
   await expect(decoded(proof.slice(0, -16))).rejects.toThrow('cut off');
 });
