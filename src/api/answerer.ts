@@ -23,7 +23,7 @@ export interface MethodCall<Name extends string = string> {
   readonly json: unknown;
   /** An HTTP request may have put its input in the wrong place. The error names this together with wrong fields. */
   readonly problems?: readonly InputProblem[];
-  /** The token that may do all is undefined here. */
+  /** The full-access token is undefined here. */
   readonly caller: Token | undefined;
   readonly hangup: Hangup;
 }

@@ -90,7 +90,7 @@ export interface ChannelParts {
 }
 
 /**
- * The parts of a node that work with its chain: they follow blocks, hold coins, and get transactions into blocks in
+ * The parts of a node that work with its chain: they follow blocks, hold UTXOs, and get transactions into blocks in
  * time.
  */
 export interface ChainParts {
@@ -117,7 +117,7 @@ export interface NetworkParts {
   /** Absent if the node looks for no peers by itself. */
   readonly discovery: Discovery | undefined;
   readonly waking: Waking;
-  /** Whether the node has a channel with the peer that cost somebody money. All other peers are strangers. */
+  /** Whether the node has a channel with the peer that cost somebody money. Other peers count as unknown. */
   readonly isKept: (nodeId: NodeId) => boolean;
   /** Whether the connection to the peer serves a channel or a purchase, or the user chose it. */
   readonly isNeeded: (nodeId: NodeId) => boolean;

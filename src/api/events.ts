@@ -168,7 +168,7 @@ export const eventSchemas = {
     }),
     message: z.string().optional().meta({ description: 'Text that the payer has added' }),
   }),
-  // Strangers choose how much they write. With that text in it, an event could overrun a stream, and would be logged.
+  // Senders choose how much they write. With that text in it, an event could overrun a stream, and would be logged.
   message: event('message', 'A message arrived; read it with the method `inbox`', {
     number: messageNumber,
     topic: z.string(),
@@ -180,7 +180,7 @@ export const eventSchemas = {
 export type EventType = keyof typeof eventSchemas;
 
 /**
- * The rights that let a token with limits hear events of a type. One that may only pay or refund hears of its own
+ * The rights that let a restricted token hear events of a type. One that may only pay or refund hears of its own
  * payments.
  */
 export const heardBy: Readonly<Record<EventType, readonly Right[]>> = {

@@ -267,7 +267,7 @@ export const stateValue: z.ZodType<StateValue> = z
     description: 'Current state of a statechart: a name, or an object with the state of each region',
   });
 
-/** The methods that can leave the wallet without coins for the fees of its channels answer with this field. */
+/** The methods that can leave the wallet without UTXOs for the fees of its channels answer with this field. */
 export const reserveWarning = z.string().optional().meta({
   description: "Present if the wallet's confirmed UTXOs do not cover the fee reserve; the text says what is at risk",
 });

@@ -75,8 +75,8 @@ export interface MethodSpec<Input extends z.ZodObject = z.ZodObject, Output exte
   readonly description?: string;
   readonly http: Route;
   /**
-   * The rights that allow the method to a token with limits. `all` keeps it from all such tokens: choose this for
-   * whatever changes the node, moves money on chain, or is new and in doubt.
+   * The rights that allow the method to a restricted token. `all` keeps it from all such tokens: choose this for
+   * whatever changes the node, moves money on chain, or is new and not known to be safe.
    */
   readonly needs: Needs;
   /** The server holds the answer until the payment, refund or probe that the method starts has ended. */
@@ -104,7 +104,7 @@ export interface VerbSpec<
 export type Methods = Readonly<Record<string, Pick<MethodSpec, 'input' | 'output' | 'needs' | 'waitsFor'>>>;
 
 /**
- * One function for each method of a table. `caller` is the token with limits that asks. It is undefined for the token
+ * One function for each method of a table. `caller` is the restricted token that asks. It is undefined for the token
  * that may do all. `hangup` tells when nobody waits for the answer any more.
  */
 export type Answers<Table extends Methods> = {

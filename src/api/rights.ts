@@ -1,18 +1,18 @@
 import { ApiError } from './errors.ts';
 import type { Token } from './tokens/token.ts';
 
-/** The rights that a token with limits can have. The token in the file `api-token` may do all. */
+/** The rights that a restricted token can have. The token in the file `api-token` may do all. */
 export const rights = ['read', 'invoice', 'pay', 'refund', 'message'] as const;
 export type Right = (typeof rights)[number];
 
-/** The rights of which a token needs one, or `all` if only the token that may do all suffices. */
+/** The rights of which a token needs one, or `all` if only the full-access token suffices. */
 export type Needs = 'all' | readonly Right[];
 
 /** Says in words which token has what is needed. */
 export const needsText = (needs: Needs): string =>
   needs === 'all' ? 'the full-access token' : `a token with the ${needs.join(' or ')} permission`;
 
-/** Tells whether a caller has one of the rights. The token that may do all is no `Token`. */
+/** Tells whether a caller has one of the rights. The full-access token is no `Token`. */
 export const isAllowed = (caller: Token | undefined, needs: Needs): boolean =>
   caller === undefined || (needs !== 'all' && needs.some((right) => caller.can.includes(right)));
 

@@ -49,7 +49,7 @@ export interface RecoveryFiles {
   readonly seedWords?: string;
   /** A channel backup. */
   readonly backup?: string;
-  /** The height from which to search the chain for the wallet's coins, unless a backup gives an earlier one. */
+  /** The height from which to search the chain for the wallet's UTXOs, unless a backup gives an earlier one. */
   readonly rescanFrom?: number | undefined;
   /** How many addresses beyond the last paid one that search looks at. */
   readonly rescanGap?: number | undefined;
@@ -58,7 +58,7 @@ export interface RecoveryFiles {
 /**
  * The type of the functions in `src/daemon/start-node.ts` and `start-tower.ts`. It resolves once the node answers its API. It rejects with a
  * `RunnelError` whose message tells the user what is wrong (a locked or damaged data folder, a wrong passphrase,
- * another chain). It does not wait for a bitcoind that is away, starting or catching up: see `RunningNode.up`. If
+ * another chain). It does not wait for a bitcoind that is offline, starting or catching up: see `RunningNode.up`. If
  * `signal` is aborted, the start ends and rejects with the signal's reason.
  */
 export type StartNode = (

@@ -65,7 +65,7 @@ export function connectLightChain(
     randomBytes: pooledRandomBytes(),
     logger: log,
     peers: config.chain.peers.flatMap((text) => fromHostPort(text) ?? []),
-    // A stranger must not make the node dial into its own network.
+    // An attacker must not make the node dial into its own network.
     mayDial: (host) => (isIP(host) === 0 ? dialer.hasTor : isPublicAddress(host)),
   });
   let timer: NodeJS.Timeout | undefined;

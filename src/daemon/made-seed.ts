@@ -5,7 +5,7 @@ type Origin = 'new' | 'found' | 'restored';
 
 /**
  * Returns where the seed comes from, as far as the node's money is concerned. A first start makes the seed and may end
- * before it reaches the chain. The next start then finds a seed that is still new: it has no coins or channels yet.
+ * before it reaches the chain. The next start then finds a seed that is still new: it has no UTXOs or channels yet.
  */
 export function originOfSeed(database: Database, nodeId: Uint8Array, origin: Origin): Origin {
   database.migrate('seed', [

@@ -302,7 +302,7 @@ export const metrics: readonly Metric<Facts>[] = [
     label: 'status',
     read: ({ overview: { invoices } }) => ({ paid: invoices.paid, open: invoices.open }),
   },
-  // Strangers choose hosts and routes, so these have no labels. `runnel sales --by route` tells them apart.
+  // Outsiders choose hosts and routes, so these have no labels. `runnel sales --by route` tells them apart.
   {
     name: 'runnel_sales_requests_total',
     help: 'Requests that paywalls sold by HTTP',

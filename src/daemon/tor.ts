@@ -72,7 +72,7 @@ export function nodeOnion(config: Config, tor: TorWatch, secret: Uint8Array): No
   };
 }
 
-/** A tower has a service of its own, so that its guests do not learn which node runs it. */
+/** A tower has a service of its own, so that its clients do not learn which node runs it. */
 export interface TowerOnion {
   /** The service's `host:port`. */
   readonly address: string;

@@ -83,7 +83,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const channel = findLiveChannel(node, input.channel ?? '');
     if (input.action === 'spliceIn') {
       const { feeSat, amountSat } = planIn(node, channel, input.amountSat, feerate);
-      // The wallet chooses the same coins as for a channel that takes as much from it.
+      // The wallet chooses the same UTXOs as for a channel that takes as much from it.
       return rehearsed(() => {
         const outputs = [{ script: FUNDING_SCRIPT, amountSat: amountSat + feeFor(SHARED_INPUT_WEIGHT, feerate) }];
         wallet.fundTransaction({ outputs, feeratePerKw: feerate, reference: REFERENCE });

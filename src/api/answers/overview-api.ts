@@ -75,7 +75,7 @@ export function overviewOf(node: ApiNode): Overview {
 }
 
 /**
- * The wallet's balance, and how much of it is reserved for fees. A dual funding counts as any other: its coins are
+ * The wallet's balance, and how much of it is reserved for fees. A dual funding counts as any other: its UTXOs are
  * spent, its change is unconfirmed, and `channelBalances` has the rest.
  */
 export function onchainBalance({ wallet, channels }: Pick<ApiNode, 'wallet' | 'channels'>): Overview['onchain'] {

@@ -20,7 +20,7 @@ export interface OwnChannels {
   readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
 }
 
-/** These parts know how far the endings of channels have come on chain, and what they cost. */
+/** These parts know the progress and cost of each channel's on-chain resolution. */
 export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<LightningOptions, 'channelPolicy'>;

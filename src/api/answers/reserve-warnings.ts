@@ -1,4 +1,4 @@
-/** Tells the owner when a command leaves the node without the coins that its channels may need for fees. */
+/** Tells the owner when a command leaves the node without the UTXOs that its channels may need for fees. */
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
@@ -14,7 +14,7 @@ export interface Warned {
   readonly reserveWarning?: string;
 }
 
-/** Warns if the wallet has spent coins of the reserve since it had the coins `before`. */
+/** Warns if the wallet has spent UTXOs of the reserve since it had the UTXOs `before`. */
 export function spendingWarning({ wallet, reserve }: ApiNode, before: Coins): Warned {
   const after = wallet.feeReserve();
   const shortage = feeReserveWarning(after);
@@ -56,7 +56,7 @@ function zeroFeeWarning(feeSat: Sat, availableSat: Sat): Warned {
   };
 }
 
-/** Adds the warning to the methods that spend the wallet's coins, and to invoices that cannot be paid. */
+/** Adds the warning to the methods that spend the wallet's UTXOs, and to invoices that cannot be paid. */
 export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
   const spending =
     <Args extends unknown[], Result>(method: (...args: Args) => Promise<Result>) =>
@@ -89,7 +89,7 @@ export function withReserveWarnings(node: ApiNode, api: NodeApi): NodeApi {
     open: spending(api.open),
     openmany: spending(api.openmany),
     spliceIn: spending(api.spliceIn),
-    // A token with limits may open a stream channel, and must not learn what the wallet holds.
+    // A restricted token may open a stream channel, and must not learn what the wallet holds.
     openstream: (input, caller, hangup) =>
       (caller === undefined ? spending(api.openstream) : api.openstream)(input, caller, hangup),
     close: spending(api.close),

@@ -7,7 +7,7 @@ import type { Token } from '../tokens/token.ts';
 
 type TokenView = Output<'revoketoken'>;
 
-/** The API's methods for tokens with limits. */
+/** The API's methods for restricted tokens. */
 export function tokensApi(node: ApiNode): Pick<NodeApi, 'createtoken' | 'tokens' | 'showtoken' | 'revoketoken'> {
   const { tokens, options } = node;
   return {

@@ -70,7 +70,7 @@ export function transactionViews(node: ApiNode): (movements: readonly Movement[]
 }
 
 /**
- * Reads the times of blocks that the wallet has no time for. If the backend is away or hangs, the answer lacks these
+ * Reads the times of blocks that the wallet has no time for. If the backend is offline or hangs, the answer lacks these
  * times. So it fails if transactions are to be chosen by time.
  */
 export async function readBlockTimes(
@@ -131,7 +131,7 @@ function kindOf({
   spentSat,
   feeSat,
 }: Pick<Movement, 'receivedSat' | 'spentSat' | 'feeSat'>): WalletTransaction['kind'] {
-  // The wallet paid itself: the transaction raised the fee of another one, or joined coins.
+  // The wallet paid itself: the transaction raised the fee of another one, or joined UTXOs.
   if (feeSat !== undefined && spentSat - receivedSat === feeSat) return 'fee';
   return spentSat > 0n ? 'withdrawal' : 'deposit';
 }

@@ -30,7 +30,7 @@ import { channelState, connectionState } from './channel-state.ts';
 import { closingNode, why } from './closing-types.ts';
 import { dualFunding, fundingAttempt, pendingChannel, pendingClosing } from './pending-types.ts';
 
-// Describes a channel's pending splice, and the fundings that earlier splices have replaced.
+// Describes a channel's pending splice, and the funding outputs that earlier splices have spent.
 
 const feerate = integer(0, 0xffff_ffff);
 

@@ -23,7 +23,7 @@ export const history = {
     .meta({ description: 'Cursor for the next page: the `next` value of the previous response' }),
 };
 
-/** Chooses payments by the time at which they count in the books. */
+/** Chooses payments by the time at which they count in the ledger. */
 export const paidWithin = {
   paidSince: since.optional().meta({ description: 'Only entries that were paid at this time or later' }),
   paidUntil: until.optional().meta({ description: 'Only entries that were paid at this time or earlier' }),

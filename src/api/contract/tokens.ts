@@ -1,4 +1,4 @@
-/** Methods that make, list and revoke tokens with limits. */
+/** Methods that make, list and revoke restricted tokens. */
 import { z } from 'zod';
 import { periodsMs, type Period } from '../../lightning/payments/budget.ts';
 import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';

@@ -3,7 +3,7 @@ import type { ChannelData } from '../../../machines/channel/data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 
-/** Returns a channel's fundings, its splices and the mined transactions that end it, each with what it does to it. */
+/** Returns the txids of a channel's funding, splice and confirmed closing transactions, each with its role. */
 export function txidsOf(data: ChannelData): Map<DisplayTxid, string> {
   const { funding, fundingSpend, outputs = [], formerFundings = [], splices = [], openingAttempts = [] } = data;
   const roles = new Map<DisplayTxid, string>();

@@ -72,7 +72,7 @@ export interface NewToken extends Omit<TokenLimits, 'name'> {
 }
 
 /**
- * Keeps the tokens with limits. Rows stay after a token is revoked, since payments refer to them. Only the hash of a
+ * Keeps the restricted tokens. Rows stay after a token is revoked, since payments refer to them. Only the hash of a
  * secret is stored: 32 random bytes need no salt and no slow hash.
  */
 export class TokenStore {

@@ -12,7 +12,7 @@ export interface TokenLimits {
   readonly expiresAtMs: number | undefined;
 }
 
-/** A token with limits. Only its holder has its secret. */
+/** A restricted token. Only its holder has its secret. */
 export interface Token extends TokenLimits {
   /** The number by which payments name the token that made them. It is never used again. */
   readonly id: number;

@@ -19,7 +19,7 @@ export interface ThreadOptions extends Settings {
   readonly restoreSeedFile?: string | undefined;
   /** A static channel backup. The node asks the peers of its channels to close them. */
   readonly restoreBackupFile?: string | undefined;
-  /** The node searches the chain for the wallet's coins from the block at this height on, at each start that has it. */
+  /** The node searches the chain for the wallet's UTXOs from the block at this height on, at each start that has it. */
   readonly rescanFrom?: number | undefined;
   /** That search looks this many addresses beyond the last paid one. */
   readonly rescanGap?: number | undefined;

@@ -137,7 +137,7 @@ export class Front {
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
     }
-    // The caller may be a stranger, who is not told why.
+    // The caller may be unauthenticated, and so is not told why.
     throw new ApiError('unavailable', 'not_leader', 'nothing was done, since this daemon does not run the node');
   }
 

@@ -9,7 +9,7 @@ const TOKEN_HINT =
   'send `Authorization: Bearer <token>` with a token from `runnel token create`, or with the token in the file ' +
   'api-token of the data folder';
 
-/** The tokens with limits. */
+/** The restricted tokens. */
 export interface LimitedTokens {
   /** Finds a token by its secret. Throws `TokenError` if it has expired or was revoked. */
   find(secret: string): Token | undefined;
@@ -18,11 +18,11 @@ export interface LimitedTokens {
   valid(id: number): Token | undefined;
 }
 
-/** Used by servers that know no tokens with limits. */
+/** Used by servers that know no restricted tokens. */
 export const noLimitedTokens: LimitedTokens = { find: () => undefined, isValid: () => false, valid: () => undefined };
 
 export interface GuardOptions {
-  /** The token that may do all. */
+  /** The full-access token. */
   readonly token: string;
   readonly tokenHint?: string;
   readonly limited: LimitedTokens;
@@ -30,7 +30,7 @@ export interface GuardOptions {
   readonly port: number;
   /** The names by which other machines may call the server over TLS. */
   readonly names: readonly string[];
-  /** The origins of foreign pages that may call the server with a token with limits. */
+  /** The origins of foreign pages that may call the server with a restricted token. */
   readonly origins: ReadonlySet<string>;
 }
 

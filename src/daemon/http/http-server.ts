@@ -26,7 +26,7 @@ export const CLOSE_GRACE_MS = 5_000;
 /** Accepts WebSockets at a path of the server. */
 export interface Stream {
   /**
-   * Takes over a request to upgrade by a token with limits, or, if `caller` is undefined, by the one that may do all.
+   * Takes over a request to upgrade by a restricted token, or, if `caller` is undefined, by the one that may do all.
    * Throws `ApiError` for a wrong query, before anything is answered.
    */
   accept(
@@ -40,13 +40,13 @@ export interface Stream {
 }
 
 export interface HttpServerOptions {
-  /** The token that may do all. */
+  /** The full-access token. */
   readonly token: string;
-  /** The tokens with limits, if the server takes any. */
+  /** The restricted tokens, if the server takes any. */
   readonly limited?: LimitedTokens;
   /** Lets other machines reach the server. By default they cannot. */
   readonly remote?: RemoteAccess;
-  /** The origins of foreign pages that may call the server with a token with limits. By default there are none. */
+  /** The origins of foreign pages that may call the server with a restricted token. By default there are none. */
   readonly origins?: readonly string[];
   /** The hint for a request without the token. */
   readonly tokenHint?: string;
@@ -64,7 +64,7 @@ export interface HttpServer {
    * that may do all, unless their `config` has `needs`.
    */
   readonly app: FastifyInstance;
-  /** Adds a stream. The server closes it when it closes itself. By default it needs the token that may do all. */
+  /** Adds a stream. The server closes it when it closes itself. By default it needs the full-access token. */
   addStream(path: string, stream: Stream, needs?: Needs): void;
   /**
    * Starts to answer, and resolves with the port on 127.0.0.1. With port 0, any free one is used. Throws `ApiError`
@@ -87,13 +87,13 @@ declare module 'fastify' {
     public?: boolean;
     /** If true, the route is answered without a token and under any host name, so it must reveal nothing. */
     unguarded?: boolean;
-    /** The rights that a token with limits needs for the route. */
+    /** The rights that a restricted token needs for the route. */
     needs?: Needs;
     /** The name of the API's method, for errors. */
     operation?: string;
   }
   interface FastifyRequest {
-    /** The token with limits that asks, or undefined for the one that may do all. */
+    /** The restricted token that asks, or undefined for the one that may do all. */
     caller: Token | undefined;
   }
 }

@@ -57,15 +57,15 @@ export interface ApiServerOptions {
   readonly metrics: RunningNode['metrics'];
   /** Decides the answer of `/ready`. By default `getinfo` is asked, which asks the chain's backend too. */
   readonly startup?: RunningNode['startup'];
-  /** The token that may do all. */
+  /** The full-access token. */
   readonly token: string;
-  /** The tokens with limits. By default there are none. */
+  /** The restricted tokens. By default there are none. */
   readonly limited?: LimitedTokens;
   /** The port to listen on. With 0, any free port is used. */
   readonly port: number;
   /** Lets other machines reach the API. By default they cannot. */
   readonly remote?: RemoteAccess;
-  /** The origins of foreign pages that may call the API with a token with limits. By default there are none. */
+  /** The origins of foreign pages that may call the API with a restricted token. By default there are none. */
   readonly origins?: readonly string[];
   /** True if the daemon has no node, so that its dashboard shows only the tower. */
   readonly isTowerOnly?: boolean;

@@ -26,7 +26,7 @@ export interface RemoteAccess {
 
 const RENEWAL_MS = 3_600_000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
-/** Strangers may open connections. Each address answers this many at once, and drops further ones. */
+/** Anybody may open connections. Each address answers this many at once, and drops further ones. */
 const MAX_CONNECTIONS = 256;
 
 /** Passes requests from other machines to the handlers of an HTTP server. */

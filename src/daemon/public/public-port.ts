@@ -30,7 +30,7 @@ export async function openPublicPort(
   logger: Logger,
   startup?: RunningNode['startup'],
 ): Promise<Pick<PublicServer, 'close'>> {
-  // The routers call the node as an app does, so the contract checks whatever they pass on from strangers.
+  // The routers call the node as an app does, so the contract checks whatever they pass on from the public.
   const answerer = new Answerer(contract, api, events, systemClock);
   const node = typedMethods('this node', (name, json) =>
     answerer.answer({ name, json, caller: undefined, hangup: new Hangup() }),

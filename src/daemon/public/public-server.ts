@@ -1,4 +1,4 @@
-/** Serves routes to strangers. This server shares no route, token or connection with the API's. */
+/** Serves routes to the public. This server shares no route, token or connection with the API's. */
 import { once } from 'node:events';
 import { createServer, STATUS_CODES, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';

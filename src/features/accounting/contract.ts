@@ -1,4 +1,4 @@
-/** The node's books for a period. `runnel audit report` shows them. */
+/** The node's ledger for a period. `runnel audit report` shows them. */
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';

@@ -1,4 +1,4 @@
-/** Methods that buy inbound liquidity from providers. */
+/** Methods that buy inbound liquidity from LSPs. */
 import { z } from 'zod';
 import { BOB, HASH, INVOICE } from '../../api/contract/examples.ts';
 import { keyFlag, spendingKey } from '../../api/contract/idempotency.ts';
@@ -206,7 +206,7 @@ export const methods = {
 };
 
 export const alarms = {
-  /** A provider has not delivered a channel that was paid for, or closed it within the lease. */
+  /** An LSP has not delivered a channel that was paid for, or closed it within the lease. */
   provider_cheated:
     '`runnel liquidity list` shows the purchase; ask the LSP for the channel or a refund, and buy from another LSP ' +
     'meanwhile; the node no longer selects this LSP automatically',

@@ -11,9 +11,9 @@ export interface BuyingSettings {
   readonly keepInboundSat: Sat;
   readonly maxTrustedSat: Sat;
   readonly providers: readonly NodeId[];
-  /** These providers are dialled at the owner's address, since gossip may have none. */
+  /** These LSPs are dialled at the owner's address, since gossip may have none. */
   readonly addresses: ReadonlyMap<NodeId, string>;
-  /** New channels with these providers have this `to_self_delay`, in place of the one for all other peers. */
+  /** New channels with these LSPs have this `to_self_delay`, in place of the one for all other peers. */
   readonly delays: ReadonlyMap<NodeId, number>;
 }
 

@@ -19,7 +19,7 @@ import { method } from '../../api/method.ts';
 
 export { optionsOf, settings } from './settings.ts';
 
-/** A PSBT may hold the whole transaction of each of its coins. */
+/** A PSBT may hold the whole transaction of each of its UTXOs. */
 export const MAX_PSBT_BYTES = 8 * 1024 * 1024;
 
 const psbtText = z.string().min(1, 'expected a PSBT, got nothing');
@@ -119,7 +119,7 @@ export const methods = {
   psbtShow: method({
     summary: 'Show the unsigned PSBT of a pending channel open',
     http: { method: 'GET', path: '/v1/psbts/{txid}' },
-    // The PSBT shows coins and keys of the outside wallet.
+    // The PSBT shows UTXOs and keys of the outside wallet.
     needs: 'all',
     input: z.strictObject({ txid: txidRef }),
     output: toSign,

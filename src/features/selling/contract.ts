@@ -1,4 +1,4 @@
-/** This method shows a provider the channels that it has sold. */
+/** This method shows an LSP the channels that it has sold. */
 import { z } from 'zod';
 import { BOB, CHANNEL } from '../../api/contract/examples.ts';
 import { paging } from '../../api/contract/lists.ts';
@@ -104,7 +104,7 @@ export const methods = {
 };
 
 export const alarms = {
-  /** This provider turns buyers away, for lack of coins, or because of unpaid channels or losses. */
+  /** This LSP turns buyers away, for lack of UTXOs, or because of unpaid channels or losses. */
   sale_refused:
     '`runnel liquidity sales` shows the capital and budget in use: send funds to the wallet, raise ' +
     'provider.unpaid_budget_sat, or wait until the unpaid channels are closed',

@@ -37,7 +37,7 @@ const provider = z
 
 export const settings = { provider };
 
-/** The terms on which a provider sells channels. */
+/** The terms on which an LSP sells channels. */
 export type SellingSettings = Readonly<z.output<typeof provider>>;
 export const defaultSelling: SellingSettings = provider.parse({});
 

@@ -8,7 +8,7 @@ import { blockHeight, count, integer, msat, nodeId, sat, txid, unixMs } from '..
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
 
-/** An invitation for guests has these terms unless its owner gives others. A million states take 370 MB of disk. */
+/** A third-party tower URI has these terms unless its owner gives others. A million states take 370 MB of disk. */
 export const DEFAULT_GUEST_UPDATES = 1_000_000;
 export const DEFAULT_GUEST_DAYS = 365;
 

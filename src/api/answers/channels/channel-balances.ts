@@ -49,7 +49,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
     const { localMsat, remoteMsat, offeredMsat, receivedMsat } = balancesBeside(data, htlcs);
     total.offeredHtlcsMsat += offeredMsat;
     total.receivedHtlcsMsat += receivedMsat;
-    // Until the funding is signed, the wallet still counts the coins for it.
+    // Until the funding transaction is signed, the wallet still counts its inputs.
     if (lifecycle === 'opening') continue;
     if (lifecycle === 'confirming') total.openingMsat += localMsat;
     else if (lifecycle !== 'normal') total.closingMsat += localMsat + splicingMsat;
@@ -63,7 +63,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
   return total;
 }
 
-/** Whether the wallet counts our coins in a dual funding, since the funding is given up or another transaction took them. */
+/** Whether the wallet counts our inputs to a dual-funded open, because it was abandoned or double-spent. */
 function isFundingInWallet({ wallet }: ApiNode, channel: LiveChannel): boolean {
   const { data } = channel;
   if (unconfirmedPart(data) === undefined || awaitedPart(channel, wallet) !== undefined) return false;
@@ -72,8 +72,8 @@ function isFundingInWallet({ wallet }: ApiNode, channel: LiveChannel): boolean {
 }
 
 /**
- * Returns what a splice that is not locked changes in our balance. It counts as soon as the wallet counts its coins or a
- * block holds it, so that its money is in exactly one place.
+ * Returns what a splice that is not locked changes in our balance. It counts once the wallet counts its UTXOs or it
+ * confirms, so that its money is in exactly one place.
  */
 function splicingOf({ wallet }: ApiNode, { data }: LiveChannel): Msat {
   const splice =
@@ -83,7 +83,7 @@ function splicingOf({ wallet }: ApiNode, { data }: LiveChannel): Msat {
 
 /**
  * Whether the wallet already counts a mutual close that waits for a block. It does once the fee of the close was
- * raised by a child, also if the peer has replaced that close since.
+ * raised by CPFP, also if the peer has replaced that close since.
  */
 const isCloseInWallet = ({ wallet }: ApiNode, { waitingClose, data }: LiveChannel): boolean =>
   waitingClose !== undefined &&
@@ -97,7 +97,7 @@ function contestedIn({ isContested, htlc }: PendingOutput): 'offeredHtlcsMsat' |
 
 /**
  * Whether our transaction that takes the output waits for a block and the wallet already counts its money. An HTLC
- * transaction brings the wallet nothing yet. Nor does the child of a waiting commitment, unless it takes our balance.
+ * transaction brings the wallet nothing yet. Nor does the CPFP of an unconfirmed commitment, unless it uses our balance.
  */
 function isInWallet(
   { sweeper }: ApiNode,

@@ -206,7 +206,7 @@ function exposedText(all: readonly TowerStanding[], channel: LiveChannel): strin
   return `${who}: keep this node online${all.length === 0 ? '' : ', and see `runnel towers`'}`;
 }
 
-// Shows what was agreed when a channel was opened: its aliases, its type and the promised addresses.
+// Shows what was agreed when a channel was opened: its aliases, its type and the upfront shutdown scripts.
 
 type Channel = Output<'channel'>;
 

@@ -33,19 +33,19 @@ export function pendingDualFunding(channel: Channel): Pick<PendingChannel, 'dual
   return { dualFunding: { ...dualFunding, txid, attempts: attemptViews(data), ...least } };
 }
 
-/** Tells whether this node has no dual funding that it could broadcast, and no block holds one. */
+/** Tells whether this node has no dual funding that it could broadcast, and none has confirmed. */
 export const lacksSignatures = (data: ChannelData): boolean =>
   isOpeningTogether(data) &&
   data.confirmation === undefined &&
   attemptsOf(data).every(({ remoteSignatures }) => remoteSignatures === undefined);
 
-/** Tells whether a dual-funded channel has failed before any block held its funding. Its coins are then taken back. */
+/** Tells whether a dual-funded channel failed before it confirmed. Our inputs are then reclaimed. */
 export const isGivenUp = ({ data, value }: Channel): boolean =>
   lifecycleOf(value) === 'failed' &&
   isOpeningTogether(data) &&
   (data.confirmation ?? data.shortChannelId) === undefined;
 
-/** Says what a dual-funded channel waits for, if that is not just the confirmations of its funding. */
+/** Says what a dual-funded channel waits for, if that is not just the funding confirmations. */
 export function dualFundingText(channel: Channel, away: string): string | undefined {
   const { data, value } = channel;
   if (isGivenUp(channel)) {

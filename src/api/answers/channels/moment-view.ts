@@ -34,7 +34,7 @@ export interface MomentSurroundings {
   readonly localPoint: PerCommitmentPoint;
   readonly wallet: Omit<Here, 'height' | 'isPast' | 'sweepOf' | 'isPostponed'>;
   readonly alias: string | undefined;
-  /** Given if the channel is ending at that moment. */
+  /** Given if the channel is closing at that moment. */
   readonly ended: EndingEntries | undefined;
   readonly path: Hop[] | undefined;
 }

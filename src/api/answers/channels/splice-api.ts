@@ -151,7 +151,7 @@ export function planIn(
   }
 }
 
-/** Returns what the confirmed coins can add to a channel, after the fee and the fee reserve. */
+/** Returns what the confirmed UTXOs can add to a channel, after the fee and the fee reserve. */
 function mostInSat({ wallet, options }: ApiNode, { index }: LiveChannel, feeratePerKw: number): Sat {
   const address = segwitAddress(FUNDING_SCRIPT, bitcoinNetwork(options.chainName));
   try {
@@ -238,7 +238,7 @@ function requireQuiescible({ lifecycle, value, data }: LiveChannel): void {
     throw new ApiError('conflict', 'feature_not_negotiated', 'the peer does not offer option_quiesce');
 }
 
-/** Resolves when the channel is quiescent. Rejects if the pause ends before that, as it does within a minute. */
+/** Resolves when the channel is quiescent. Rejects if the attempt ends before that, as it does within a minute. */
 function outcomeOf({ channels, options }: ApiNode, channelIndex: number): Promise<LiveChannel> {
   return new Promise((resolve, reject) => {
     const look = (): void => {

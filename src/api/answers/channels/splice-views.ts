@@ -1,4 +1,4 @@
-/** Shows a channel's pending splice, and the fundings that earlier splices have replaced. */
+/** Shows a channel's pending splice, and the funding outputs that earlier splices have spent. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';

@@ -5,8 +5,8 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownCommitment } from './pending-api.ts';
 
 /**
- * Whether our commitment may replace a mutual close that no block holds. A commitment costs more and pays later, so
- * this is allowed only where no child can get the close into a block, and the commitment has an anchor of ours.
+ * Whether our commitment may replace an unconfirmed mutual close. A commitment costs more and pays later, so
+ * this is allowed only where the close cannot be fee-bumped by CPFP, and the commitment has an anchor of ours.
  */
 export function canReplaceClose(
   { wallet, height }: { readonly wallet: Pick<Wallet, 'isPaidBy'>; readonly height: number },

@@ -62,7 +62,7 @@ export function closeChannel(node: ApiNode, channel: LiveChannel, options: Close
   return txid === undefined ? closeTogether(node, channel, options) : payMore(node, channel, txid, feeratePerKw);
 }
 
-/** Throws if the peer was promised another address (BOLT 2, "Closing Initiation: shutdown"). */
+/** Throws if the address is not our upfront shutdown script (BOLT 2, "Closing Initiation: shutdown"). */
 function checkPromise({ options }: ApiNode, { data }: LiveChannel, address: string): void {
   const network = bitcoinNetwork(options.chainName);
   const promised = data.local.upfrontShutdownScript;
@@ -75,7 +75,7 @@ function checkPromise({ options }: ApiNode, { data }: LiveChannel, address: stri
   );
 }
 
-/** The transaction that ends the channel, if no block holds it yet. */
+/** The closing transaction, if it is unconfirmed. */
 export function waitingTxid(node: ApiNode, channel: LiveChannel): DisplayTxid | undefined {
   if (!isEndingOnChain(channel.lifecycle)) return undefined;
   const { closing } = pendingOf(node, shownLive(node, channel)).view;
@@ -182,7 +182,7 @@ async function forceClose(node: ApiNode, channel: LiveChannel): Promise<Output<'
   }
   const { lifecycle } = channel;
   const own = ownCommitment(channel);
-  // A channel that has failed while it was in doubt has not broadcast its commitment yet.
+  // A channel that has failed while it was unverified has not broadcast its commitment yet.
   const wasWithheld =
     own !== undefined && node.doubts.end('ownerCloses', [channel]).length > 0 && lifecycle === 'failed';
   if ((!isForceable(lifecycle) && !wasWithheld && !canReplaceClose(node, channel)) || own === undefined)

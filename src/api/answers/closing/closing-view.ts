@@ -28,7 +28,7 @@ export interface PendingSubject {
   readonly htlcs: HtlcTable;
   /** Our latest commitment, if the channel is live and the peer has ever signed one. */
   readonly own: BuiltCommitment | undefined;
-  /** The node does not broadcast that commitment, since the channel's state is in doubt. */
+  /** The node does not broadcast that commitment, since the channel's state is unverified. */
   readonly isInDoubt?: boolean;
   /** Unix time in milliseconds of the channel's last change of state. It is looked up only if a view shows it. */
   readonly sinceMs: () => number | undefined;
@@ -49,7 +49,7 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   readonly shareOf?: (txid: DisplayTxid, feeSat: Sat, outpoints: ReadonlySet<string | undefined>) => Sat;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */
   readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
-  /** Whether a block holds the transaction, and it pays to cold storage. */
+  /** Whether the transaction is confirmed and pays to cold storage. */
   readonly paysCold?: (txid: DisplayTxid) => boolean;
   /** Whether the node is connected to this peer. By default it is not. */
   readonly isPeerUp?: (nodeId: string) => boolean;

@@ -29,7 +29,7 @@ interface Found {
 }
 
 /**
- * Searches the journals of ending channels. The first search goes back from the end of the journal, and later ones read
+ * Searches the journals of closing channels. The first search goes back from the journal's end, and later ones read
  * only new entries.
  */
 export class EndingSearch {
@@ -77,7 +77,7 @@ async function lookBack(store: Journals, channelIndex: number, length: number): 
 function take({ moves, revocations }: Found, entry: JournalEntry): void {
   const { event, wire, transitions, sequence } = entry;
   if ('lifecycle' in transitions) {
-    // Earlier entries belong to another ending, which a reorg has undone.
+    // Earlier entries belong to another close, which a reorg has undone.
     if (!hasBegunToEnd(transitions.lifecycle)) moves.length = 0;
     else moves.push(entry);
   }

@@ -39,7 +39,7 @@ type Deadline = Pending['deadlines'][number];
 const NEAR_BLOCKS = 24;
 /** The number of journal entries that are searched for the channel's last change of state. */
 const JOURNAL_SEARCH = 500;
-/** The weight of a child that spends a shared anchor and one coin, and has change. */
+/** The weight of a CPFP transaction that spends a shared anchor and one UTXO, and has change. */
 const SHARED_ANCHOR_CHILD_WEIGHT = 604;
 
 /** The API's view of everything that waits for the chain. */
@@ -175,7 +175,7 @@ export function ownCommitment({ data, htlcs, keys }: LiveChannel): BuiltCommitme
 
 /**
  * The cost of a forced close: the blocks for which our money must wait, and our fee for the commitment with its
- * anchors. Whoever broadcasts a zero-fee commitment pays for it and for its child, at the node's estimate.
+ * anchors. Whoever broadcasts a zero-fee commitment pays for it and for its CPFP, at the node's estimate.
  */
 export function forcedCost(
   node: Pick<ApiNode, 'feeEstimate'>,

@@ -172,7 +172,7 @@ function amountsOf(
     case 'closed': {
       if (closing?.kind !== 'mutual') return amounts;
       const ours = mutualShare(data);
-      // The wallet already counts the money that the paying child took from the close.
+      // The wallet already counts the money that the CPFP transaction took from the close.
       const isBack = closing.confirmations > 0 || closing.bump !== undefined;
       return isBack ? { ...amounts, recoveredSat: ours } : { ...amounts, limboSat: ours };
     }

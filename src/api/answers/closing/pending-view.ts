@@ -292,7 +292,7 @@ export interface WatchedOutput {
   readonly cheatersDelay: number;
 }
 
-/** Tells whose transaction has spent the output in a block. A stranger counts as the peer, whose secret it needed. */
+/** Tells whose confirmed transaction spent the output. A third party counts as the peer, whose secret it needed. */
 const holderOf = ({ row: { spend }, punisher }: WatchedOutput): PendingOutput['holder'] =>
   punisher === 'stranger' ? 'peer' : (spend?.by ?? 'nobody');
 

@@ -19,7 +19,7 @@ import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 
-/** A peer has this long to sign a replacement. After that a child pays the higher fee. */
+/** A peer has this long to sign a replacement. After that we fee-bump by CPFP. */
 const PATIENCE_MS = 10_000;
 
 /** A close that this node pays for can take the place of the one that waits. */
@@ -30,7 +30,7 @@ export interface Replacement {
 
 /**
  * Returns the simple close at this feerate that can replace a waiting transaction now, if there is one. A close that
- * has a child of the wallet is not replaced, since the replacement would have to pay for the child as well.
+ * has a CPFP child in the wallet is not replaced, since the replacement would have to pay for that child too.
  */
 export function replacementOf(node: ApiNode, txid: DisplayTxid, feeratePerKw: number): Replacement | undefined {
   // The mempool may hold another of the signed closes than the one that `runnel pending` shows.

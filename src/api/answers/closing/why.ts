@@ -28,7 +28,7 @@ export function whyOf(snapshot: PendingSubject['snapshot'], { moves, revocations
   };
 }
 
-/** Tells whether the channel is ending or has ended. It takes the region's whole value, as a journal's entry has it. */
+/** Tells whether the channel is closing or closed. It takes the region's whole value, as a journal's entry has it. */
 export function hasBegunToEnd(lifecycle: unknown): boolean {
   const state = stateOf(lifecycle) as Lifecycle;
   return isEnding(state) || hasEnded(state);

@@ -36,7 +36,7 @@ export function forwardsApi(node: ApiNode): Pick<NodeApi, 'forwards' | 'keephtlc
         ...(next !== undefined && { next }),
       };
     },
-    // On another chain than regtest this would lock the money of strangers.
+    // On another chain than regtest this would lock the funds of other people.
     keephtlcs: async ({ share = 1, ...terms }) => {
       const { chainName } = node.options;
       if (chainName === 'regtest') return node.payments.keepHtlcs({ share, ...terms });

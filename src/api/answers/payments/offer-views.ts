@@ -30,7 +30,7 @@ export function offerView(offer: OwnOffer): Output<'offer'> {
   });
 }
 
-/** The code of a payout is worth its money, so of the tokens with limits only its maker sees it. */
+/** The code of a payout is worth its money, so of the restricted tokens only its maker sees it. */
 export function payoutView(payout: Payout, caller: Token | undefined): Output<'payout'> {
   const { id, text, state, tokenId, maxFeeMsat, tries, paymentHash, problem } = payout;
   const fields = readInvoiceRequest(text);

@@ -34,7 +34,7 @@ export function receiveApi(
     }
   }
 
-  /** An offer of a token with limits does not count: that token could refund to anybody what the address receives. */
+  /** An offer of a restricted token does not count: that token could refund to anybody what the address receives. */
   const offerLabelled = (label: string): OwnOffer | undefined =>
     offers.store.where("state = 'active' AND label = ? AND token_id IS NULL ORDER BY rowid LIMIT 1", label)[0];
 

@@ -5,7 +5,7 @@ import { ApiError } from '../../errors.ts';
 export interface Candidate<T> {
   /** The full id, in hex. */
   readonly id: string;
-  /** Other facts by which a person knows it, such as an alias. Strangers may have written them. */
+  /** Other facts by which a person knows it, such as an alias. They are untrusted input. */
   readonly label: string | undefined;
   readonly value: T;
 }

@@ -50,7 +50,7 @@ export const findPayee = (node: KnownNodes, ref: string): NodeId =>
 
 /**
  * Finds the node to connect to. Short names count only for peers and nodes with channels. Otherwise a connection by an
- * alias would make a stranger one of the nodes that `findPayee` finds.
+ * alias would make an unknown peer one of the nodes that `findPayee` finds.
  */
 export const findPeer = (node: KnownNodes, ref: string): NodeId =>
   findTrusted(

@@ -53,7 +53,7 @@ export function paywallView(
   return isBehind ? { ...view, paidMsat: voucher.totalMsat, signature: hexOf(voucher.signature) } : view;
 }
 
-/** Returns what another wallet needs for the refund of a channel whose coins are still there. */
+/** Returns what another wallet needs for the refund of a channel whose funding output is unspent. */
 export function refundView(
   signer: Pick<StreamSigner, 'refundKeyOrigin'>,
   { role, terms, channelIndex, spend, state }: Stream,

@@ -21,7 +21,7 @@ import { findPayee } from '../refs/find-node.ts';
 import { paywallView, refundView, streamView } from './stream-views.ts';
 
 const MAX_ENDED = 1_000;
-/** No transaction by which a payer takes its coins back by itself is heavier. */
+/** No transaction by which a payer reclaims its funds by itself is heavier. */
 const REFUND_WEIGHT = 580;
 
 /** The API's methods for stream channels. */
@@ -176,7 +176,7 @@ function purseOf({ options }: ApiNode, { channelIndex, terms, payee, payeeSalt }
 const isOf = (caller: Token | undefined, stream: Stream): boolean =>
   caller === undefined || (stream.role === 'payer' && stream.tokenId === caller.id);
 
-/** A token with limits pays only through channels whose coins it has locked, since those count against its budget. */
+/** A restricted token pays only through channels that it has funded, since those count against its budget. */
 function payableBy(caller: Token | undefined, stream: PayerStream): PayerStream {
   if (!isOf(caller, stream))
     throw new ApiError('forbidden', 'stream_of_another', 'this token has not opened the stream channel', {

@@ -23,7 +23,7 @@ export interface ThreadServerParts {
   seedWords(): string;
 }
 
-/** Answers the requests of the app, by the rules that the API has for the token that may do all. */
+/** Answers the requests of the app, by the rules that the API has for the full-access token. */
 export class ThreadServer {
   readonly #parts: ThreadServerParts;
   readonly #answerer: Answerer<Contract>;

@@ -67,7 +67,7 @@ function newsOf(
   }
 }
 
-/** Says what the outputs wait for, once a block holds the transaction that ends the channel. */
+/** Says what the outputs wait for, once the closing transaction has confirmed. */
 export function chainNext({ after, channel: { policy }, outputs, peer }: Scene, spentAtHeight: number): string {
   if (outputs.some(({ waitsFor }) => waitsFor === 'transaction'))
     return 'the transactions that the reorg removed must confirm again';

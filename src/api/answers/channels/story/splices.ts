@@ -105,7 +105,7 @@ export function isSpliceMessageTaken({ before, after, sent }: Scene, message: Me
   return is.spliceConstruction !== undefined || attemptsOf(is).length > attemptsOf(was).length;
 }
 
-/** Says on which fundings a commitment is signed, with a space in front, if that is not the only one. */
+/** Says on how many funding outputs a commitment is signed, with a leading space, if there are several. */
 export const fundingsWords = (data: ChannelData): string =>
   data.splices === undefined ? '' : ` on each of ${data.splices.length + 1} funding transactions`;
 
@@ -180,7 +180,7 @@ export function attemptNext(scene: Scene): string | undefined {
     ['aborting', `${peer} must answer with its own tx_abort`],
   ];
   const [, duty] = duties.find(([state]) => isIn(after, state)) ?? [];
-  // A channel that opens is not paused.
+  // A channel that is still opening is not quiescent.
   if (isDualFunding(scene))
     return isIn(after, { signing: 'signedFirst' }) ? `${peer} must sign the funding transaction too` : duty;
   if (isIn(after, { signing: 'signedFirst' }))

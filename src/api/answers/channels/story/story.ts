@@ -10,7 +10,7 @@ import { outputNews } from './on-chain.ts';
 import type { Scene } from './scene.ts';
 import { fundingFateOf } from './splices.ts';
 
-/** A stranger chooses the alias. It becomes part of the sentence only as one word that cannot be taken for us. */
+/** The peer chooses its alias. It becomes part of the sentence only as one word that cannot be taken for us. */
 const NAME = /^(?!(?:we|us|our)$)[\p{L}\p{N}][\p{L}\p{N}._-]*$/iu;
 
 /** `outputs` are the views of the channel's outputs after the entry. The peer goes by its alias, if it has one. */
