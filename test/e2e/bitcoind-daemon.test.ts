@@ -94,7 +94,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
         const daemon = daemons.start('carol', chain, '--log-level', 'debug');
         await daemon.reaches(150);
         await chain.halt();
-        await daemon.says('the chain does not answer');
+        await daemon.says('the chain backend is not responding');
         await chain.restart();
         await chain.mine();
         await daemon.reaches(151);

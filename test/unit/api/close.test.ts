@@ -28,7 +28,7 @@ describe('a fee that this node cannot raise', () => {
   it('is told whose it is, or what is to be paid for first', async () => {
     const here = world((alice) => alice.reachConfirming({ pushMsat: 300_000_000n }));
     const funding = displayTxid(here.bench.channelOf('alice').data.funding!.txid);
-    await expect(raiseFee(here.node, funding, 2_000)).rejects.toEqual(refusal('the peer opened', 'ask the peer'));
+    await expect(raiseFee(here.node, funding, 2_000)).rejects.toEqual(refusal('only the peer funded', 'ask the peer'));
     const { closingTxid } = await here.close({ force: true });
     await expect(raiseFee(here.node, closingTxid!, 2_000)).rejects.toEqual(
       refusal('is itself unconfirmed', `runnel bumpfee ${funding}`),

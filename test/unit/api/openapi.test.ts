@@ -28,7 +28,7 @@ describe('the OpenAPI description', () => {
     const { http, input, example, summary } = contract[name];
     const operation = description.paths[http.path][http.method.toLowerCase()];
     expect(operation).toMatchObject({ operationId: name, summary });
-    expect(operation.description).toMatch(contract[name].cli?.example ?? /Needs (a|the) token/);
+    expect(operation.description).toMatch(contract[name].cli?.example ?? /Needs (a|the full-access) token/);
     const body = operation.requestBody?.content['application/json'];
     const parameters: Json[] = operation.parameters ?? [];
     const fields = [...parameters.map((parameter) => parameter.name), ...Object.keys(body?.schema.properties ?? {})];

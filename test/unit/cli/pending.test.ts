@@ -127,7 +127,7 @@ describe('other verbs', () => {
     const details = await runnel('getinfo', '--verbose');
     expect(cells(details.stdout, 'pending channels')[1]).toBe('3, 2 of them closing (see `runnel pending`)');
     expect(stdout).toMatch(
-      /no_fee_coins, channel \w{16}, since .*\n *the wallet has no coins[^]*What to do: send some sat/,
+      /no_fee_coins, channel \w{16}, since .*\n *the wallet has no UTXOs[^]*What to do: send some sat/,
     );
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThan(120);
   });

@@ -44,7 +44,7 @@ describe('a transaction of the wallet', () => {
     const wallet = { listTransactions: () => [entry('abcd1', 7), entry('abcd2')] };
     expect(findWalletTransaction(wallet, 'abcd1')).toBe(entry('abcd1').txid);
     expect(() => findWalletTransaction(wallet, 'abcd')).toThrow(
-      'abcd100000000000  block 7\n  abcd200000000000  not in',
+      'abcd100000000000  block 7\n  abcd200000000000  unconfirmed',
     );
   });
 });

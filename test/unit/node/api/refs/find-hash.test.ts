@@ -23,8 +23,8 @@ describe('a payment hash', () => {
         code: 'invoice_ambiguous',
         message: [
           '2 invoices match abcd:',
-          `  abcd${'0'.repeat(20)}1  1000 sat, coffee\ufffdand a lie`,
-          `  abcd${'0'.repeat(20)}2  1000 sat`,
+          `  abcd${'0'.repeat(20)}1  1\u202f000 sat, coffee\ufffdand a lie`,
+          `  abcd${'0'.repeat(20)}2  1\u202f000 sat`,
         ].join('\n'),
       }),
     );
