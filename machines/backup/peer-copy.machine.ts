@@ -4,26 +4,32 @@ import { cachedLogic } from '../stepping/cached-logic.ts';
 
 export type PeerCopyEvent =
   | { readonly type: 'connected' }
-  /** The peer sent peer_storage_retrieval. `isNeeded`: the copy has channels that this node lacks, or may have. */
+  /**
+   * The peer sent peer_storage_retrieval. `isNeeded` is true if the backup contains, or may contain, channels that we
+   * lack.
+   */
   | { readonly type: 'returned'; readonly isNeeded: boolean }
-  /** The node has restored all channels of the peer's copy. */
+  /** The node has restored all channels in the backup that the peer returned. */
   | { readonly type: 'restored' }
   | { readonly type: 'changed' }
   | { readonly type: 'timer' };
 
 export type PeerCopyEffect =
-  /** This replaces the timer that runs. */
+  /** Sets the timer, replacing any running timer. */
   | { readonly type: 'wait'; readonly delayMs: number }
-  /** The peer returned nothing, so it has nothing. */
+  /** The peer returned no backup, so we assume that it stores none. */
   | { readonly type: 'forget' }
-  /** The peer gets the present backup, unless it has it. */
+  /** Sends the current backup, unless the peer already has it. */
   | { readonly type: 'offer' };
 
 type Context = ActorContext<undefined, PeerCopyEffect | Unexpected>;
 
-/** Peers return a copy right after `init`. One that has not done so after this time has none. */
+/** Peers return our backup right after `init`. After this timeout we assume that the peer has none. */
 export const RETURN_MS = 10_000;
-/** Changes that come together leave as one copy. Core Lightning also stores only once it counts the channel as open. */
+/**
+ * This delay combines several changes into one upload. It also gives Core Lightning time to consider the channel open,
+ * since it stores no backup before then.
+ */
 export const SETTLE_MS = 2_000;
 
 const { always } = stepsOf<undefined, PeerCopyEffect, PeerCopyEvent>();
@@ -42,8 +48,8 @@ export const peerCopyMachine = setup({
 }).createMachine({
   id: 'peerCopy',
   description:
-    'The copy of the channel backup that one peer stores, during one connection. It is never replaced before the ' +
-    'node has seen what it holds.',
+    'The peer storage backup at one peer, during one connection. The node never overwrites it before checking its ' +
+    'contents.',
   context: ({ input }) => input,
   initial: 'away',
   on: {
@@ -59,19 +65,22 @@ export const peerCopyMachine = setup({
     },
     listening: {
       description:
-        'The peer has to return its copy, which may have channels that this node has lost. (BOLT 1, "Peer storage")',
+        'The node waits for the peer to return the backup, which may contain channels that this node has lost. ' +
+        '(BOLT 1, "Peer storage")',
       on: { timer: { target: 'current', actions: ['forget', 'offer'] } },
     },
     needed: {
-      description: "The peer's copy has channels that this node lacks. It stays as it is until they are restored.",
+      description:
+        'The returned backup contains channels that this node lacks. It is not overwritten until they are restored.',
       on: { restored: { target: 'due', actions: 'waitAMoment' }, returned: {} },
     },
     due: {
-      description: 'The backup may differ from the copy. The node waits a moment for further changes.',
+      description:
+        "The peer's backup may be out of date. The node waits briefly for further changes before sending a new one.",
       on: { timer: { target: 'current', actions: 'offer' } },
     },
     current: {
-      description: 'The peer was sent the present backup, if it has a channel with this node. (BOLT 1, "Peer storage")',
+      description: 'The peer was sent the current backup, if it has a channel with this node. (BOLT 1, "Peer storage")',
       on: { changed: { target: 'due', actions: 'waitAMoment' } },
     },
   },

@@ -8,7 +8,7 @@ const { step, always, reportUnexpected } = stepsOf<BatchData, BatchEffect, Batch
 const missingIn = ({ channels }: BatchData, known: ReadonlyMap<number, unknown>): number[] =>
   channels.filter((index) => !known.has(index));
 
-/** Tells whether this channel is the last one that the map lacks. */
+/** Returns whether this channel is the last one that the map lacks. */
 const isLast = (data: BatchData, known: ReadonlyMap<number, unknown>, channelIndex: number): boolean =>
   missingIn(data, known).every((index) => index === channelIndex);
 
@@ -91,8 +91,8 @@ export const batchMachine = setup({
     },
     signing: {
       description:
-        'Each peer gets funding_created and has to sign. This node keeps the signatures back until the last one is ' +
-        'there, since a channel with its signature may broadcast the transaction. ' +
+        'Each peer gets funding_created and has to sign. This node delays the signatures until all have arrived, ' +
+        'since a channel with its signature may broadcast the transaction. ' +
         '(BOLT 2, "The funding_signed Message")',
       on: {
         signed: [
@@ -105,8 +105,9 @@ export const batchMachine = setup({
     },
     completing: {
       description:
-        'All peers have signed. One turn writes all channels to disk. Then the transaction is broadcast, or given to ' +
-        'the outside wallet that pays. (BOLT 2, "The funding_signed Message")',
+        'All peers have signed. One turn writes all channels to disk. Then the transaction is broadcast, or given ' +
+        'to the external wallet that pays. ' +
+        '(BOLT 2, "The funding_signed Message")',
       on: { opened: [{ guard: 'isOutside', target: 'awaitingOwner' }, { target: 'opened' }], timedOut: {}, ended },
     },
     awaitingOwner: {
@@ -117,7 +118,7 @@ export const batchMachine = setup({
     },
     published: {
       description:
-        'The transaction of the outside wallet is broadcast. That wallet could still spend its coins otherwise. ' +
+        "The external wallet's transaction is broadcast. That wallet could still double-spend its inputs. " +
         '(BOLT 2, "The channel_ready Message")',
       on: { fundingBuried: 'opened', replaced: cancelled, published: {}, cancel: {} },
     },
@@ -135,7 +136,8 @@ export const batchMachine = setup({
     },
     givingUp: {
       description:
-        'The opening of one channel failed, so this node ends the others. Their peers get an error and forget them. ' +
+        'The opening of one channel failed, so this node aborts the others. Their peers get an error and forget ' +
+        'them. ' +
         '(BOLT 1, "The error and warning Messages")',
       on: {
         ended: [{ guard: 'isLastToEnd', target: 'failed', actions: 'noteFailure' }, { actions: 'noteFailure' }],
@@ -145,18 +147,19 @@ export const batchMachine = setup({
       },
     },
     opened: {
-      description: 'All channels wait for their funding to confirm. (BOLT 2, "The channel_ready Message")',
+      description: 'All channels wait for the funding transaction to confirm. (BOLT 2, "The channel_ready Message")',
       type: 'final',
     },
     confirmedLate: {
       description:
-        'The transaction confirmed after the batch was cancelled. Each channel ends on chain by its own chart. ' +
+        'The transaction confirmed after the batch was cancelled. Each channel is resolved on chain by its own ' +
+        'chart. ' +
         '(BOLT 5, "Failing a Channel")',
       type: 'final',
     },
     failed: {
       description:
-        'No channel was opened. The transaction was never broadcast, or another one has spent its coins. ' +
+        'No channel was opened. The transaction was never broadcast, or its inputs were double-spent. ' +
         '(BOLT 2, "Channel Establishment v1")',
       type: 'final',
     },

@@ -13,8 +13,8 @@ export interface SignedFunding {
 }
 
 /**
- * The owner has a week to broadcast a funding of an outside wallet. That leaves another week for a block, before the
- * peers may forget the channels (BOLT 2, "The channel_ready Message").
+ * The user has a week to broadcast a funding transaction from an external wallet. That leaves another week for it to
+ * confirm before the peers may forget the channels (BOLT 2, "The channel_ready Message").
  */
 export const SIGNING_BLOCKS = 1_008;
 
@@ -49,11 +49,11 @@ export type BatchEvent =
   /** The opening of one channel ended without a channel. */
   | { readonly type: 'ended'; readonly channelIndex: number; readonly failure: ChannelFailure }
   | { readonly type: 'timedOut' }
-  /** The owner has returned the signed transaction, or the mempool or a block holds it. */
+  /** The user has returned the signed transaction, or it has appeared in the mempool or in a block. */
   | { readonly type: 'published' }
   /** The owner gives up or is too late, or one of the channels has ended. */
   | { readonly type: 'cancel'; readonly reason: string }
-  /** A block holds another transaction that spends one of the coins. */
+  /** A double spend of one of the funding inputs has confirmed. */
   | { readonly type: 'replaced'; readonly reason: string }
   /** No reorg can remove the funding transaction any more, or the one that took its place. */
   | { readonly type: 'fundingBuried' | 'replacementBuried' };

@@ -27,8 +27,8 @@ import { normal } from './updates/chart.ts';
 
 /**
  * This chart follows a payment channel from open_channel to the last confirmation. Each channel has an actor of its
- * own. Its seven regions are independent of each other, as in the BOLTs: the channel's life, the connection, either
- * side's commitment, the announcement, quiescence, and the funding.
+ * own. Its seven regions are independent of each other, as in the BOLTs: the channel's lifecycle, the connection,
+ * either side's commitment, the announcement, quiescence, and the funding transaction.
  */
 export const channelMachine = channelSetup.createMachine({
   id: 'channel',
@@ -39,8 +39,9 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // lnd keeps the channel after these errors. Core Lightning and eclair do not close it for "internal error", and
-      // eclair and LDK do not for a shutdown that lnd refuses over pending HTLCs.
+      // lnd keeps the channel open after it sends one of these errors, so we do too. Core Lightning and eclair likewise
+      // tolerate "internal error". eclair and LDK tolerate the error with which lnd rejects a shutdown while HTLCs are
+      // pending.
       { guard: 'saysInternalError', actions: ['hangUp', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
@@ -54,14 +55,15 @@ export const channelMachine = channelSetup.createMachine({
   states: {
     connection,
     lifecycle: {
-      description: 'How far has the channel come?',
+      description: 'Is the channel opening, open or closing?',
       initial: 'opening',
       on: {
         restored: { actions: 'rebroadcastFunding' },
-        // This holds in every state: a channel that failed or closes before its funding is deep still sees new blocks.
+        // Handled in every state, since the funding transaction can still confirm after the channel has failed or begun
+        // to close.
         fundingDepth: [wrongFunding, { actions: 'noteDepth' }],
-        // The opener of a zero-conf channel may still bring its funding into a block. So such a channel with money of
-        // ours is kept for as long as it is open.
+        // The opener of a zero-conf channel may still get the funding transaction confirmed. So we do not abandon an
+        // open zero-conf channel in which we have funds.
         fundingTimedOut: {
           guard: and(['isUnconfirmed', or([not('holdsTrustedMoney'), stateIn({ lifecycle: 'failed' }), 'isClosing'])]),
           target: '.abandoned',
@@ -71,8 +73,8 @@ export const channelMachine = channelSetup.createMachine({
         fundingUnavailable: { guard: and(['hasAttempt', 'isUnconfirmed']), actions: 'failUnfunded' },
         openingAborted: { target: '.abandoned', actions: 'abandonAborted' },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
-        // lnd does not close a channel for an error. It closes it for the first message of the next connection (see
-        // `askToClose`), so this node hangs up to connect again soon.
+        // lnd does not force close when it receives an error. It does so for the channel_reestablish that `askToClose`
+        // sends on the next connection, so we disconnect in order to reconnect soon.
         fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'hangUp'] },
         fundingSpent: [
           { guard: 'isOtherTransaction' },
@@ -90,7 +92,7 @@ export const channelMachine = channelSetup.createMachine({
           { guard: 'isFutureCommitment', target: '.closing.ahead', actions: ['noteSpend', 'endOnChain'] },
           { target: '.closing.unknown', actions: ['noteSpend', 'endOnChain'] },
         ],
-        // This node has no commitment on the output of a splice that it does not know, so only the peer can close.
+        // We have no commitment that spends the output of an unknown splice, so only the peer can close the channel.
         spliceFound: [
           { guard: 'isFoundInBlock', target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
           { actions: 'forgetFoundSplice' },
@@ -104,8 +106,8 @@ export const channelMachine = channelSetup.createMachine({
           { guard: 'rulesOutSplice', actions: ['tellFoundEnding', 'forgetFoundSplice'] },
           { actions: 'ruleOutOutput' },
         ],
-        // An HTLC at its deadline takes its channel to the chain, whether or not the peer is connected (BOLT 2,
-        // "`cltv_expiry_delta` Selection").
+        // The channel is force closed when an HTLC reaches its deadline, whether or not the peer is connected
+        // (BOLT 2, "`cltv_expiry_delta` Selection").
         blockConnected: { guard: 'isPastDeadline', actions: 'failPastDeadline' },
         outdated: { actions: 'tellOutdated' },
         forceClose: { actions: 'failOnRequest' },

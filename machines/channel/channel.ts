@@ -13,12 +13,14 @@ import { channelReserve, minimumDepthFor, type ChannelPolicy } from './policy.ts
 export type ChannelActor = ActorRefFrom<typeof channelMachine>;
 type Regions = Required<Exclude<StateValueFrom<typeof channelMachine>, string>>;
 type LaterRegion = 'quiescence' | 'funding';
-/** Each region of the chart has one of its states. A value may leave out `quiescence` and `funding` in their first ones. */
+/**
+ * The active state of each region. `quiescence` and `funding` may be omitted while they are in their initial states.
+ */
 export type ChannelStateValue = Omit<Regions, LaterRegion> & Partial<Pick<Regions, LaterRegion>>;
 
 /**
- * Returns the state as rows and checkpoints hold it. An active `quiescence` and a single `funding` are left out, so
- * that they have the same hashes as those that were written before the chart had these regions.
+ * Returns the state in the form that the database and checkpoints store. `quiescence: 'active'` and `funding: 'single'`
+ * are omitted, so that state hashes match those of older journals, which lack both regions.
  */
 export function storedValue(value: ChannelStateValue): ChannelStateValue {
   const { quiescence = 'active', funding = 'single', ...others } = value;
@@ -32,13 +34,11 @@ export const wholeValue = (value: ChannelStateValue): Regions => ({
   funding: value.funding ?? 'single',
 });
 
-/** Returns how far a paused channel has come towards quiescence, or undefined if it is not paused. */
+/** Returns the state of the quiescence handshake, or undefined if neither side has requested quiescence. */
 export const quiescenceOf = ({ quiescence }: ChannelStateValue) =>
   typeof quiescence === 'object' ? quiescence.paused : undefined;
 
-/**
- * A snapshot is all that brings a channel back: the chart's state, the channel's data and its HTLCs. It is plain data.
- */
+/** The plain data needed to restore a channel: the chart's state, the channel data and the HTLCs. */
 export interface ChannelSnapshot {
   readonly value: ChannelStateValue;
   readonly data: ChannelData;
@@ -51,12 +51,12 @@ export function createChannel(data: ChannelData, environment: ChannelEnvironment
 }
 
 /**
- * Brings back a channel as it was saved. It has no connection, since that did not outlive the process. The first event
- * must be `restored`.
+ * Restores a channel from a stored snapshot. The channel starts disconnected, since no connection survives a restart.
+ * The first event must be `restored`.
  */
 export function restoreChannel({ value, data, htlcs }: ChannelSnapshot, environment: ChannelEnvironment): ChannelActor {
   const connection = value.connection === 'refusing' ? 'refusing' : 'offline';
-  // Older rows have no outputs: they were written before endings on chain were followed.
+  // Channels stored by older versions have no `outputs` field.
   const whole = { ...data, ending: data.ending, outputs: data.outputs ?? [] };
   return channelAt({ value: { ...value, connection }, data: whole, htlcs }, environment);
 }
@@ -94,7 +94,7 @@ export function snapshotOf(actor: ChannelActor): ChannelSnapshot {
   return { value: storedValue(value as ChannelStateValue), data: context.data, htlcs: [...context.htlcs.rows()] };
 }
 
-/** The signer makes these public keys for a channel. */
+/** The public keys that the signer derives for a channel. */
 export type ChannelPublicKeys = Pick<
   SideParameters,
   'fundingPubkey' | 'revocationBasepoint' | 'paymentBasepoint' | 'delayedPaymentBasepoint' | 'htlcBasepoint'
@@ -114,20 +114,26 @@ export interface NewChannel extends Pick<
   readonly fundingSatoshis: Sat;
   readonly features?: ChannelData['features'];
   readonly announce: boolean;
-  /** The commitments have this feerate, if their format has one. */
+  /** The feerate of the commitments. Ignored for zero-fee commitments. */
   readonly feeratePerKw: number;
-  /** The funding transaction has this feerate. Only the opener makes one. */
+  /** The feerate of the funding transaction, which the opener builds. */
   readonly openingFeeratePerKw: number;
   readonly publicKeys: ChannelPublicKeys;
   readonly shutdownScript: Uint8Array;
-  /** The peer is told that a mutual close may pay us to `shutdownScript` only. */
+  /** Whether `shutdownScript` is sent to the peer as our upfront shutdown script. */
   readonly isScriptPromised?: boolean;
-  /** Both sides may put money in. The opener's temporary id then follows from its keys. */
+  /**
+   * Whether both sides may contribute funds. The temporary channel id is then derived from the opener's revocation
+   * basepoint.
+   */
   readonly isDualFunded?: boolean;
   readonly policy: ChannelPolicy;
 }
 
-/** This limit never changes, so a channel whose capacity may grow has none unless the policy sets one. */
+/**
+ * Returns our `max_htlc_value_in_flight_msat`. The value cannot be changed later, so it is unlimited for a channel
+ * whose capacity may grow, unless the policy sets a limit.
+ */
 function limitInFlight(
   channel: Pick<ChannelData, 'fundingSatoshis' | 'features' | 'dualFunding'>,
   policy: ChannelPolicy,
@@ -138,10 +144,7 @@ function limitInFlight(
     : (channel.fundingSatoshis * ppm) / 1000n;
 }
 
-/**
- * Returns the data of a channel that is about to be opened. It holds what this node will ask of the peer, and nothing
- * from the peer yet.
- */
+/** Returns the initial data of a new channel. It contains our parameters, but not yet the peer's. */
 export function newChannelData({
   publicKeys,
   policy,

@@ -1,15 +1,15 @@
 import { stateIn } from 'xstate';
 
 /**
- * A message that breaks a rule is answered with a warning and the end of the connection, or it fails the channel. The
- * rule says which. It is under the message's name in the `rules.ts` of the message's folder.
+ * When a peer's message breaks a rule, we either warn and disconnect, or fail the channel, as that rule specifies. Each
+ * folder's `rules.ts` lists its rules by message name.
  */
 export const answerViolation = ['warnOfViolation', 'dropOrFail'] as const;
 export const refuse = { guard: 'breaksRule', actions: answerViolation } as const;
 
 /**
- * The opener proposes a closing fee by today's estimate, not by the one at the time of the opening (BOLT 2, "Legacy
- * Closing Negotiation: closing_signed").
+ * The opener bases the closing fee on the current fee estimate, not on the estimate from when the channel was opened
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  */
 export const closingEstimate = { closingFeerate: { guard: 'followsEstimate', actions: 'noteClosingFeerate' } } as const;
 
@@ -19,5 +19,5 @@ export const online = stateIn({ connection: 'online' });
 /** The peer is connected, and this node waits for its channel_reestablish. */
 export const reestablishing = stateIn({ connection: 'reestablishing' });
 
-/** Both sides sign a splice, and may change no commitment until they are done. */
+/** A splice is being signed. Neither commitment may be updated until that is finished. */
 export const isSigningSplice = stateIn({ funding: 'signing' });

@@ -6,7 +6,7 @@ import { ChannelViolation } from './violation.ts';
 
 export type PerCommitmentPoint = (commitmentNumber: number) => Uint8Array;
 
-/** A channel's machine gets these at its start, since it cannot make them itself. */
+/** The dependencies that a channel's state machine receives when it starts. */
 export interface ChannelEnvironment {
   readonly policy: ChannelPolicy;
   /**
@@ -24,7 +24,7 @@ export interface ChannelContext {
   readonly environment: ChannelEnvironment;
 }
 
-/** An action decides a step: changes of the channel's data, and effects for the outbox, in order. */
+/** The result of an action: changes to the channel data, and an ordered list of effects for the outbox. */
 export interface Step {
   readonly data?: Partial<ChannelData>;
   readonly effects?: readonly ChannelEffect[];
@@ -47,9 +47,9 @@ export function fundingOf(channel: NegotiatedChannel): Funding {
   return channel.funding;
 }
 
-/** Returns the channel's id, or its temporary id until the funding is known. */
+/** Returns the channel's id, or its temporary id until the funding outpoint is known. */
 export const channelIdOf = (data: ChannelData): Uint8Array => data.channelId ?? data.temporaryChannelId;
 
-/** Tells whether we signed a commitment for the peer and have no revocation of the one before it yet. */
+/** Returns whether we signed a commitment for the peer and have no revocation of the one before it yet. */
 export const isAwaitingRevocation = (data: ChannelData): boolean =>
   data.remoteCommitmentNumber > data.remoteRevocations;

@@ -15,10 +15,10 @@ import type { Splice, SpliceData } from './splice/splice-data.ts';
 export interface SideParameters {
   readonly dustLimitSatoshis: Sat;
   readonly maxHtlcValueInFlightMsat: Msat;
-  /** This side demands that the other keeps this reserve. */
+  /** The reserve that this side requires the other side to keep. */
   readonly channelReserveSatoshis: Sat;
   readonly htlcMinimumMsat: Msat;
-  /** This side demands this delay for the other's own outputs, in blocks. */
+  /** The CSV delay, in blocks, that this side imposes on the other side's `to_local` outputs. */
   readonly toSelfDelay: number;
   readonly maxAcceptedHtlcs: number;
   readonly fundingPubkey: Uint8Array;
@@ -26,7 +26,7 @@ export interface SideParameters {
   readonly paymentBasepoint: Uint8Array;
   readonly delayedPaymentBasepoint: Uint8Array;
   readonly htlcBasepoint: Uint8Array;
-  /** Empty where the side committed to no script. */
+  /** Empty if this side has no upfront shutdown script. */
   readonly upfrontShutdownScript: Uint8Array;
 }
 
@@ -41,13 +41,13 @@ export interface FeeUpdate {
   readonly isRefused?: true;
 }
 
-/** We signed this commitment of the peer twice. This is the feerate of the first signature. */
+/** A commitment of the peer that we signed at two feerates. `feeratePerKw` is the feerate of the first version. */
 export interface ReplacedCommitment {
   readonly commitmentNumber: number;
   readonly feeratePerKw: number;
 }
 
-/** This node decided how a received HTLC ends while it could send no update. */
+/** A fulfill or fail of a received HTLC, deferred because quiescence forbids updates. */
 export interface HeldRemoval {
   readonly id: bigint;
   readonly removal: HtlcRemoval;
@@ -67,31 +67,31 @@ export interface Confirmation {
   readonly script: Uint8Array;
 }
 
-/** A block holds this transaction, which spends the funding output. */
+/** A confirmed transaction that spends the funding output. */
 export interface FundingSpend {
   readonly transaction: Uint8Array;
   readonly blockHeight: number;
 }
 
-/** This spend of the funding looks like a splice, and the node does not know it, since it lost state. */
+/** A spend of the funding output that looks like a splice, but is unknown to us because of data loss. */
 export interface FoundSplice extends FundingSpend {
-  /** Any one of these outputs may be the new funding. */
+  /** The outputs that could be the new funding output. */
   readonly outputIndexes: readonly number[];
 }
 
-/** A block holds this commitment, which ended the channel. Its outputs are spent with these keys. */
+/** The confirmed commitment that closed the channel, with the key material needed to spend its outputs. */
 export interface EndingCommitment {
   /** 32 bytes in internal order. */
   readonly txid: Txid;
   readonly owner: Side;
   readonly commitmentNumber: number;
-  /** The point belongs to the owner. It is undefined for a commitment of the peer that this node cannot rebuild. */
+  /** The point of the commitment's owner. Undefined for a commitment of the peer that we cannot rebuild. */
   readonly perCommitmentPoint: Uint8Array | undefined;
-  /** The peer revealed this secret when it revoked the commitment. Undefined for one that it did not revoke. */
+  /** The secret with which the peer revoked the commitment. Undefined if the commitment is not revoked. */
   readonly perCommitmentSecret: Uint8Array | undefined;
 }
 
-/** The peer signed our latest commitment with these. A forced close by this node needs them. */
+/** The peer's signatures for our latest commitment, which we need in order to force close. */
 export interface CommitmentSignatures {
   readonly signature: Uint8Array;
   readonly htlcSignatures: readonly Uint8Array[];
@@ -103,13 +103,16 @@ export interface AnnouncementSignatures {
   readonly bitcoinSignature: Uint8Array;
 }
 
-/** This node has put this amount into the transaction that opened a dual-funded channel, and paid this part of its fee. */
+/** Our contribution to the funding transaction of a dual-funded channel, and our share of its fee. */
 export interface DualFunding {
   readonly localContributionSat: Sat;
   readonly localFeeSat: Sat;
 }
 
-/** The user and the audit read here why a channel failed. */
+/**
+ * Why a channel failed, as shown to users and in audits. It is part of the state hash in the journal, so rewording a
+ * `reason` that the chart produces breaks the replay of existing journals.
+ */
 export interface ChannelFailure {
   readonly code: string;
   readonly reason: string;
@@ -117,11 +120,11 @@ export interface ChannelFailure {
 }
 
 /**
- * A channel remembers this beside its chart's state and its HTLCs. It is immutable plain data and is kept on disk as
- * one row. "Local" is this node, "remote" the peer.
+ * All state of a channel other than its chart's state and its HTLCs. It is immutable plain data, stored as one database
+ * row. "Local" is this node, and "remote" is the peer.
  */
 export interface ChannelData extends SpliceData {
-  /** This node numbers its channels and derives their keys from the number. It exists before any channel id does. */
+  /** Our own number for the channel, from which its keys are derived. It is assigned before any channel id exists. */
   readonly channelIndex: number;
   readonly isOpener: boolean;
   /**
@@ -129,29 +132,38 @@ export interface ChannelData extends SpliceData {
    * mean nothing.
    */
   readonly isRecovered: boolean;
-  /** The best block had this height when the channel was made. */
+  /** The height of the best block when the channel was created. */
   readonly openedAtHeight: number;
   readonly localNodeId: Uint8Array;
   readonly remoteNodeId: Uint8Array;
   readonly chainHash: Uint8Array;
   readonly temporaryChannelId: Uint8Array;
   readonly channelId: Uint8Array | undefined;
-  /** These features are negotiated on the present connection, or were on the last one. Absent if there is none. */
+  /** The features negotiated on the current or most recent connection. Absent if none were negotiated. */
   readonly features?: readonly ChannelFeature[] | undefined;
   readonly announce: boolean;
   /** Both sides agreed on this `channel_type`. Absent for the basic type, which is anchors without a variation. */
   readonly channelType?: Uint8Array | undefined;
-  /** This node agreed to use the channel before a block holds its funding. */
+  /** We agreed to use the channel before its funding transaction is confirmed. */
   readonly isZeroConf?: true;
-  /** A provider opened the channel for a just-in-time invoice, so its HTLCs may name a deduction (bLIP 52). */
+  /** An LSP opened the channel for a just-in-time invoice, so it may deduct its fee from HTLCs (bLIP 52). */
   readonly isJit?: true;
-  /** Absent unless the channel was opened by the second protocol (BOLT 2, "Channel Establishment v2"). */
+  /** Present only for a dual-funded channel (BOLT 2, "Channel Establishment v2"). */
   readonly dualFunding?: DualFunding | undefined;
-  /** Any one of these may open such a channel. Each replaces those before it. Absent once the channel has settled on one. */
+  /**
+   * The RBF attempts of a dual-funded channel's funding transaction, oldest first. Any of them may confirm. Absent once
+   * one is locked in.
+   */
   readonly openingAttempts?: readonly Splice[] | undefined;
-  /** The channel has settled on one attempt, and a deep reorg may still confirm one of these. Absent if there is none. */
+  /**
+   * The signed RBF attempts that were not locked in. A deep reorg could still confirm one of them. Absent if there are
+   * none.
+   */
   readonly otherOpenings?: readonly OtherOpening[] | undefined;
-  /** Such a channel has lost its state from before it settled on one, so only the chain can show its funding. */
+  /**
+   * Set for a dual-funded channel whose state was lost before we recorded which RBF attempt confirmed. Its funding
+   * output must be searched for on chain.
+   */
   readonly seeksFunding?: true;
   readonly fundingSatoshis: Sat;
   readonly openingFeeratePerKw: number;
@@ -159,22 +171,29 @@ export interface ChannelData extends SpliceData {
   readonly remote: SideParameters | undefined;
   readonly minimumDepth: number;
   readonly funding: Funding | undefined;
-  /** Only the opener has the first funding transaction. It broadcasts it again after a restart, until it confirms. */
+  /**
+   * The original funding transaction, which only the opener stores. It is rebroadcast after each restart until it
+   * confirms.
+   */
   readonly fundingTransaction: Uint8Array | undefined;
   readonly confirmation: Confirmation | undefined;
   /** Our channel_ready was sent, or will be when the peer is connected. */
   readonly localReady: boolean;
   readonly shortChannelId: bigint | undefined;
-  /** Our channel_ready gives the peer this alias. A channel of an earlier version has none until it is given one. */
+  /**
+   * The alias that we send in channel_ready. A channel stored by an older version has none until the `giveAlias` event.
+   */
   readonly localAlias?: bigint;
-  /** The peer gave this alias last. */
+  /** The latest alias that the peer sent. */
   readonly remoteAlias: bigint | undefined;
-  /** The balances do not include changes by live HTLCs. An HTLC's amount moves here when its removal is irrevocable. */
+  /**
+   * The balances ignore pending HTLCs. A fulfilled HTLC changes them only once its removal is irrevocably committed.
+   */
   readonly toLocalMsat: Msat;
   readonly toRemoteMsat: Msat;
   readonly feeratePerKw: number;
   readonly feeUpdates: readonly FeeUpdate[];
-  /** This node's own estimate bounds the commitments' fees. Absent while it is too low to matter. */
+  /** Our own fee estimate, which limits the commitment feerate. Absent while it is too low to affect any limit. */
   readonly feeEstimatePerKw?: number | undefined;
   /** The peer refused our latest update_fee, which had proposed this feerate. */
   readonly refusedFeeratePerKw?: number;
@@ -183,11 +202,11 @@ export interface ChannelData extends SpliceData {
    * broadcast the first version.
    */
   readonly replacedCommitments?: readonly ReplacedCommitment[];
-  /** These removals wait for the end of a quiescence. The field is absent without them. */
+  /** HTLC removals that are deferred until quiescence ends. Absent if there are none. */
   readonly heldRemovals?: readonly HeldRemoval[] | undefined;
   readonly nextLocalHtlcId: bigint;
   readonly nextRemoteHtlcId: bigint;
-  /** The first is the number of our latest valid commitment, the second of the latest that we signed for the peer. */
+  /** The numbers of our latest valid commitment and of the latest commitment that we signed for the peer. */
   readonly localCommitmentNumber: number;
   readonly remoteCommitmentNumber: number;
   /** The peer has revoked this many commitments. It is also the number of the next one that it will revoke. */
@@ -198,9 +217,9 @@ export interface ChannelData extends SpliceData {
   readonly remoteSecrets: SecretStore;
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly remoteAnnouncement: AnnouncementSignatures | undefined;
-  /** Our announcement_signatures went out on the present connection. */
+  /** We have sent announcement_signatures on the current connection. */
   readonly saidAnnouncement: boolean;
-  /** The script is chosen when the channel is made. A close may name another one until shutdown is sent. */
+  /** Chosen when the channel is created. A close command may replace it until we send shutdown. */
   readonly localShutdownScript: Uint8Array;
   readonly remoteShutdownScript: Uint8Array | undefined;
   readonly closing: ClosingNegotiation;
@@ -208,13 +227,16 @@ export interface ChannelData extends SpliceData {
   readonly agreedClosing: AgreedClosing | undefined;
   /** Absent unless the channel began to close by `option_simple_close`. */
   readonly simpleClose?: SimpleClose | undefined;
-  /** The first of these spends the row's funding, and each other one an output of the one before. Absent if none. */
+  /**
+   * The chain of unknown splices found after data loss. The first spends `funding`, and each later one spends an output
+   * of its predecessor. Absent if there are none.
+   */
   readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
-  /** The commitment stays here after a reorg removed it, since it may come back. */
+  /** The commitment that closed the channel. It is kept after a reorg removes it, since it may confirm again. */
   readonly ending: EndingCommitment | undefined;
   /**
-   * This node watches these outputs of the commitment that ended the channel, and of the transactions that spend them.
+   * The outputs that we watch on chain: those of the commitment that closed the channel, and of its HTLC transactions.
    */
   readonly outputs: readonly OutputRow[];
   readonly failure: ChannelFailure | undefined;
@@ -225,36 +247,38 @@ export interface AgreedClosing {
   readonly remoteSignature: Uint8Array;
 }
 
-/** Both sides signed this closing transaction. Our own signature follows from it. */
+/** A closing transaction that both sides have signed. Our signature is not stored, since it can be recreated. */
 export interface SignedClose {
   readonly terms: CloseTerms;
   readonly variant: ClosingVariant;
   readonly remoteSignature: Uint8Array;
 }
 
-/** A close has come this far (BOLT 2, "Closing Negotiation: closing_complete and closing_sig"). */
+/**
+ * The progress of a close with `option_simple_close` (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
+ */
 export interface SimpleClose {
   /** This node pays for a closing transaction of its own, at the feerate of `ChannelData.closing`. */
   readonly pays?: true | undefined;
   /** The peer's closing_sig must repeat these terms of our closing_complete. */
   readonly proposal?: CloseTerms | undefined;
-  /** The oldest close comes first. Any of them may confirm. */
+  /** The fully signed closing transactions, oldest first. Any of them may confirm. */
   readonly signed?: readonly SignedClose[] | undefined;
-  /** The peer named these scripts before its present one. A transaction that we signed may pay to them. */
+  /** The peer's earlier shutdown scripts. A transaction that we signed may pay to one of them. */
   readonly formerScripts?: readonly Uint8Array[] | undefined;
-  /** On the present connection the peer got a signature that it had got before. */
+  /** We have already repeated a closing_sig on the current connection. */
   readonly hasRepeated?: true | undefined;
 }
 
 /**
- * The two sides named these fees on the present connection, and the opener goes by this feerate (BOLT 2, "Legacy
+ * Our target closing feerate, and the last fee that each side proposed on the current connection (BOLT 2, "Legacy
  * Closing Negotiation: closing_signed").
  */
 export interface ClosingNegotiation {
   readonly feeratePerKw: number;
-  /** The owner named the feerate, so estimates do not change it. */
+  /** The user chose the feerate, so fee estimates do not change it. */
   readonly isChosen?: boolean;
-  /** The peer answered our fee at this feerate with a warning. It is not proposed again. */
+  /** A feerate whose fee the peer rejected with a warning. We do not propose it again. */
   readonly refusedFeeratePerKw?: number;
   readonly localFeeSatoshis: Sat | undefined;
   readonly remoteFeeSatoshis: Sat | undefined;

@@ -45,9 +45,9 @@ export type ChannelEffect =
     }
   /** The peer signed the splice. The signer adds our signatures. */
   | { readonly type: 'broadcastSplice'; readonly signing: SpliceSigning }
-  /** An attempt to splice has ended before this node signed its transaction. */
+  /** A splice attempt was aborted before we signed its transaction. */
   | { readonly type: 'spliceFailed'; readonly reason: string }
-  /** The transaction is complete, whoever made it. */
+  /** Broadcasts a fully signed transaction, which may be ours or the peer's. */
   | { readonly type: 'broadcastTransaction'; readonly transaction: Uint8Array }
   | { readonly type: 'announceChannel'; readonly shortChannelId: bigint; readonly remote: AnnouncementSignatures }
   | HtlcNotice
@@ -58,10 +58,13 @@ export interface FeeRange {
   readonly maxFeeSatoshis: Sat;
 }
 
-/** This failure goes upstream for an HTLC that came to nothing (BOLT 4, "Failure Messages"). */
+/**
+ * The failure to send upstream for an HTLC that was removed without a response from the peer (BOLT 4, "Failure
+ * Messages").
+ */
 export type ReturnCode = 'temporary_channel_failure' | 'permanent_channel_failure';
 
-/** A channel sends these notices to the actors that forward, pay and get paid. */
+/** The notices that a channel sends to the forwarding, payment and invoice actors. */
 export type HtlcNotice =
   /** A received HTLC is irrevocably committed. It may now be forwarded, fulfilled or failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcDetails }
@@ -70,8 +73,8 @@ export type HtlcNotice =
   /** The channel cannot offer an HTLC for the request `reference`, and sent nothing. */
   | { readonly type: 'htlcRefused'; readonly reference: string; readonly code: string; readonly reason: string }
   /**
-   * The peer gave the preimage of an HTLC that we offered. The notice is sent at once, since nothing can take the
-   * preimage back.
+   * The peer revealed the preimage of an HTLC that we offered. This is reported immediately, since the preimage is
+   * usable before the removal is committed.
    */
   | {
       readonly type: 'htlcFulfilled';
@@ -86,12 +89,16 @@ export type HtlcNotice =
       readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>;
     }
   /**
-   * An HTLC that we offered came to nothing without an answer of the peer. The code goes upstream. It is temporary for
-   * an HTLC that was withdrawn before we signed it (BOLT 2, "Message Retransmission"). It is permanent for one that
-   * timed out on chain, or had no output there, once that is buried (BOLT 5, "HTLC Output Handling").
+   * An HTLC that we offered was removed without a response from the peer, and `code` is the failure to send upstream.
+   * The failure is temporary if the HTLC was withdrawn before we signed it (BOLT 2, "Message Retransmission"). It is
+   * permanent if the HTLC timed out on chain or had no output there, and is then reported only after enough
+   * confirmations (BOLT 5, "HTLC Output Handling").
    */
   | { readonly type: 'htlcReturned'; readonly htlc: HtlcDetails; readonly code: ReturnCode }
-  /** A received HTLC is gone for good: neither commitment has it, or its end on chain is buried. */
+  /**
+   * A received HTLC is final: it was removed from both commitments, or its on-chain resolution has enough
+   * confirmations.
+   */
   | { readonly type: 'htlcEnded'; readonly htlc: HtlcDetails; readonly removal: HtlcRemoval };
 
 /** A channel sends these notices to the node. */

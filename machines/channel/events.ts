@@ -7,7 +7,8 @@ import type { ChannelFeature } from './features.ts';
 import type { OwnPart, SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
 
 /**
- * These events come to a channel from outside. Its journal holds them and no others, since the rest follows from them.
+ * The events that a channel receives from outside. The journal records only these, since a replay derives all others
+ * from them.
  */
 export type ExternalChannelEvent =
   | { readonly type: 'message'; readonly message: Message }
@@ -16,29 +17,29 @@ export type ExternalChannelEvent =
   | { readonly type: 'disconnected' }
   /** The node restarted and rebuilt the channel from disk. */
   | { readonly type: 'restored' }
-  /** The peer is connected and has owed this message for a minute or longer. */
+  /** The peer is connected, and we have waited at least a minute for this message. */
   | { readonly type: 'answerOverdue'; readonly message: PromptAnswer }
-  /** The peer did not go on with the opening in time. */
+  /** The peer did not continue the channel establishment in time. */
   | { readonly type: 'openingTimedOut' }
   /**
-   * The accepter forgets a channel whose funding did not confirm within 2016 blocks (BOLT 2, "The channel_ready
-   * Message").
+   * The accepter forgets a channel whose funding transaction did not confirm within 2016 blocks (BOLT 2, "The
+   * channel_ready Message").
    */
   | { readonly type: 'fundingTimedOut' }
-  /** Neither a block nor the mempool holds the funding of a zero-conf channel. */
+  /** The funding transaction of a zero-conf channel is neither confirmed nor in the mempool. */
   | { readonly type: 'fundingMissing' }
-  /** The mempool holds the funding of a zero-conf channel. */
+  /** The funding transaction of a zero-conf channel is in the mempool. */
   | { readonly type: 'fundingSeen' }
-  /** Another transaction has spent the coins of our funding, too deep in the chain for any reorg. */
+  /** A double spend of our funding inputs has enough confirmations to be safe from reorgs. */
   | { readonly type: 'fundingDoubleSpent' }
-  /** A channel that was opened without an alias gets this one. */
+  /** Assigns an SCID alias to a channel that was opened without one. */
   | { readonly type: 'giveAlias'; readonly alias: bigint }
-  /** The peer opens another channel, but already has as many unfunded ones as this node allows. */
+  /** The peer wants to open another channel, but has reached our limit on pending channels. */
   | { readonly type: 'placeNeeded' }
   | OpenCommand
   /** This is the first event of a channel whose data came from a backup. Its state is lost. */
   | { readonly type: 'recover' }
-  /** A tower of the node's owner knows a later state of the channel than the disk does. */
+  /** One of our own watchtowers knows a later channel state than our database does. */
   | { readonly type: 'outdated' }
   | {
       readonly type: 'fundingReady';
@@ -47,11 +48,11 @@ export type ExternalChannelEvent =
       readonly outputIndex: number;
     }
   /**
-   * No transaction will fund this channel: the wallet lacks coins, another channel of the same batch came to nothing,
-   * or the node refuses a dual funding or has seen its coins spent otherwise.
+   * The channel will not be funded: the wallet has too few funds, another channel of the same batch failed, or the node
+   * rejected a dual funding or saw its inputs double-spent.
    */
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
-  /** A block holds this one of the transactions that may open a dual-funded channel. Its `fundingDepth` follows. */
+  /** This RBF attempt of a dual-funded channel has confirmed. A `fundingDepth` event follows. */
   | { readonly type: 'attemptConfirmed'; readonly txid: Txid }
   | FundingFound
   | FundingDepth
@@ -60,57 +61,57 @@ export type ExternalChannelEvent =
   | OutputRuledOut
   | BlockConnected
   | { readonly type: 'blockDisconnected'; readonly height: number }
-  /** A transaction in the mempool takes an HTLC that we offered, and shows this preimage. */
+  /** A transaction in the mempool claims an HTLC that we offered, and reveals this preimage. */
   | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array }
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }
-  /** This is the node's own estimate, by which it bounds the fees of commitments. */
+  /** Our own fee estimate, which limits the commitment feerate. */
   | { readonly type: 'feeEstimate'; readonly feeratePerKw: number }
   /** The user wants the channel quiescent (BOLT 2, "Channel Quiescence"). */
   | { readonly type: 'quiesce' }
-  /** The channel has been paused for a minute. */
+  /** Quiescence has lasted for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
   | SpliceCommand
   /**
-   * The node has compared the peer's splice with its settings and with the chain, and has found nothing against it. It
-   * approves the terms of a dual funding together with the `part` that it contributes.
+   * The node has checked the peer's splice or dual funding against its settings and the chain, and accepts it. For a
+   * dual funding, `part` is our contribution.
    */
   | ({ readonly type: 'spliceApproved'; readonly part?: OwnPart | undefined } & SpliceCheck)
-  /** The node gives up the attempt to splice, if it has not signed the transaction yet. */
+  /** Aborts the splice attempt, unless we have already signed its transaction. */
   | { readonly type: 'abortSplice'; readonly reason: string }
-  /** The wallet has freed the coins of our splice, since the peer has not signed for too long. */
+  /** The wallet has released the UTXOs of our splice, because the peer took too long to sign. */
   | { readonly type: 'spliceCoinsFreed' }
-  /** The peer's signatures have come after all, and the wallet has reserved these coins again. */
+  /** The peer's signatures arrived late, and the wallet has reserved the splice's UTXOs again. */
   | { readonly type: 'spliceCoinsReserved' }
   | SpliceDepth
   | RivalDepth
   | CloseCommand
-  /** A mutual close that the peer begins is to pay us to this script. */
+  /** Sets our shutdown script for a mutual close that the peer initiates. */
   | { readonly type: 'closeTo'; readonly script: Uint8Array }
-  /** This is today's estimate for the mutual close of a channel that we opened. */
+  /** The current fee estimate for the mutual close of a channel that we opened. */
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }
-  /** The user closes the channel without the peer. */
+  /** The user force closes the channel. */
   | { readonly type: 'forceClose' }
-  /** No event is left in the turn. Whatever is ready to be signed is signed now, once for all updates. */
+  /** The turn has no more events. All pending updates are now signed with a single commitment_signed. */
   | { readonly type: 'turnEnded' };
 
-/** The user wants a mutual close, or another fee for the one that is being negotiated. */
+/** The user requests a mutual close, or a new feerate for a close that is being negotiated. */
 export interface CloseCommand {
   readonly type: 'close';
-  /** Undefined for the script that was chosen when the channel was made. */
+  /** If undefined, the script chosen at the channel's creation is used. */
   readonly scriptpubkey: Uint8Array | undefined;
   readonly feeratePerKw: number;
-  /** The user named the feerate. Otherwise it is an estimate. */
+  /** True if the user chose the feerate, and false if it is an estimate. */
   readonly isChosen?: boolean;
 }
 
-/** The user wants a splice, or a replacement of the pending one (BOLT 2, "Channel Splicing"). */
+/** The user requests a splice, or an RBF attempt for the pending splice (BOLT 2, "Channel Splicing"). */
 export interface SpliceCommand extends SpliceRequest {
   readonly type: 'splice';
 }
 
-/** A pending splice has this place in the chain. The depth is 0 after a reorg removed it. */
+/** Reports the confirmations and position of a pending splice. The depth is 0 after a reorg removed it. */
 export interface SpliceDepth {
   readonly type: 'spliceDepth';
   readonly txid: Txid;
@@ -119,7 +120,10 @@ export interface SpliceDepth {
   readonly transactionIndex: number;
 }
 
-/** The block of this height spends a coin of the splice `txid` otherwise. The depth is 0 after a reorg removed it. */
+/**
+ * Reports a confirmed double spend of an input of the splice `txid`. The depth is 0 after a reorg removed the double
+ * spend.
+ */
 export interface RivalDepth extends Pick<SpliceDepth, 'txid' | 'depth' | 'blockHeight'> {
   readonly type: 'rivalDepth';
 }
@@ -129,7 +133,7 @@ export interface OpenCommand {
   readonly pushMsat: Msat;
 }
 
-/** The funding output has this place in the chain. The depth is 0 after a reorg removed it. */
+/** Reports the confirmations and position of the funding transaction. The depth is 0 after a reorg removed it. */
 export interface FundingDepth {
   readonly type: 'fundingDepth';
   readonly depth: number;
@@ -139,7 +143,10 @@ export interface FundingDepth {
   readonly script: Uint8Array;
 }
 
-/** A block holds this output with the funding script of a dual-funded channel, whose row may lack the right attempt. */
+/**
+ * Reports a confirmed output that pays to the funding script of a dual-funded channel. It may belong to an RBF attempt
+ * that we have lost.
+ */
 export interface FundingFound extends Omit<FundingDepth, 'type' | 'depth'> {
   readonly type: 'fundingFound';
   readonly funding: Funding;
@@ -149,36 +156,35 @@ export interface FundingSpent {
   readonly type: 'fundingSpent';
   readonly transaction: Uint8Array;
   readonly blockHeight: number;
-  /** The depth is 1 when a block holds the transaction, and 0 after a reorg removed that block. */
+  /** The depth is 1 when the transaction confirms, and 0 after a reorg removed it. */
   readonly depth: number;
-  /** These HTLCs are over. The transaction may contain them if it is a commitment that the peer revoked. */
+  /**
+   * HTLCs that are already resolved, but may have outputs in the transaction if it is a revoked commitment of the peer.
+   */
   readonly pastHtlcs?: readonly OutputHtlc[];
 }
 
-/** A block holds a splice that the node does not know. The depth is 1, or 0 after a reorg removed that block. */
+/** An unknown splice has confirmed. The depth is 1, or 0 after a reorg removed it. */
 export interface SpliceFound extends FoundSplice {
   readonly type: 'spliceFound';
   readonly depth: number;
 }
 
-/** This output of such a splice was spent without our funding key, so it is not the channel's funding. */
+/** This output of an unknown splice was spent without our funding key, so it is not the channel's funding output. */
 export interface OutputRuledOut extends Funding {
   readonly type: 'outputRuledOut';
 }
 
-/** A channel gets this event while it has HTLCs or ends on chain. */
+/** A channel receives this event only while it has HTLCs or is being resolved on chain. */
 export interface BlockConnected {
   readonly type: 'blockConnected';
   readonly height: number;
-  /**
-   * The block has these transactions that spend what the channel watches, or that spend an output of an earlier one
-   * among them. They are in the block's order.
-   */
+  /** The transactions that spend a watched output, and their descendants in the same block, in block order. */
   readonly transactions: readonly Uint8Array[];
   /**
-   * The node was away, and catches up with the chain before it connects to its peers. It acts on no deadline yet: a
-   * peer must first have the chance to show that our state is old, since an old commitment must not be broadcast (BOLT
-   * 2, "Message Retransmission").
+   * Set while the node catches up with the chain after being offline, before it connects to peers. HTLC deadlines are
+   * not enforced yet: the peer must first get the chance to prove that our state is stale, so that we do not broadcast
+   * a revoked commitment (BOLT 2, "Message Retransmission").
    */
   readonly wasMissed?: true;
 }
@@ -203,23 +209,26 @@ export type InternalChannelEvent =
   | { readonly type: 'dropConnection' }
   | { readonly type: 'fail'; readonly failure: ChannelFailure }
   | { readonly type: 'fallBehind'; readonly failure: ChannelFailure }
-  /** Everything that the peer missed was sent again. Other messages at the start of a connection may follow. */
+  /** All retransmissions are done, so new messages may follow. */
   | { readonly type: 'reestablished' }
   /** A splice is signed or aborted, which ends the quiescence. */
   | { readonly type: 'resumed' }
-  /** A channel that is ending has another funding now, since a block holds its splice or a reorg has removed it. */
+  /**
+   * The funding output of a closing channel has changed, for example because a splice confirmed or was removed by a
+   * reorg.
+   */
   | { readonly type: 'fundingChanged' }
-  /** Both sides have named their terms for a dual-funded channel. */
+  /** open_channel2 or accept_channel2 has supplied the peer's parameters for a dual-funded channel. */
   | { readonly type: 'termsAgreed' }
-  /** The first funding of a dual-funded channel is given up before this node has signed it. */
+  /** The first funding attempt of a dual-funded channel was aborted before we signed it. */
   | { readonly type: 'openingAborted' }
   | { readonly type: 'revocationSent' };
 
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;
 
 /**
- * A peer owes these messages at once, and only the peer can hold them up. `closing_signed` is not among them, since a
- * peer's owner may take time over the fee. Without the peer's `closing_complete`, the opener pays for the close itself.
+ * The messages that we expect the peer to send promptly. `closing_signed` is not included, since the peer's operator
+ * may need time to decide on the fee. If `closing_complete` is overdue, we pay for the close ourselves as the opener.
  */
 export const promptAnswers = [
   'channel_reestablish',

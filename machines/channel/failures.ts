@@ -1,4 +1,4 @@
-/** Says why a channel fails, and tells the peer with an `error` or a `warning`. */
+/** Builds the reasons for channel failures, and the `error` and `warning` messages that report them to the peer. */
 import { fromString } from 'uint8arrays';
 import { printableText } from '../../protocols/wire/text.ts';
 import { channelIdOf, type ChannelContext, type Step } from './context.ts';
@@ -9,18 +9,19 @@ import type { ChannelEvent } from './events.ts';
 import { isOpeningTogether } from './splice/attempts.ts';
 import type { ChannelViolation } from './violation.ts';
 
-/** A channel that its owner closes by force has this failure code. */
+/** The failure code of a channel that the user force closed. */
 export const FORCED = 'force_close';
 
-/** A channel that made room for another one has this failure code. */
+/** The failure code of a pending channel that was dropped to free its slot for a new one. */
 const PLACE_NEEDED = 'place_needed';
 
-/** A dual-funded channel that ended before this node signed its funding has this failure code. */
+/** The failure code of a dual-funded channel that was aborted before we signed its funding transaction. */
 export const ABORTED = 'opening_aborted';
 
 /**
- * Tells whether nothing of an abandoned channel is to be remembered. The journal of a dual funding holds whole
- * transactions of the peer, which can void any number of such openings with one coin.
+ * Returns whether an abandoned channel is deleted entirely. This protects our disk: the journal of a dual-funded
+ * channel contains the peer's `prevtx` transactions, and the peer can cancel any number of such channels by
+ * double-spending one UTXO.
  */
 export const isForgotten = (data: ChannelData): boolean =>
   data.failure?.code === PLACE_NEEDED ||

@@ -17,14 +17,14 @@ export const channelFeatures = [
 export type ChannelFeature = (typeof channelFeatures)[number];
 
 /**
- * Attribution data and path keys count from any peer that sends them, whatever its `init` said (BOLT 4, "Intermediate
- * nodes", and BOLT 2, "Adding an HTLC: update_add_htlc").
+ * Features that only our own `init` has to offer. We accept attribution data and path keys from any peer that sends
+ * them (BOLT 4, "Intermediate nodes", and BOLT 2, "Adding an HTLC: update_add_htlc").
  */
 const ONE_SIDED: readonly ChannelFeature[] = ['option_attribution_data', 'option_route_blinding'];
 
 /**
- * Returns the features of a channel that two `init` messages negotiate. Returns undefined if there is none, so that the
- * field is left out of rows and entries, as in those from before it existed.
+ * Returns the channel features that two `init` messages negotiate. Returns undefined rather than an empty list, so that
+ * stored channels and journal entries omit the field, as older ones do.
  */
 export function negotiatedFeatures(ours: Uint8Array, theirs: Uint8Array): readonly ChannelFeature[] | undefined {
   const features = channelFeatures.filter((name) =>
@@ -33,6 +33,6 @@ export function negotiatedFeatures(ours: Uint8Array, theirs: Uint8Array): readon
   return features.length === 0 ? undefined : features;
 }
 
-/** Tells whether the feature is negotiated on the present connection, or was on the last one while there is none. */
+/** Returns whether the feature was negotiated on the current or most recent connection. */
 export const hasNegotiated = ({ features }: Pick<ChannelData, 'features'>, name: ChannelFeature): boolean =>
   features?.includes(name) === true;

@@ -1,7 +1,7 @@
 /**
- * Checks after each event of a running node that the chart has kept the invariants of `channel.machine.ts`. No peer can
- * make one of these checks fail, so a failure shows a fault in this program. Each check compares the state with the one
- * before the event: a channel whose stored state is wrong already must still be able to close.
+ * Checks the invariants listed in `channel.machine.ts` after each event in a running node. No peer can make a check
+ * fail, so a failure means a bug in Runnel. The checks detect only violations that the event introduced, because a
+ * channel whose stored state is already wrong must still be able to close.
  */
 import { toMsat, type Msat } from '../../protocols/units.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -9,7 +9,10 @@ import type { ChannelData } from './data.ts';
 import type { ChannelEffect } from './effects.ts';
 import { hasForceClosed } from './lifecycle.ts';
 
-/** The checks need this of the state before the event. The table of HTLCs itself changes in place. */
+/**
+ * The values that the checks need from before the event. `settledMsat` is copied because the HTLC table is mutated in
+ * place.
+ */
 export interface StateBefore {
   readonly data: ChannelData;
   readonly settledMsat: Msat;
@@ -29,7 +32,7 @@ export function brokenInvariant(
   const broken = valueViolation(before, after) ?? numberViolation(before.data, after.data);
   if (broken !== undefined) return broken;
   for (const { effect } of effects) {
-    // An HTLC that the chain has given back keeps its row, so `forwardViolation` checks that case.
+    // An HTLC that timed out on chain stays in the table, so `forwardViolation` checks that case instead.
     const isGone =
       effect.type === 'htlcFailed' || (effect.type === 'htlcReturned' && effect.code === 'temporary_channel_failure');
     if (isGone && after.htlcs.get('offered', effect.htlc.id) !== undefined)
@@ -67,7 +70,8 @@ function numberViolation(before: ChannelData, after: ChannelData): string | unde
     if (after[name] < before[name]) return `${name} fell from ${before[name]} to ${after[name]}`;
   const { localCommitmentNumber: number } = before;
   if (after.localCommitmentNumber === number) return undefined;
-  // The signer reveals the secret of each commitment below this number, so its own guard is only as good as the number.
+  // The signer reveals the secret of any commitment below this number, so the number must never advance without new
+  // signatures.
   if (after.localCommitmentNumber > number + 1 || after.localSignatures === before.localSignatures)
     return `our commitment ${number} was revoked without the peer's signatures for its replacement`;
   return hasForceClosed(before) ? `our commitment ${number} was revoked after its broadcast` : undefined;

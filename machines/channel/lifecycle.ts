@@ -1,4 +1,7 @@
-/** Reads from a channel's state where it stands in its life. Stored channels and moments of a journal need that too. */
+/**
+ * Classifies a channel's lifecycle state. The functions take plain data, so they also work on stored channels and
+ * replayed journals.
+ */
 import type { ChannelSnapshot, ChannelStateValue } from './channel.ts';
 import type { ChannelData } from './data.ts';
 import { formatRulesOf } from './opening/channel-type.ts';
@@ -17,7 +20,10 @@ export type Lifecycle =
 export const lifecycleOf = ({ lifecycle }: Pick<ChannelStateValue, 'lifecycle'>): Lifecycle =>
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
 
-/** Each state lists its groups, so the compiler asks where a new state belongs. The functions below define the groups. */
+/**
+ * The groups of each lifecycle state. Listing them by state makes the compiler demand an entry for each new state. The
+ * predicates below explain the groups.
+ */
 const GROUPS = {
   opening: ['pendingOpen', 'beforeClose'],
   confirming: ['pendingOpen', 'beforeClose', 'open', 'forceable', 'commitments'],
@@ -38,39 +44,39 @@ function group(name: (typeof GROUPS)[Lifecycle][number]): (state: Lifecycle) => 
   return (state) => states.has(state);
 }
 
-/** The channel is in use, or on its way there. Every other state is in `isEnding` or in `hasEnded`. */
+/** The channel is opening or open. Every other state satisfies `isEnding` or `hasEnded`. */
 export const isBeforeClose = group('beforeClose');
-/** The channel is being closed or must be closed, by whatever means, and that is not final yet. */
+/** The channel is closing or must be closed, cooperatively or by force, and is not fully resolved yet. */
 export const isEnding = group('ending');
-/** Nothing more happens to the channel. */
+/** The channel is fully closed or abandoned. */
 export const hasEnded = group('ended');
-/** The channel is on its way to its first use. */
+/** The channel is being opened and is not usable yet. */
 export const isPendingOpen = group('pendingOpen');
-/** The funding is signed, and no close has begun. The funding may still wait for its confirmations. */
+/** The first commitment is signed, and no close has begun. The funding transaction may still be unconfirmed. */
 export const isOpen = group('open');
-/** HTLCs can still be removed by messages. The chart's guard of this name has the same states. */
+/** HTLCs can still be fulfilled or failed off chain. The chart's guard of the same name covers the same states. */
 export const takesUpdates = group('updates');
 /** A cooperative close has begun, and its transaction is not signed yet. */
 export const isClosingCooperatively = group('cooperative');
-/** The channel can still be ended by our commitment, and also by a cooperative close. */
+/** The channel can still be closed either by force or cooperatively. */
 export const isForceable = group('forceable');
-/** A transaction that ends the channel waits for a block, or its outputs wait to be resolved. */
+/** The transaction that closes the channel is unconfirmed, or its outputs are not resolved yet. */
 export const isEndingOnChain = group('onChain');
-/** The funding is spent, or both sides have signed a cooperative close that spends it. */
+/** The funding output is spent, or both sides have signed a cooperative close that spends it. */
 export const hasClosingTransaction = group('closingTransaction');
-/** The peer has a signed commitment, and the channel has not ended. */
+/** The peer has a signed commitment, and the channel is not fully closed. */
 export const hasCommitments = group('commitments');
 
 /**
- * Tells whether this node counts on the funding: a block holds it and a commitment can spend it, or the channel is
- * zero-conf and nothing speaks against it.
+ * Returns whether we can rely on the funding output. Either it is confirmed and spendable, or the channel is zero-conf
+ * and its funding transaction has not gone missing.
  */
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
 
 /**
- * Tells whether a reorg has confirmed a funding on which this node has no valid commitment, and the peer has not closed
- * the channel yet.
+ * Returns whether a reorg has confirmed an RBF attempt for which this node has no valid commitment, and the peer has
+ * not closed the channel yet.
  */
 export const dependsOnPeer = ({ otherOpenings, localSignatures, fundingSpend }: ChannelData): boolean =>
   otherOpenings !== undefined && localSignatures === undefined && fundingSpend === undefined;
@@ -82,11 +88,12 @@ export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =
   typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
 
 /**
- * Tells whether our commitment waits for a block. It also waits where a reorg took out the peer's commitment, which may
- * not come back before the deadlines of its HTLCs. A revoked one without a fee does not come back by itself at all.
+ * Returns whether we are trying to get our commitment confirmed. This includes the case where a reorg removed the
+ * peer's commitment, which might not confirm again before its HTLCs expire. A revoked zero-fee commitment never
+ * confirms again by itself.
  *
- * This is false until the funding transaction is confirmed. That may not exist, so a commitment that spends it is worth
- * no fee.
+ * The result is false while the funding transaction is unconfirmed. That transaction might not exist, so fee-bumping
+ * the commitment would be pointless.
  */
 export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
   const ending = closingStateOf(value);
@@ -102,18 +109,18 @@ export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' |
 /** A channel that fails with one of these codes broadcasts no commitment. */
 const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);
 
-/** Tells whether the channel has failed so that this node broadcast its commitment. Another may have confirmed. */
+/** Returns whether we broadcast our commitment when the channel failed. A different commitment may have confirmed. */
 export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boolean =>
   failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
 
 /**
- * The chart takes any old commitment in a block for the peer's. If none of its outputs but an anchor is there for this
- * node to take, it is one that this node had revoked itself.
+ * Returns whether the confirmed commitment is a revoked one of our own. The chart assumes that every revoked commitment
+ * is the peer's, so we recognize ours by finding nothing to claim except an anchor.
  */
 export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
   ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');
 
-/** Tells whether this node decided to force close, and a block holds a valid commitment of the peer in place of ours. */
+/** Returns whether we decided to force close, but an unrevoked commitment of the peer confirmed instead of ours. */
 export const hasLostRace = (data: ChannelData): boolean =>
   hasForceClosed(data) &&
   data.failure?.by === 'local' &&

@@ -8,19 +8,18 @@ import type { Depths } from '../onchain/output.ts';
  */
 export interface ChannelPolicy extends Depths {
   /**
-   * The BOLTs leave some choices to a node, and each edition of the rules decides them in its own way. A journal
-   * carries the policy under which it was written, so that a replay decides as the node did then. A journal without
-   * this field is of the first edition.
+   * The version of Runnel's rules for the choices that the BOLTs leave open. A journal records the policy under which
+   * it was written, so that a replay makes the same decisions. A missing value means edition 1.
    */
   readonly edition?: number;
   readonly dustLimitSatoshis: Sat;
   readonly htlcMinimumMsat: Msat;
-  /** The peer may have this much in flight to us, in millionths of the capacity. */
+  /** The maximum that the peer may have in flight to us, in millionths of the capacity. */
   readonly maxHtlcValueInFlightPpm: bigint;
-  /** The peer must keep this much, in millionths of the capacity. */
+  /** The reserve that the peer must keep, in millionths of the capacity. */
   readonly reservePpm: bigint;
   readonly maxAcceptedHtlcs: number;
-  /** The peer's own outputs must have this delay, in blocks. */
+  /** The `to_self_delay` that we impose on the peer, in blocks. */
   readonly toSelfDelay: number;
   readonly minimumDepth: number;
   /** The following values limit what a peer may ask of us. */
@@ -30,19 +29,22 @@ export interface ChannelPolicy extends Depths {
   readonly minFundingSatoshis: Sat;
   readonly maxFundingSatoshis: Sat;
   readonly minFeeratePerKw: number;
-  /** No estimate lifts the feerate of a commitment above this (see fee-exposure.ts). */
+  /** The hard limit on the commitment feerate, however high our fee estimate is (see fee-exposure.ts). */
   readonly maxFeeratePerKw: number;
   readonly maxDustHtlcExposureMsat: Msat;
 }
 
-/** Channels live under this edition of the rules, and new journal entries are written under it. */
+/** The rule edition that running channels use, and that new journal entries record. */
 const CURRENT_EDITION = 5;
 
 /**
  * A channel of this size or more is large, and needs option_support_large_channel (BOLT 2, "The open_channel Message").
  */
 export const LARGE_CHANNEL_SATOSHIS: Sat = 2n ** 24n;
-/** A reorg that undoes a large channel gains more, so such a channel waits for more blocks. lnd asks for the same. */
+/**
+ * A large channel waits for more confirmations, since an attacker gains more by undoing it in a reorg. lnd requires the
+ * same number.
+ */
 const LARGE_CHANNEL_DEPTH = 6;
 
 export const defaultPolicy: ChannelPolicy = {
@@ -66,11 +68,13 @@ export const defaultPolicy: ChannelPolicy = {
   irrevocableDepth: 100,
 };
 
-/** Tells whether a replay must decide by rules that are older than this edition. */
+/**
+ * Returns whether the policy's rule edition is older than `later`, which happens only when an old journal is replayed.
+ */
 export const isBeforeEdition = (later: number, { edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean =>
   edition < later;
 
-/** Tells whether a replay must decide by the first edition of the rules. */
+/** Returns whether the policy has rule edition 1, which happens only when an old journal is replayed. */
 export const isFirstEdition = ({ edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean => edition === 1;
 
 /**

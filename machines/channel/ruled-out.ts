@@ -1,4 +1,4 @@
-/** Finds the transitions that a channel's data forbid for its next event, by asking the chart's own guards. */
+/** Evaluates the chart's guards to find the transitions that cannot happen next, given a channel's data. */
 import { and, not, or, type AnyMachineSnapshot } from 'xstate';
 import { evaluateGuard } from 'xstate/guards';
 import type { Transition } from '../stepping/configuration.ts';
@@ -9,7 +9,9 @@ import { mayFindFunding } from './dual-funding/found-fundings.ts';
 import { possibleOpenings } from './dual-funding/other-openings.ts';
 import { isOpeningTogether } from './splice/attempts.ts';
 
-/** XState's combinators are functions with their operands. Each kind has a `check` of its own. */
+/**
+ * The shape of XState's `and`, `or` and `not` guards. `check` identifies the combinator, and `guards` are its operands.
+ */
 interface Combined {
   readonly check?: unknown;
   readonly guards?: readonly unknown[];
@@ -17,14 +19,20 @@ interface Combined {
 
 const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
 
-/** A transition without an event waits until an event has changed the data. No event changes these guards on its way. */
+/**
+ * Guards whose result the next event does not change. Only these can rule out an eventless transition, which is
+ * evaluated after that event.
+ */
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
 const hasSplice = ({ splices = [] }: ChannelData): boolean => splices.length > 0;
 const hasPossibleOpening = (data: ChannelData): boolean => possibleOpenings(data).length > 0;
 const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlockedSplice !== undefined;
 
-/** These events only come, and these guards only hold, with such data, whatever the event's fields are. */
+/**
+ * Preconditions on the channel data. If one is false, its event cannot occur or its guard cannot pass, whatever fields
+ * the event has.
+ */
 const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   open: ({ isOpener }) => isOpener,
   open_channel: (data) => !data.isOpener && !isOpeningTogether(data),
@@ -76,13 +84,16 @@ function conditionsOf(guard: unknown): readonly unknown[] {
   return check === AND ? guards : [guard];
 }
 
-/** Returns undefined if the answer depends on the event's fields, or on what an event has to change first. */
+/**
+ * Evaluates a guard. Returns undefined if the result depends on the next event's fields, or on data that the event may
+ * change.
+ */
 function holds(snapshot: AnyMachineSnapshot, eventType: string, guard: unknown): boolean | undefined {
   if (typeof guard === 'string') return holdsByName(snapshot, eventType, guard);
   const { check, guards = [] } = guard as Combined;
   const answers = guards.map((operand) => holds(snapshot, eventType, operand));
   if (check === NOT) return answers[0] === undefined ? undefined : !answers[0];
-  // What remains besides `and` and `or` asks for a state.
+  // The only remaining kind of guard, other than `and` and `or`, is `stateIn`.
   if (check !== AND && check !== OR) return eventType === '' ? undefined : ask(snapshot, eventType, guard);
   const decisive = check === OR;
   if (answers.includes(decisive)) return decisive;

@@ -18,10 +18,7 @@ import type { ChannelMessageName, Rules } from './stepping.ts';
 import { updateRules } from './updates/rules.ts';
 import { must, type ChannelViolation, type Verdict } from './violation.ts';
 
-/**
- * Each rule says what a peer's message must satisfy, whatever state the channel expects it in. The chart's guard
- * `breaksRule` asks for it.
- */
+/** The validation rule for each peer message, independent of the chart's state. The guard `breaksRule` applies it. */
 const rules: Rules = {
   ...connectionRules,
   ...openingRules,
@@ -40,8 +37,8 @@ const rules: Rules = {
 const verdicts = new WeakMap<object, { readonly context: ChannelContext; readonly verdict: Verdict }>();
 
 /**
- * Returns the rule that a peer's message breaks, or undefined. A guard and an action both ask, so the answer is kept
- * and signatures are checked once.
+ * Returns the rule that a peer's message breaks, or undefined. A guard and an action both call this, so the result is
+ * cached to verify signatures only once.
  */
 export function violationOf(context: ChannelContext, message: Message): Verdict {
   const known = verdicts.get(message);
@@ -55,8 +52,8 @@ export function violationOf(context: ChannelContext, message: Message): Verdict 
 }
 
 /**
- * A message must name this channel, or its temporary id before the funding is known (BOLT 2, "Definition of
- * channel_id").
+ * A message must carry this channel's id, or its temporary id before the funding outpoint is known (BOLT 2, "Definition
+ * of channel_id").
  */
 function otherChannelViolation({ data }: ChannelContext, message: Message): Verdict {
   const [expected, got] =

@@ -40,8 +40,9 @@ export interface ChannelInput {
 }
 
 /**
- * The chart uses these guards and actions by their names. Each folder lists its guards at the end of its `rules.ts`, and
- * its actions at the end of its `steps.ts`. The guards that several regions share, or that ask for a state, are here.
+ * The chart uses these guards and actions by their names. Each folder lists its guards at the end of its `rules.ts`,
+ * and its actions at the end of its `steps.ts`. The guards that several regions share, or that test the chart's state,
+ * are here.
  */
 export const channelSetup = setup({
   types: {

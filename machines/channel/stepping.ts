@@ -1,4 +1,4 @@
-/** Gives the regions the forms of their actions, rules and guards. */
+/** Helpers and types with which the chart's regions define their actions, rules and guards. */
 import { assertEvent, assign, raise } from 'xstate';
 import type { bolt2Messages } from '../../protocols/wire/bolt2.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
@@ -9,7 +9,8 @@ import type { Verdict } from './violation.ts';
 export type EventOf<T extends ChannelEvent['type']> = Extract<ChannelEvent, { type: T }>;
 
 /**
- * Makes an action that decides a step from an event of these types. The data changes, and the effects go to the outbox.
+ * Creates an action for events of these types. The action calls `decide`, applies the resulting data changes, and puts
+ * the effects in the outbox.
  */
 export function step<T extends ChannelEvent['type']>(
   types: T | readonly T[],
@@ -21,7 +22,7 @@ export function step<T extends ChannelEvent['type']>(
   });
 }
 
-/** Makes the same kind of action for any event. */
+/** Like `step`, but for events of any type. */
 export function always(decide: (context: ChannelContext, event: ChannelEvent) => Step) {
   return assign<ChannelContext, ChannelEvent, undefined, ChannelEvent, never>(({ context, event }) =>
     take(context, decide(context, event)),
@@ -41,7 +42,7 @@ function take(context: ChannelContext, { data, effects }: Step): Partial<Channel
 /** Peers send these messages to a channel: those of BOLT 2, and one of BOLT 7. */
 export type ChannelMessageName = keyof typeof bolt2Messages | 'announcement_signatures';
 
-/** The type requires a rule for each of these messages, so that a new message cannot do without one. */
+/** Requires a validation rule for every channel message, so that a new message without a rule fails to compile. */
 export type Rules = { readonly [N in ChannelMessageName]: (context: ChannelContext, message: MessageOf<N>) => Verdict };
 
 /** A region lists its guards by the names that the chart uses. */

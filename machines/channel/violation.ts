@@ -1,8 +1,9 @@
 import { RunnelError } from '../../protocols/errors.ts';
 
 /**
- * A peer broke a rule. `answer` is what the BOLT demands. Where the BOLT leaves the choice, this node sends a `warning`
- * and closes the connection instead of failing the channel: a reconnection can mend the fault, a forced close cannot.
+ * A protocol violation by the peer. `answer` is the response that the BOLT requires. Where the BOLT leaves a choice, we
+ * send a `warning` and disconnect rather than fail the channel, since reconnecting may fix the problem and a force
+ * close is irreversible.
  */
 export class ChannelViolation extends RunnelError {
   readonly answer: 'warning' | 'error';
@@ -18,7 +19,7 @@ export class ChannelViolation extends RunnelError {
   }
 }
 
-/** A rule that is kept gives undefined. */
+/** The result of checking a rule: a violation, or undefined if the rule is satisfied. */
 export type Verdict = ChannelViolation | undefined;
 
 /** Returns the first rule that is broken. Each rule is a function, so that a later one can rely on the earlier ones. */
@@ -30,7 +31,7 @@ export function firstViolation(...rules: readonly (() => Verdict)[]): Verdict {
   return undefined;
 }
 
-/** Makes a rule of a condition that must hold, and says what was expected and what came. */
+/** Returns a violation with the message "expected …, got …" unless the condition holds. */
 export function must(
   holds: boolean,
   code: string,
@@ -43,7 +44,7 @@ export function must(
     : new ChannelViolation(code, `expected ${expected}, got ${got}`, answer, { expected, got: String(got) });
 }
 
-/** Turns the typed error of a check into a violation. Any other error is a fault of ours and is thrown on. */
+/** Runs a check, and converts a `RunnelError` into a violation. Any other error is a bug and is rethrown. */
 export function refused(answer: 'warning' | 'error', check: () => unknown): Verdict {
   try {
     check();

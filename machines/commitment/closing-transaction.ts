@@ -9,7 +9,10 @@ import { fundingWitness } from './funding.ts';
 import { fundingScript } from './scripts.ts';
 import { transactionHash, witnessSighash } from './transaction-hash.ts';
 
-/** A closing needs these facts of a channel without HTLCs. "Local" is the node that builds the transaction. */
+/**
+ * The funding output and final balances from which a closing transaction is built. "Local" is the node that builds the
+ * transaction.
+ */
 export interface ClosingFunds {
   /** 32 bytes in internal order, as in `funding_created`. */
   readonly fundingTxid: Txid;
@@ -21,10 +24,10 @@ export interface ClosingFunds {
   readonly remoteMsat: Msat;
 }
 
-/** The transaction that `closing_signed` signs needs these facts as well. */
+/** The additional parameters of the legacy closing transaction, which `closing_signed` signs. */
 export interface ClosingParameters extends ClosingFunds {
   readonly localIsOpener: boolean;
-  /** The two `shutdown` messages named these scripts. */
+  /** The scripts from the two `shutdown` messages. */
   readonly localScriptpubkey: Uint8Array;
   readonly remoteScriptpubkey: Uint8Array;
   /** An output below this limit is left out. */
@@ -46,7 +49,7 @@ export interface BuiltClosing {
   /** 32 bytes in internal order. */
   readonly txid: Txid;
   readonly outputs: readonly ClosingOutput[];
-  /** The miner gets this: the fee, dropped outputs and fractions of satoshis. */
+  /** The effective fee: the agreed fee plus omitted outputs and rounded-off millisatoshis. */
   readonly feeSatoshis: Sat;
 }
 
@@ -196,8 +199,8 @@ export function completeClosing(
 }
 
 /**
- * Returns the least fee in satoshis with which nodes relay a closing transaction that pays to these scripts: 1 sat a
- * virtual byte. Signatures have a low S, so each is a byte shorter than `closingWeight` counts (BOLT 2, "Legacy Closing
+ * Returns the minimum fee in satoshis with which nodes relay a closing transaction that pays to these scripts: 1
+ * sat/vB. Signatures have a low S, so each is a byte shorter than `closingWeight` counts (BOLT 2, "Legacy Closing
  * Negotiation: closing_signed").
  */
 export function closingRelayFee(scriptPubkeys: readonly Uint8Array[]): Sat {
@@ -216,7 +219,7 @@ export function closingFee(feeratePerKw: number, scriptPubkeys: readonly Uint8Ar
 }
 
 /**
- * Tells whether a `shutdown` may name this script (BOLT 2, "Closing Initiation: shutdown"). P2WPKH and P2WSH are
+ * Returns whether a `shutdown` may name this script (BOLT 2, "Closing Initiation: shutdown"). P2WPKH and P2WSH are
  * allowed, and any later witness version once both nodes offer option_shutdown_anysegwit.
  */
 export function isValidShutdownScript(scriptPubkey: Uint8Array, options: { readonly anySegwit: boolean }): boolean {

@@ -4,8 +4,8 @@ import { sha256 } from '../../protocols/crypto/hash.ts';
 import { CommitmentError } from './errors.ts';
 
 /*
- * A commitment transaction carries its 48-bit number, obscured, in the lower 24 bits of its input's sequence (the upper
- * half) and of its locktime (the lower half). See BOLT 3, "Commitment Transaction".
+ * A commitment transaction encodes its obscured 48-bit number in two fields: the upper 24 bits in its input's sequence,
+ * and the lower 24 bits in its locktime. See BOLT 3, "Commitment Transaction".
  */
 
 /** Commitment numbers count up from 0 and have 48 bits. */
@@ -35,13 +35,13 @@ export function obscureCommitmentNumber(
 }
 
 /**
- * Reads the number off a commitment transaction of the channel. Returns undefined for a transaction without the marks
- * of one.
+ * Extracts the commitment number from a transaction. Returns undefined if its locktime and sequence are not those of a
+ * commitment.
  */
 export const readCommitmentNumber = (basepoints: PaymentBasepoints, transaction: Transaction): number | undefined =>
   revealCommitmentNumber(obscuringFactor(basepoints), transaction);
 
-/** Does the same for a tower, which knows the channel's obscuring factor and not its basepoints. */
+/** Like `readCommitmentNumber`, for a watchtower, which knows the channel's obscuring factor but not its basepoints. */
 export function revealCommitmentNumber(obscuring: number, transaction: Transaction): number | undefined {
   const { locktime } = transaction;
   const [input] = transaction.ins;
@@ -61,7 +61,7 @@ export function expectCommitmentNumber(commitmentNumber: number): void {
   );
 }
 
-/** Returns the 48 bits by which a channel's commitments hide their numbers. */
+/** Returns the 48-bit value that obscures a channel's commitment numbers. */
 export function obscuringFactor({ openerPaymentBasepoint, accepterPaymentBasepoint }: PaymentBasepoints): number {
   const hash = sha256(concat([openerPaymentBasepoint, accepterPaymentBasepoint]));
   const view = new DataView(hash.buffer, hash.byteOffset);

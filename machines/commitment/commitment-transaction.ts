@@ -33,7 +33,7 @@ export interface CommitmentParameters extends PaymentBasepoints {
   readonly remoteFundingPubkey: Uint8Array;
   /** Whether the owner of the commitment opened the channel, and so pays the fee and the anchors. */
   readonly localIsOpener: boolean;
-  /** The owner of the commitment has this dust limit. */
+  /** The dust limit of the commitment's owner. */
   readonly dustLimitSatoshis: Sat;
   /** The delay that the other node imposed on the owner, in blocks. */
   readonly toSelfDelay: number;
@@ -81,7 +81,7 @@ export interface BuiltCommitment {
   /** These HTLCs are too small to have an output. */
   readonly trimmedHtlcs: readonly CommitmentHtlc[];
   /**
-   * The miner gets this: the funding amount less all outputs, so trimmed HTLCs and fractions of satoshis are included.
+   * The effective fee: the funding amount minus all outputs. It includes trimmed HTLCs and rounded-off millisatoshis.
    */
   readonly feeSatoshis: Sat;
 }
@@ -97,7 +97,7 @@ const EMPTY = new Uint8Array();
  * Throws `CommitmentError`: `unbalanced_commitment` when a balance is negative, or when balances and HTLCs do not add
  * up to the capacity; `outputs_exceed_funding` when the opener cannot even pay for the anchors;
  * `invalid_commitment_number`. It does not check whether the opener can pay the whole fee above its reserve: the rules
- * of BOLT 2 do. Here the fee takes what there is.
+ * of BOLT 2 do. If the opener's balance is too small, all of it goes to the fee.
  */
 export function buildCommitment(
   parameters: CommitmentParameters,
@@ -164,7 +164,10 @@ export function buildCommitment(
   };
 }
 
-/** Returns the anchor by which the owner of a commitment can pay for it, if it has an output or an HTLC there. */
+/**
+ * Returns the anchor with which the commitment's owner can fee-bump it by CPFP. Undefined if the commitment has neither
+ * `to_local` nor an HTLC output.
+ */
 export function ownersAnchor({ outputs }: BuiltCommitment): CommitmentOutput | undefined {
   if (!outputs.some(({ kind }) => kind === 'to_local' || kind === 'htlc')) return undefined;
   return outputs.find(({ kind }) => kind === 'local_anchor' || kind === 'shared_anchor');
@@ -210,8 +213,8 @@ function htlcOutputs(format: CommitmentFormat, keys: CommitmentKeys, untrimmed: 
 }
 
 /**
- * Deducts the opener's cost. An opener who cannot pay it gets a negative balance and so no output: the fee is what is
- * left.
+ * Deducts the fee and anchors from the opener's balance. If the result is negative, the opener gets no output and the
+ * actual fee is lower.
  */
 function balancesAfterCost(parameters: CommitmentParameters, spec: CommitmentSpec, untrimmedHtlcs: number) {
   const cost = openerCost(parameters.format, spec.feeratePerKw, untrimmedHtlcs);
@@ -241,7 +244,7 @@ function sharedAnchor(leftSat: Sat) {
 
 type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
 
-/** These outputs have the same scripts in all commitments of a channel, so they are kept for as long as their key is. */
+/** Caches scripts by public key, for outputs whose scripts are the same in all commitments of a channel. */
 function scriptsByKey(scriptOf: (pubkey: Uint8Array) => Uint8Array): (pubkey: Uint8Array) => Scripts {
   const known = new WeakMap<Uint8Array, Scripts>();
   return (pubkey) => {
@@ -257,9 +260,9 @@ const toRemoteScripts = scriptsByKey(toRemoteAnchorsScript);
 const anchorScripts = scriptsByKey(anchorScript);
 
 /**
- * Outputs are ordered by amount, then by script, then by expiry (BOLT 3, "Transaction Output Ordering"). HTLCs with the
- * same hash and amount differ by expiry only inside their HTLC transactions. The id decides between equal ones, where
- * either order gives the same bytes.
+ * Orders outputs by amount, then by script, then by HTLC expiry (BOLT 3, "Transaction Output Ordering"). The expiry
+ * matters because identical outputs can have different HTLC transactions. Remaining ties are broken by HTLC id, which
+ * does not affect any transaction.
  */
 function compareOutputs(a: UnplacedOutput, b: UnplacedOutput): number {
   if (a.amountSat !== b.amountSat) return a.amountSat < b.amountSat ? -1 : 1;

@@ -2,9 +2,11 @@ import { toSatFloor, type Sat } from '../../protocols/units.ts';
 import { FORMATS } from './formats.ts';
 import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 
-/** An anchor of one side has this amount, the dust limit of a P2WSH output. The opener pays for both anchors. */
+/** The amount of each side's anchor, which is the P2WSH dust limit. The opener pays for both anchors. */
 export const ANCHOR_SAT = 330n;
-/** The shared anchor gets what the other outputs leave, up to its own dust limit. Any more is the fee. */
+/**
+ * The shared anchor receives the value not assigned to other outputs, up to its dust limit. Any excess goes to the fee.
+ */
 export const MAX_SHARED_ANCHOR_SAT = 240n;
 
 const HTLC_OUTPUT_WEIGHT = 172;
@@ -27,7 +29,7 @@ export function feeOfWeight(feeratePerKw: number, weight: number): Sat {
   return (BigInt(feeratePerKw) * BigInt(weight)) / 1000n;
 }
 
-/** Returns the base fee of a commitment transaction, in satoshis. The opener pays it, and the anchors beside it. */
+/** Returns the base fee of a commitment transaction, in satoshis. The opener pays it in addition to the anchors. */
 export function commitmentFee(format: CommitmentFormat, feeratePerKw: number, untrimmedHtlcs: number): Sat {
   return feeOfWeight(feeratePerKw, commitmentWeight(format, untrimmedHtlcs));
 }
@@ -65,7 +67,9 @@ export function trimThreshold(
   return dustLimitSatoshis + htlcTransactionFee(format, feeratePerKw, direction);
 }
 
-/** Tells whether an HTLC is too small for an output in a commitment of this feerate whose owner has this dust limit. */
+/**
+ * Returns whether an HTLC is too small for an output in a commitment of this feerate whose owner has this dust limit.
+ */
 export function isTrimmed(
   format: CommitmentFormat,
   feeratePerKw: number,

@@ -1,29 +1,32 @@
 /**
- * Holds all that differs between the formats of commitment transactions. The rules of `zero_fee` are those of
- * `zero_fee_commitments` (lightning/bolts, pull request 1228), as eclair's `Transactions.scala` has them.
+ * Describes the differences between commitment formats. The rules of `zero_fee` are those of `zero_fee_commitments`
+ * (lightning/bolts, pull request 1228), as eclair's `Transactions.scala` has them.
  */
 import type { CommitmentFormat } from './spec.ts';
 
 /**
- * Nodes relay a transaction of this version even without a fee, together with a child that pays for it. While it waits
- * for a block it has at most one small child, and no parent of another version (BIP 431).
+ * The version of TRUC transactions (BIP 431), which can be relayed without a fee in a package with a CPFP child. An
+ * unconfirmed TRUC transaction may have only one small child, and no unconfirmed parent of another version.
  */
 export const TRUC_VERSION = 3;
 
 export interface FormatRules {
   /** The commitment and its HTLC transactions have this version. */
   readonly version: 2 | typeof TRUC_VERSION;
-  /** The commitment has a feerate, which the opener pays and updates. Otherwise its feerate is 0 for good. */
+  /** Whether the commitment has a feerate, which the opener pays and updates. If not, the feerate is always 0. */
   readonly hasFeerate: boolean;
-  /** With any anchors, an HTLC transaction has no fee, and whoever broadcasts it adds inputs for one. */
+  /** With either kind of anchor, HTLC transactions have no fee, and the broadcaster adds inputs to pay one. */
   readonly anchors: 'none' | 'each' | 'shared';
-  /** `to_remote` and the HTLCs can be spent after so many blocks, so that only anchors can have a waiting child. */
+  /**
+   * The CSV delay of `to_remote` and HTLC outputs, in blocks. With a delay, only the anchors of an unconfirmed
+   * commitment can be spent.
+   */
   readonly outputDelay: 0 | 1;
   /** `to_remote` pays to the same key in all commitments. */
   readonly hasStaticRemoteKey: boolean;
   /**
-   * Each side may offer at most so many HTLCs. With 483 a commitment_signed fits into a message, and a penalty into a
-   * transaction (BOLT 2, "The open_channel Message"). With 114 a commitment fits into the 10 kvB of BIP 431.
+   * The upper limit for `max_accepted_htlcs`. 483 keeps commitment_signed within one message, and the penalty within
+   * one transaction (BOLT 2, "The open_channel Message"). 114 keeps a commitment within the 10 kvB limit of BIP 431.
    */
   readonly maxAcceptedHtlcs: number;
   /** BOLT 3, "Fee Calculation", gives these expected weights, in weight units. */

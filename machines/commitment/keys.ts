@@ -47,7 +47,7 @@ export function deriveCommitmentKeys(
     },
     localDelayedPubkey: derivePublicKey(owner.delayedPaymentBasepoint, perCommitmentPoint),
     revocationPubkey: deriveRevocationPublicKey(counterparty.revocationBasepoint, perCommitmentPoint),
-    // The key is the bare basepoint, so that a node which lost its state still finds its funds (BOLT 3, "remotepubkey
+    // The key is the bare basepoint, so that a node can still find its funds after data loss (BOLT 3, "remotepubkey
     // Derivation").
     remotePubkey: FORMATS[format].hasStaticRemoteKey
       ? counterparty.paymentBasepoint

@@ -9,8 +9,8 @@ import type { CommitmentKeys } from './keys.ts';
 import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 
 /**
- * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` forbids to spend an output in the commitment's own block. With an anchor for
- * each side, every other output has this delay.
+ * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` forbids spending an output in the commitment's own block. With an anchor for each
+ * side, every other output has this delay.
  */
 const ONE_BLOCK_DELAY = [opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY, opcodes.OP_DROP];
 const PREIMAGE_LENGTH = Uint8Array.of(32);
@@ -49,7 +49,10 @@ export function toLocalScript(
   ]);
 }
 
-/** Returns the witness script of a `to_remote` that has a delay. Any other is the P2WPKH of `remotePubkey`. */
+/**
+ * Returns the witness script of `to_remote` in an anchor channel, with its one-block delay. Other formats pay to the
+ * P2WPKH of `remotePubkey`.
+ */
 export function toRemoteAnchorsScript(remotePubkey: Uint8Array): Uint8Array {
   return script.compile([remotePubkey, opcodes.OP_CHECKSIGVERIFY, opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY]);
 }
@@ -136,18 +139,22 @@ export function p2wpkh(publicKey: Uint8Array): Uint8Array {
 /** Anyone can spend this `scriptpubkey` with an empty witness (pay-to-anchor, BIP 433). */
 export const SHARED_ANCHOR_SCRIPT = Uint8Array.of(opcodes.OP_1, 2, 0x4e, 0x73);
 
-/** Tells whether an output of a commitment is an anchor. No balance is as small as that of one side. */
+/**
+ * Returns whether a commitment output is an anchor. A keyed anchor is recognized by its amount, which is below every
+ * allowed dust limit.
+ */
 export const isAnchorOutput = ({ script: output, value }: TxOutput): boolean =>
   value === ANCHOR_SAT || equals(output, SHARED_ANCHOR_SCRIPT);
 
-// The node knows an output that it may spend by the last item of the witness. That is the witness script of P2WSH, or the
-// public key of P2WPKH, or empty for the shared anchor. No script of a channel is as short as a key.
+// We describe a spendable output by the last item of its witness: the witness script for P2WSH, the public key for
+// P2WPKH, or an empty item for the shared anchor. The length identifies the kind, since every channel script is longer
+// than a public key.
 
-/** Returns that item for `to_remote`. */
+/** Returns the last witness item for `to_remote`. */
 export const toRemoteItem = (format: CommitmentFormat, remotePubkey: Uint8Array): Uint8Array =>
   FORMATS[format].outputDelay === 0 ? remotePubkey : toRemoteAnchorsScript(remotePubkey);
 
-/** Returns that item for the anchor which the side with this funding key can spend. */
+/** Returns the last witness item for the anchor that the owner of this funding key can spend. */
 export const anchorItem = (format: CommitmentFormat, fundingPubkey: Uint8Array): Uint8Array =>
   FORMATS[format].anchors === 'shared' ? new Uint8Array() : anchorScript(fundingPubkey);
 
@@ -156,7 +163,7 @@ export function scriptPubkeyOf(item: Uint8Array): Uint8Array {
   return item.length === PUBKEY_LENGTH ? p2wpkh(item) : p2wsh(item);
 }
 
-/** Returns the script that a signature for such an output covers (BIP 143). */
+/** Returns the `scriptCode` to sign for the output with this last witness item (BIP 143). */
 export function scriptCodeOf(item: Uint8Array): Uint8Array {
   if (item.length !== PUBKEY_LENGTH) return item;
   const { OP_DUP, OP_HASH160, OP_EQUALVERIFY, OP_CHECKSIG } = opcodes;

@@ -34,10 +34,13 @@ export function perCommitmentSecret(seed: Uint8Array, commitmentNumber: number):
   return generateSecret(seed, secretIndex(commitmentNumber));
 }
 
-/** The secrets whose indexes differ only in so many low bits derive from one base. */
+/** Secrets whose indexes differ only in the lowest `RUN_BITS` bits are derived from one cached base secret. */
 const RUN_BITS = 8;
 
-/** Returns `perCommitmentSecret` for one seed. Numbers in a row take four hashes on average instead of some forty. */
+/**
+ * Returns a caching version of `perCommitmentSecret` for one seed. Consecutive numbers need four hashes on average
+ * instead of about forty.
+ */
 export function secretsOf(seed: Uint8Array): (commitmentNumber: number) => Uint8Array {
   let base: StoredSecret | undefined;
   return (commitmentNumber) => {
@@ -54,8 +57,8 @@ export function generateSecret(seed: Uint8Array, index: number): Uint8Array {
 }
 
 /**
- * Implements `derive_secret` of BOLT 3. The secret at `index` follows from a base secret whose index agrees with it
- * above the lowest `bits` bits and is zero in these.
+ * Implements `derive_secret` of BOLT 3. `base` must be the secret whose index equals `index` with the lowest `bits`
+ * bits cleared.
  */
 export function deriveSecret(base: Uint8Array, bits: number, index: number): Uint8Array {
   let secret = base;
@@ -69,9 +72,9 @@ export function deriveSecret(base: Uint8Array, bits: number, index: number): Uin
 }
 
 /**
- * Returns the store with the next secret, whose index must be one below the last. Throws `CommitmentError` with the
- * code `invalid_secret` when the secrets received before do not derive from it, since the peer made them from another
- * seed, and `secret_out_of_order` when another index is next.
+ * Returns the store with the next secret added. Throws `CommitmentError` with the code `secret_out_of_order` unless
+ * `index` is one below the previous index, and with `invalid_secret` if the earlier secrets cannot be derived from the
+ * new one.
  */
 export function insertSecret(store: SecretStore, index: number, secret: Uint8Array): SecretStore {
   const expected = nextSecretIndex(store);
@@ -99,8 +102,8 @@ export function insertSecret(store: SecretStore, index: number, secret: Uint8Arr
 }
 
 /**
- * Returns the store that inserting the secrets of the first `count` commitments would make. It asks only for the
- * secrets that the store keeps.
+ * Builds the store for the first `count` commitments directly. `secretOf` is called only for the secrets that the store
+ * retains.
  */
 export function secretStoreOf(count: number, secretOf: (commitmentNumber: number) => Uint8Array): SecretStore {
   const lowest = MAX_COMMITMENT_NUMBER + 1 - count;

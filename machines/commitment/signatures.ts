@@ -21,8 +21,8 @@ export function commitmentSighash(built: BuiltCommitment): Uint8Array {
 }
 
 /**
- * Returns the hash that an HTLC key signs for the HTLC transaction of `built.htlcs[index]`. `remote` gives that of an
- * `htlc_signature` in `commitment_signed`, `local` that of the owner, who broadcasts the transaction as it is built.
+ * Returns the sighash of the HTLC transaction for `built.htlcs[index]`. Pass `remote` for the `htlc_signature` in
+ * `commitment_signed`, and `local` for the owner's SIGHASH_ALL signature over the unmodified transaction.
  */
 export function htlcSighash(built: BuiltCommitment, index: number, signer: 'local' | 'remote'): Uint8Array {
   const { transaction, witnessScript, amountSat } = htlcAt(built, index);

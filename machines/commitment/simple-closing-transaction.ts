@@ -13,7 +13,7 @@ import { CommitmentError } from './errors.ts';
 export const closingVariants = ['closerOutputOnly', 'closeeOutputOnly', 'closerAndCloseeOutputs'] as const;
 export type ClosingVariant = (typeof closingVariants)[number];
 
-/** A `closing_complete` names these terms. Its sender is the closer and pays the fee. The other side is the closee. */
+/** The terms of a `closing_complete`. Its sender is the closer and pays the fee. The other side is the closee. */
 export interface CloseTerms {
   readonly closer: 'local' | 'remote';
   readonly closerScriptpubkey: Uint8Array;
@@ -28,8 +28,8 @@ export const SIMPLE_CLOSE_SEQUENCE = 0xfffffffd;
 type Output = Omit<BuiltClosing['outputs'][number], 'index'>;
 
 /**
- * Returns the two outputs that the terms give, dust or not (BOLT 3, "Closing Transaction"). Throws `CommitmentError`
- * with the code `close_fee_exceeds_balance` when the closer cannot pay the fee.
+ * Returns the closer's and the closee's output for these terms, even if they are dust (BOLT 3, "Closing Transaction").
+ * Throws `CommitmentError` with the code `close_fee_exceeds_balance` when the closer cannot pay the fee.
  */
 export function simpleOutputs(
   { localMsat, remoteMsat }: Pick<ClosingFunds, 'localMsat' | 'remoteMsat'>,
@@ -61,7 +61,7 @@ export function buildSimpleClosing(funds: ClosingFunds, terms: CloseTerms, varia
   return assembleClosing(funds, outputs[variant], SIMPLE_CLOSE_SEQUENCE, terms.locktime);
 }
 
-/** Returns the least amount that an output with this script must have to be relayed (BOLT 3, "Dust Limits"). */
+/** Returns the minimum amount that an output with this script must have to be relayed (BOLT 3, "Dust Limits"). */
 export function dustThreshold(script: Uint8Array): Sat {
   const [first, second, third, fourth] = script;
   if (first === opcodes.OP_RETURN) return 0n;
@@ -73,16 +73,16 @@ export function dustThreshold(script: Uint8Array): Sat {
 
 export const isDust = ({ amountSat, scriptPubkey }: Output): boolean => amountSat < dustThreshold(scriptPubkey);
 
-/** Returns the least fee with which nodes relay the transaction. A replacement must also pay this much more. */
+/** Returns the minimum relay fee of the transaction. An RBF replacement must also add at least this much fee. */
 export const relayFeeOf = ({ outputs }: BuiltClosing): Sat =>
   closingRelayFee(outputs.map(({ scriptPubkey }) => scriptPubkey));
 
-/** Tells whether nodes relay the transaction. The closee has to sign it either way. */
+/** Returns whether nodes relay the transaction. The closee has to sign it either way. */
 export const isRelayed = (built: BuiltClosing): boolean =>
   built.feeSatoshis >= relayFeeOf(built) && !built.outputs.some(isDust);
 
 /**
- * Tells whether a script is an `OP_RETURN` with one push of 6 to 80 bytes, by which a side gives its balance to the
+ * Returns whether a script is an `OP_RETURN` with one push of 6 to 80 bytes, by which a side gives its balance to the
  * miners (BOLT 2, "Closing Initiation: shutdown").
  */
 export function isOpReturnScript(script: Uint8Array): boolean {

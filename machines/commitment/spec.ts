@@ -10,7 +10,7 @@ import type { Msat } from '../../protocols/units.ts';
 export type CommitmentFormat = 'zero_fee' | 'anchors' | 'static_remotekey' | 'legacy';
 
 export interface CommitmentHtlc {
-  /** The direction is seen from the owner of the commitment, who can broadcast it: it offered or received the HTLC. */
+  /** Whether the commitment's owner offered or received the HTLC. */
   readonly direction: 'offered' | 'received';
   readonly id: bigint;
   readonly amountMsat: Msat;

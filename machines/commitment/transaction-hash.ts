@@ -29,8 +29,8 @@ export function transactionHash(transaction: Transaction): Uint8Array {
 }
 
 /**
- * Returns what a signature over the only input signs (BIP 143). The input must spend a P2WSH output of
- * `amountSat`. With `SIGHASH_SINGLE_ANYONECANPAY` the signature covers only the first output.
+ * Returns the sighash of the transaction's only input (BIP 143). The input must spend a P2WSH output of `amountSat`.
+ * With `SIGHASH_SINGLE_ANYONECANPAY` the signature covers only the first output.
  */
 export function witnessSighash(
   transaction: Transaction,

@@ -22,19 +22,20 @@ export const creditMachine = setup({
   },
 }).createMachine({
   id: 'credit',
-  description: 'What a payer has paid ahead at a paywall. Requests draw it down, and payments add to it.',
+  description: "A payer's prepaid balance at a paywall. Requests draw it down, and payments add to it.",
   context: ({ input }) => input,
   initial: 'open',
   on: { '*': { actions: 'reportUnexpected' } },
   states: {
     open: {
-      description: 'Requests may spend all that is left. After a refund that is nothing, until the next payment.',
+      description: 'Requests may spend the remaining balance. After a refund it is zero until the next payment.',
       on: { close: { target: 'refunding', actions: 'payBack' } },
     },
     refunding: {
       description:
-        'The node pays back what was left. That amount is reserved, so no request can spend it. While the outcome is ' +
-        'unknown, the paywall asks the node again with the same return invoice, which is paid only once.',
+        'The node refunds the remaining balance. That amount is reserved, so no request can spend it. While the ' +
+        'outcome is unknown, the paywall asks the node again with the same return invoice, which is paid only ' +
+        'once.',
       on: {
         unanswered: { actions: 'payBackAgain' },
         paidBack: { target: 'open', actions: 'forgetRefund' },

@@ -12,7 +12,7 @@ export interface Refund {
   readonly amountMsat: Msat;
 }
 
-/** The data of a credit's chart beside its state. */
+/** The data that a credit's chart stores in addition to its state. */
 export interface CreditData {
   /** Undefined unless a refund is under way. */
   readonly refund: Refund | undefined;
@@ -31,6 +31,6 @@ export type CreditEffect = { readonly type: 'payBack'; readonly refund: Refund }
 
 export type CreditStep = Stepped<CreditState, CreditData, CreditEffect>;
 
-/** Takes a credit through one event of its chart. */
+/** Applies one event to a credit. */
 export const stepCredit = (state: CreditState, data: CreditData, event: CreditEvent): CreditStep =>
   stepOnce(creditMachine, state, data, event);

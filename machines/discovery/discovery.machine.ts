@@ -25,7 +25,7 @@ export interface Census {
   /** The node dials some peers anyway, for a channel or because its owner named them. */
   readonly hasOwnPeers: boolean;
   readonly isGraphEmpty: boolean;
-  /** The node has woken, and allows no link yet. */
+  /** The node has woken from sleep, and allows no connections yet. */
   readonly isSuspended: boolean;
 }
 
@@ -89,7 +89,7 @@ export const discoveryMachine = setup({
   },
 }).createMachine({
   id: 'discovery',
-  description: 'A node on a public network keeps three gossip peers, and replaces those that go.',
+  description: 'A node on a public network keeps three gossip peers, and replaces those that disconnect.',
   context: ({ input }) => ({ ...input, ...NO_BACK_OFF }),
   type: 'parallel',
   states: {
@@ -109,7 +109,7 @@ export const discoveryMachine = setup({
           },
         },
         suspended: {
-          description: 'The node has woken, and dials nobody until it has read the chain.',
+          description: 'The node has woken from sleep, and dials nobody until it has synced the chain.',
           on: { resume: { target: 'pausing', actions: ['endBackOff', 'forgetAttempts', 'scheduleFirstRound'] } },
         },
         pausing: {
@@ -129,13 +129,14 @@ export const discoveryMachine = setup({
         },
         dialling: {
           description:
-            'The node dials as many nodes as it lacks peers: from the seeds, its built-in list and the graph.',
+            'The node dials one candidate for each missing peer, chosen from the DNS seeds, its built-in list and ' +
+            'the graph.',
           entry: 'dial',
           on: { dialled: { target: 'pausing', actions: ['scheduleRound', 'pauseLonger'] } },
         },
         enough: {
           description:
-            'The node has three gossip peers. While they have told it of no channel, it replaces one every two minutes.',
+            'The node has three gossip peers. While its graph is still empty, it replaces one every two minutes.',
           entry: ['scheduleLook', 'scheduleLasting'],
           on: {
             step: [{ guard: 'lacksPeers', target: 'pausing', actions: 'scheduleRound' }, { actions: 'scheduleLook' }],
@@ -154,7 +155,7 @@ export const discoveryMachine = setup({
         },
         resting: {
           description:
-            'The seeds were asked. The time until the next query doubles, from a minute to an hour. A sleep ends it, and so do peers that have lasted.',
+            'The seeds were queried. The delay until the next query doubles, from a minute to an hour. It is reset after sleep, or once the peers are stable.',
           entry: ['scheduleSeeds', 'restLonger'],
           on: {
             seedsRested: 'due',

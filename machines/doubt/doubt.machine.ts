@@ -1,14 +1,17 @@
 import { setup, transition, type StateValueFrom } from 'xstate';
 import type { Sat } from '../../protocols/units.ts';
 
-/** HTLCs are worth the risk of an old commitment if they come to this part of what that can cost. */
+/**
+ * We risk broadcasting a possibly revoked commitment only if the HTLCs at stake are worth at least a tenth of the
+ * channel's capacity.
+ */
 export const WORTHWHILE_PART = 10n;
-/** After a crash of the process alone, the peers get so many blocks to prove that the files are old all the same. */
+/** After a process crash without a reboot, peers have this number of blocks to prove that our stored state is stale. */
 export const OBJECTION_BLOCKS = 2;
 
 /**
- * The node loses `stakeSat` unless it broadcasts its commitment. If that is revoked, it loses its true balance. An old
- * state says nothing about that balance, so it can be up to `capacitySat`.
+ * The possible losses. If we do not broadcast our commitment, we lose `stakeSat`. If we broadcast it and it is revoked,
+ * we lose our true balance, which is unknown and can be as high as `capacitySat`.
  */
 export interface Stakes {
   readonly stakeSat: Sat;
@@ -16,15 +19,18 @@ export interface Stakes {
 }
 
 export type DoubtEvent =
-  /** The last process has ended without a stop, in this boot of the machine and on these very files. */
+  /** The previous process exited uncleanly, but the machine has not rebooted and the database files are unchanged. */
   | { readonly type: 'processCrashed' }
   | { readonly type: 'uncleanStop' | 'evidence' }
   | { readonly type: 'peerAgrees' | 'towerAgrees' | 'ownerConfirms' | 'ownerCloses' | 'settled' }
   /** `OBJECTION_BLOCKS` have passed. */
   | { readonly type: 'nobodyObjects' }
-  /** A tower of the owner does not know this state, and is about to learn it from this node. */
+  /**
+   * One of our own watchtowers lacks this state, and we are about to send it. The watchtower can then no longer verify
+   * the state independently.
+   */
   | { readonly type: 'towerLacks' }
-  /** The peer has lost state itself or sent an error, and has shown no later commitment of ours. */
+  /** The peer has reported its own data loss or sent an error, without proving that our state is stale. */
   | { readonly type: 'peerAsksToClose' }
   /** The node wants to broadcast its commitment. */
   | ({ readonly type: 'broadcast' } & Stakes);
@@ -38,7 +44,10 @@ const afterCrash = {
   evidence: 'suspect',
 } as const;
 
-/** This chart stands beside the channel's, whose journal must replay to the same states on any disk. */
+/**
+ * Tracks whether a channel's stored state may be stale. It is separate from the channel's chart, whose journal must
+ * replay to the same states on any machine.
+ */
 export const doubtMachine = setup({
   types: { events: {} as DoubtEvent },
   guards: {
@@ -47,32 +56,35 @@ export const doubtMachine = setup({
 }).createMachine({
   id: 'doubt',
   description:
-    'Is the stored state of a channel its latest one? The peer can take the whole channel for an old commitment.',
+    "Is a channel's stored state up to date? If this node broadcasts a revoked commitment, the peer can claim all " +
+    'funds in the channel.',
   initial: 'trusted',
   states: {
     trusted: {
-      description: 'Nothing speaks against the stored state, so the node broadcasts its commitment whenever it has to.',
+      description:
+        'There is no sign that the stored state is stale, so the node broadcasts its commitment whenever it has to.',
       on: { processCrashed: 'crashed', uncleanStop: 'unconfirmed', evidence: 'suspect' },
     },
     crashed: {
       description:
         'Only the process has crashed: the machine has not rebooted, and nobody has written to the files since. A ' +
-        'filesystem that was rolled back looks the same, so the peers get two blocks to object.',
+        'filesystem that was rolled back looks the same, so the peers get two blocks to prove that the state is ' +
+        'stale.',
       on: { ...afterCrash, towerAgrees: 'trusted', nobodyObjects: 'trusted', uncleanStop: 'unconfirmed' },
     },
     unconfirmed: {
       description:
-        'The node did not stop in order, and a snapshot of a running node looks the same. It broadcasts its commitment ' +
-        "only for its owner, or for HTLCs that are worth a tenth of the channel's capacity.",
+        'The state is unverified after an unclean shutdown, which looks the same as a restored snapshot. The node ' +
+        "force closes only on request, or for HTLCs worth at least a tenth of the channel's capacity.",
       on: { ...afterCrash, towerAgrees: 'trusted', towerLacks: 'awaitingPeer' },
     },
     awaitingPeer: {
       description:
-        'The state is still unconfirmed. A tower has learnt it from this node since the stop, so no tower can confirm it.',
+        'The state is still unverified. The node has sent it to a watchtower since the restart, so watchtowers can no longer verify it.',
       on: afterCrash,
     },
     suspect: {
-      description: 'There is evidence that commits may be missing. The node does not broadcast its commitment.',
+      description: 'There is evidence that database writes may be missing. The node does not broadcast its commitment.',
       on: ends,
     },
   },
@@ -81,7 +93,7 @@ export const doubtMachine = setup({
 export type DoubtState = StateValueFrom<typeof doubtMachine>;
 export type Doubt = Exclude<DoubtState, 'trusted'>;
 
-/** A start that finds the database in this state tells each channel's chart so. */
+/** The event that each channel's chart receives at startup, by the condition in which the database was found. */
 export const START_EVENTS = {
   crashed: { type: 'processCrashed' },
   unconfirmed: { type: 'uncleanStop' },

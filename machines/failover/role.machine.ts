@@ -77,7 +77,7 @@ export const roleMachine = setup({
   },
 }).createMachine({
   id: 'role',
-  description: 'The part that one machine plays for a node whose log is in PostgreSQL.',
+  description: 'The failover role of one machine, for a node whose log is in PostgreSQL.',
   context: ({ input }) => ({ leaseMs: input.leaseMs, last: undefined, sinceMs: 0 }),
   initial: 'paused',
   on: { unusable: { target: '.paused', actions: 'forget' }, distrusted: { target: '.refusing', actions: 'forget' } },
@@ -92,7 +92,7 @@ export const roleMachine = setup({
       on: { looked: { target: 'following', actions: 'note' } },
     },
     following: {
-      description: 'The machine applies the log. It has seen no leader write to it, so the log may be an old one.',
+      description: 'The machine applies the log. It has not seen a leader write to it, so the log may be stale.',
       on: {
         looked: [
           { guard: and(['isLevel', 'isFit', 'isOwnHere']), target: 'claiming' },
@@ -104,7 +104,7 @@ export const roleMachine = setup({
       },
     },
     witnessing: {
-      description: 'A leader has written while the machine watched, which it can only do to a log that is whole.',
+      description: 'The machine has seen a leader write to the log, which proves that the log is complete.',
       on: {
         looked: [
           { guard: not('isUnbroken'), target: 'following', actions: 'note' },
@@ -114,12 +114,12 @@ export const roleMachine = setup({
       },
     },
     claiming: {
-      description: 'The machine raises the epoch, unless another one has written since its look.',
+      description: 'The machine raises the epoch, unless another machine has written since its last check.',
       initial: 'sure',
       on: { claimed: 'leading', outrun: 'following' },
       states: {
-        sure: { description: 'The log holds all that any leader has told its peers.' },
-        doubtful: { description: 'The log may be old, so no channel will be force closed before it is confirmed.' },
+        sure: { description: 'The log contains every state that any leader has sent to its peers.' },
+        doubtful: { description: 'The log may be stale, so no channel is force closed until its state is verified.' },
       },
     },
     leading: {
@@ -127,7 +127,7 @@ export const roleMachine = setup({
       on: { handedOver: { target: 'yielding', actions: 'forget' } },
     },
     yielding: {
-      description: 'The machine has freed the lease for a standby. If none takes it in time, it leads again.',
+      description: 'The machine has released the lease for a standby. If none acquires it in time, it leads again.',
       on: { looked: [{ guard: or([not('isOwn'), 'hasExpired']), target: 'following' }, { actions: 'note' }] },
     },
   },

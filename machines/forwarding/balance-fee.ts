@@ -1,22 +1,20 @@
 import type { Msat } from '../../protocols/units.ts';
 
-/** A channel's fee moves between these two as its balance changes. Both are in millionths of the forwarded amount. */
+/** The range within which a channel's proportional fee follows its balance, in millionths of the forwarded amount. */
 export interface PpmRange {
   readonly minPpm: number;
   readonly maxPpm: number;
 }
 
-/**
- * This rate limits how often a fee may change by itself: `burst` times at once, and once an `intervalMs` on average.
- */
+/** The rate limit for automatic fee changes: up to `burst` changes in a row, and one per `intervalMs` on average. */
 export interface UpdateRate {
   readonly intervalMs: number;
   readonly burst: number;
 }
 
 /**
- * This is our share of a channel's balance. Pending HTLCs still count as their offerer's, so that a failed one moves no
- * fee.
+ * Our share of a channel's capacity. Pending HTLCs still count for their offerer, so that a failed HTLC does not change
+ * the fee.
  */
 export interface ChannelShare {
   readonly localMsat: Msat;
@@ -24,46 +22,48 @@ export interface ChannelShare {
 }
 
 export interface BalanceStep {
-  /** 0 is the cheapest step, where nearly the whole balance is ours, and `STEPS - 1` the dearest. */
+  /**
+   * The fee tier. 0 is the cheapest, used when nearly the whole balance is ours, and `STEPS - 1` is the most expensive.
+   */
   readonly step: number;
-  /** The rate allows its whole burst again from this time on, in milliseconds since 1970. */
+  /** The time at which the rate limit allows a full burst again, in milliseconds since 1970. */
   readonly rateFreeAtMs: number;
 }
 
 export type FeeDecision =
   | { readonly type: 'stay' }
-  /** The fee should change to `step`, and may do so from `untilMs` on. */
+  /** The fee should change to tier `step`, but the rate limit forbids that before `untilMs`. */
   | { readonly type: 'wait'; readonly untilMs: number; readonly step: number }
   | { readonly type: 'change'; readonly to: BalanceStep };
 
 /**
- * A range has this many fees, at equal distances. They are few, since each tells everyone in which fifth of the channel
- * our balance lies.
+ * The number of evenly spaced fee tiers. It is small for privacy, since the public fee reveals which tier our balance
+ * is in.
  */
 export const STEPS = 5;
-/** The fee follows only once the balance is this far beyond its step, in millionths of the capacity. */
+/** The fee changes only once the balance is this far outside its tier, in millionths of the capacity. */
 const HYSTERESIS_PPM = 50_000;
 const ALL_PPM = 1_000_000;
 
 /**
- * The interval is a day. Other nodes pass on only a few updates of a channel's direction at once and one a day after
- * that, so this rate leaves one for other changes.
+ * One change a day, with a burst of two. Other nodes relay only a short burst of channel_update messages and then one a
+ * day. Our smaller burst leaves room for one update with other changes.
  */
 export const DEFAULT_UPDATE_RATE: UpdateRate = { intervalMs: 24 * 60 * 60_000, burst: 2 };
 
-/** Returns the fee of a step. The smaller our share is, the dearer is a payment that takes more of it. */
+/** Returns the fee of a tier. The lower our balance, the higher the tier and the fee. */
 export const ppmOf = ({ minPpm, maxPpm }: PpmRange, step: number): number =>
   minPpm + Math.floor(((maxPpm - minPpm) * step) / (STEPS - 1));
 
-/** Returns the step at which a fee begins to follow its balance. It takes effect at once, whatever the rate says. */
+/** Returns a channel's initial fee tier, which takes effect immediately, regardless of the rate limit. */
 export const firstStep = (share: ChannelShare, { intervalMs }: UpdateRate, nowMs: number): BalanceStep => ({
   step: wantedStep(undefined, share),
   rateFreeAtMs: nowMs + intervalMs,
 });
 
 /**
- * Decides whether the fee of a channel follows its balance now. BOLT 7, "The channel_update Message", lets each node
- * choose how often it sends one. `last` is undefined for a channel whose fee has not followed its balance before.
+ * Decides whether to change a channel's fee tier now. BOLT 7, "The channel_update Message", leaves the update frequency
+ * to each node. `last` is undefined if the channel has no tier yet.
  */
 export function followBalance(
   last: BalanceStep | undefined,
@@ -75,7 +75,7 @@ export function followBalance(
   const step = wantedStep(last.step, share);
   if (step === last.step) return { type: 'stay' };
   const { intervalMs, burst } = rate;
-  // No change could have set so late a time, so the clock was wrong or the rate was another.
+  // A time this far in the future means that the clock was wrong or the rate limit was changed, so it is ignored.
   const isOdd = last.rateFreeAtMs > nowMs + burst * intervalMs;
   const rateFreeAtMs = isOdd ? nowMs : Math.max(last.rateFreeAtMs, nowMs);
   const allowedAtMs = rateFreeAtMs - (burst - 1) * intervalMs;
@@ -83,7 +83,7 @@ export function followBalance(
   return { type: 'change', to: { step, rateFreeAtMs: rateFreeAtMs + intervalMs } };
 }
 
-/** Returns the step that fits the balance. It stays at the last one until the balance is well beyond it. */
+/** Returns the fee tier for the balance, keeping the `last` tier within `HYSTERESIS_PPM`. */
 function wantedStep(last: number | undefined, { localMsat, capacityMsat }: ChannelShare): number {
   const gonePpm = capacityMsat > 0n ? Number(((capacityMsat - localMsat) * BigInt(ALL_PPM)) / capacityMsat) : 0;
   if (last !== undefined) {

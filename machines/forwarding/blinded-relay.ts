@@ -1,23 +1,32 @@
-/** These rules say what the nodes of a blinded path send on, and what they ask together (BOLT 4, "`payload` format"). */
+/**
+ * Computes the amounts and expiries that the hops of a blinded path forward, and the path's aggregate fees
+ * (BOLT 4, "`payload` format").
+ */
 import type { PaymentRelay, RecipientData } from '../../protocols/onion/recipient-data.ts';
 import type { Msat } from '../../protocols/units.ts';
 import type { Fees, HtlcTerms } from './rules.ts';
 
 const MILLION = 1_000_000n;
 
-/** Returns what is left of an amount after a hop's fee, rounded up. It is 0 or less if the fee takes all. */
+/**
+ * Returns the amount to forward after a hop's fee, rounded up. The result is 0 or negative if the fee consumes the
+ * whole amount.
+ */
 export function relayedMsat(incomingMsat: Msat, fees: Fees | PaymentRelay): Msat {
   const divisor = MILLION + BigInt(fees.feeProportionalMillionths);
   return ((incomingMsat - BigInt(fees.feeBaseMsat)) * MILLION + divisor - 1n) / divisor;
 }
 
-/** Returns the terms of the HTLC that a hop offers for the one that it got. */
+/** Returns the amount and expiry of a blinded hop's outgoing HTLC, given its incoming HTLC. */
 export const relayed = (incoming: HtlcTerms, relay: PaymentRelay): HtlcTerms => ({
   amountMsat: relayedMsat(incoming.amountMsat, relay),
   cltvExpiry: incoming.cltvExpiry - relay.cltvExpiryDelta,
 });
 
-/** Tells whether the maker of a path allows this HTLC at a hop. No feature of blinded payments is defined yet. */
+/**
+ * Returns whether an HTLC meets the constraints that the path's creator set for this hop. Any bit in `allowed_features`
+ * is rejected, since none is defined yet.
+ */
 export function isAllowed({ amountMsat, cltvExpiry }: HtlcTerms, data: RecipientData): boolean {
   const { paymentConstraints: limits, allowedFeatures, shortChannelId, nextNodeId } = data;
   if (limits !== undefined && (cltvExpiry > limits.maxCltvExpiry || amountMsat < limits.htlcMinimumMsat)) return false;
@@ -25,7 +34,7 @@ export function isAllowed({ amountMsat, cltvExpiry }: HtlcTerms, data: Recipient
   return shortChannelId === undefined || nextNodeId === undefined;
 }
 
-/** Returns what the hops of a path ask together. Both fees are rounded up, so that no hop goes short. */
+/** Returns the aggregate fees and CLTV delta of a path. Both fees are rounded up, so that no hop is underpaid. */
 export function totalRelay(hops: readonly PaymentRelay[]): PaymentRelay {
   const perMillion = (value: bigint): bigint => (value + MILLION - 1n) / MILLION;
   return hops.reduceRight(

@@ -1,6 +1,6 @@
 /**
- * BOLT 4, "Non-strict Forwarding": an HTLC may leave over any channel to the peer of the one that its onion names. lnd
- * counts on that: after one failure it avoids all channels between the two nodes.
+ * BOLT 4, "Non-strict Forwarding": an HTLC may be forwarded over any channel to the next peer, not only the channel in
+ * its onion. lnd relies on this, since after one failure it avoids all channels between the two nodes.
  */
 import type { Admission } from './peer-share.ts';
 import { forwardingFailure, type HtlcTerms, type OutgoingChannel } from './rules.ts';
@@ -19,19 +19,23 @@ export interface ChoiceFacts {
   readonly isBlinded: boolean;
   /** The channel that the onion names. Undefined if a blinded path names only the next node. */
   readonly named: Candidate | undefined;
-  /** Returns all channels to the next node, the best first. It is not called while the named one will do. */
+  /**
+   * Returns all channels to the next node, best first. It is called only if the onion's channel cannot be used right
+   * away.
+   */
   readonly toPeer: () => readonly Candidate[];
   /** The indexes of the channels that have refused this HTLC. */
   readonly refusedBy: readonly number[];
-  /** Returns what the incoming peer's share of a channel allows. */
+  /** Returns whether the incoming peer's jamming limits allow another forward over this channel (see peer-share.ts). */
   readonly admissionTo: (channelIndex: number) => Admission;
 }
 
 const NO_UPDATE = new Uint8Array();
 
 /**
- * Chooses the channel to ask next, or none. The HTLC must meet that channel's policy, so no liquidity is sold below its
- * price. It must also meet the named channel's, so a payer cannot find a private channel by trying other terms.
+ * Chooses the next outgoing channel to try, if any. The HTLC must satisfy that channel's policy, so that we never
+ * undercharge. It must also satisfy the policy of the onion's channel, so that a payer cannot discover a private
+ * channel by probing with other fees.
  */
 export function chooseChannel(facts: ChoiceFacts): Choice | undefined {
   const { incoming, outgoing, blockHeight, isBlinded, named, toPeer, refusedBy, admissionTo } = facts;

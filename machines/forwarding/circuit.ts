@@ -16,31 +16,33 @@ export interface HtlcLocation {
 }
 
 export interface OutgoingHtlc extends HtlcTerms {
-  /** The onion names the channel by this id. It is 0 where a blinded path names a node to which no channel leads. */
+  /**
+   * The short channel id from the onion. It is 0 if a blinded path specifies a next node with which we have no channel.
+   */
   readonly shortChannelId: bigint;
   /**
-   * The HTLC leaves over this channel: the named one, or another one to the same peer. Undefined where the onion names
-   * a channel that is not ours.
+   * The outgoing channel: the one in the onion, or another to the same peer. Undefined if the onion's channel is
+   * unknown.
    */
   readonly channelIndex: number | undefined;
   /**
-   * Undefined until the channel has offered the HTLC, and again after it withdrew it, since the next HTLC then gets the
-   * id.
+   * Undefined until the channel has offered the HTLC. Cleared if the HTLC is withdrawn unsigned, since its id is then
+   * reused.
    */
   readonly id: bigint | undefined;
 }
 
 /**
- * The incoming HTLC fails either because this node says so, or because a later node does: then its error packet is
- * passed back (BOLT 4, "Returning Errors"). `limit` is given if the incoming peer had its share of the channel.
+ * Why the incoming HTLC fails: either our own failure, or an error packet from downstream that we relay
+ * (BOLT 4, "Returning Errors"). `limit` is set if the incoming peer exceeded its share of the outgoing channel.
  */
 export type CircuitFailure =
   | { readonly by: 'us'; readonly failure: FailureMessage; readonly limit?: ShareLimit }
   | { readonly by: 'downstream'; readonly reason: Uint8Array };
 
 /**
- * A circuit pairs the incoming with the outgoing HTLC of a forward. This is all its data beside its chart's state:
- * plain data, one row on disk.
+ * A circuit pairs the incoming and the outgoing HTLC of a forward. This is its plain data, stored with its chart's
+ * state in one database row.
  */
 export interface CircuitData {
   readonly incoming: HtlcLocation & HtlcTerms;
@@ -52,8 +54,8 @@ export interface CircuitData {
 
 export type CircuitEvent =
   /**
-   * The incoming HTLC is irrevocably committed, and its onion names the next channel. The event comes again after a
-   * wait, and right after `channelRefused`.
+   * The incoming HTLC is irrevocably committed, and its onion names the next channel. The event is repeated to retry a
+   * waiting forward, and right after `channelRefused`.
    */
   | {
       readonly type: 'forward';
@@ -63,19 +65,21 @@ export type CircuitEvent =
       readonly pathKey?: Uint8Array | undefined;
       readonly channel: OutgoingChannel | undefined;
       readonly blockHeight: number;
-      /** The incoming peer's share of the channel allows this. */
+      /** Whether the incoming peer's jamming limits let the forward pass, make it wait, or reject it. */
       readonly admission: Admission;
-      /** A held forward pays this share of its channel's price, which is deducted from its amount (bLIP 25). */
+      /**
+       * This HTLC's share of the fee for a just-in-time channel, which is deducted from the forwarded amount (bLIP 25).
+       */
       readonly extraFeeMsat?: Msat;
     }
-  /** The onion names a channel that this node has promised to open for the payment (bLIP 52). */
+  /** The onion names a just-in-time channel that we have promised to open for this payment (bLIP 52). */
   | { readonly type: 'hold' }
-  /** The held forward gets no channel. */
+  /** The just-in-time channel for a held forward is not available. */
   | { readonly type: 'noChannel'; readonly failure: FailureMessage }
-  /** After a restart the incoming channel repeats that it holds the HTLC and that nothing was decided about it. */
+  /** After a restart, the incoming channel reports again that the HTLC is neither fulfilled nor failed. */
   | { readonly type: 'htlcReceived' }
   | { readonly type: 'htlcOffered'; readonly id: bigint }
-  /** The outgoing channel refused the HTLC, but another one to the same peer may take it. */
+  /** The outgoing channel refused the HTLC, but another one to the same peer may accept it. */
   | { readonly type: 'channelRefused' }
   /** The outgoing channel refused the HTLC, or lost the request. No HTLC was sent. */
   | { readonly type: 'htlcRefused'; readonly channelUpdate: Uint8Array }
@@ -86,8 +90,8 @@ export type CircuitEvent =
     }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
   /**
-   * The outgoing HTLC came to nothing without an answer of the peer: it was withdrawn, or the chain gave it back.
-   * `mayWait` says that a start has withdrawn it, and that the peer is expected back.
+   * The outgoing HTLC was withdrawn unsigned or timed out on chain, so there is no failure from the peer. `mayWait` is
+   * true if our restart caused the withdrawal and the peer is expected to reconnect.
    */
   | {
       readonly type: 'htlcReturned';
@@ -96,16 +100,16 @@ export type CircuitEvent =
       readonly mayWait?: boolean;
     }
   /**
-   * The outgoing HTLC waits on chain, and the incoming one is about to expire. Its channel has no other fault and would
-   * have to be closed for it.
+   * The incoming HTLC is about to expire while the outgoing HTLC is still unresolved on chain. Unless we fail it, the
+   * healthy incoming channel will be force closed too.
    */
   | { readonly type: 'incomingExpires' }
-  /** The incoming HTLC is gone for good. `isPaid` tells whether this node got its amount. */
+  /** The incoming HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly isPaid: boolean };
 
 /**
- * A circuit wants these things done. The payment hub adds what only it knows: references, and the secrets that make
- * error packets. `attribution` is the next node's; the incoming channel stores it with the answer, so no circuit does.
+ * The effects of a circuit. The code that performs them supplies request references, and the shared secrets for error
+ * packets. `attribution` comes from the next node. The circuit does not store it, since the incoming channel does.
  */
 export type CircuitEffect =
   | {
@@ -132,7 +136,7 @@ export function createCircuit(data: CircuitData, emit: (effect: CircuitEffect) =
   return createActor(cachedLogic(forwardingMachine), { input: { data, emit } }).start();
 }
 
-/** Brings back a circuit from its row on disk. */
+/** Restores a circuit from its stored state. */
 export function restoreCircuit(
   state: CircuitState,
   data: CircuitData,

@@ -20,7 +20,10 @@ const { step, always, reportUnexpected } = stepsOf<CircuitData, CircuitEffect, C
 
 type EventOf<T extends CircuitEvent['type']> = Extract<CircuitEvent, { type: T }>;
 
-/** Returns why this node refuses a forward. To its payer, a peer's full share is a full channel. */
+/**
+ * Returns why we reject a forward, or undefined. If the incoming peer has used up its share, the payer sees the same
+ * failure as for a full channel.
+ */
 function refusal({ incoming, outgoing }: CircuitData, event: EventOf<'forward'>): CircuitFailure | undefined {
   const { channel, blockHeight, pathKey, admission } = event;
   const failure = forwardingFailure(incoming, outgoing, channel, blockHeight, pathKey !== undefined);
@@ -37,9 +40,9 @@ const fail = (failure: CircuitFailure, attribution?: Uint8Array) => ({
 const known = (paymentPreimage: Uint8Array) => ({ paymentPreimage, failure: undefined });
 
 /**
- * Fails the incoming HTLC as the outgoing one failed. An error packet is passed on as it came. If our peer could not
- * read the onion, this node makes the packet for it (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc,
- * and update_fail_malformed_htlc").
+ * Relays the outgoing HTLC's failure to the incoming HTLC. If the peer reported a malformed onion, we create the error
+ * packet on its behalf (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
+ * update_fail_malformed_htlc").
  */
 function failAsDownstream({ removal }: EventOf<'htlcFailed'>) {
   if (removal.kind === 'failed') return fail({ by: 'downstream', reason: removal.reason }, removal.attribution);
@@ -47,17 +50,17 @@ function failAsDownstream({ removal }: EventOf<'htlcFailed'>) {
 }
 
 /**
- * Returns this node's own failure for an HTLC about which no later node has said anything. Either the chain gave it
- * back (BOLT 5, "HTLC Output Handling"), or it was withdrawn because the peer went away before it was signed (BOLT 2,
- * "Message Retransmission").
+ * Returns our own failure for an outgoing HTLC that has no error from downstream. Either it timed out on chain
+ * (BOLT 5, "HTLC Output Handling"), or it was withdrawn because the peer disconnected before we signed it
+ * (BOLT 2, "Message Retransmission").
  */
 function ownFailure({ code, channelUpdate }: EventOf<'htlcReturned'>): CircuitFailure {
   return { by: 'us', failure: code === 'permanent_channel_failure' ? { type: code } : channelFailure(channelUpdate) };
 }
 
 /**
- * A circuit links an HTLC that we received with the one that we offer for it, so that both end alike and only once.
- * Each forward has an actor of its own.
+ * A circuit links an incoming HTLC to its outgoing HTLC, so that both are resolved once and with the same outcome. Each
+ * forward has its own actor.
  */
 export const forwardingMachine = setup({
   types: {
@@ -114,7 +117,7 @@ export const forwardingMachine = setup({
     failReturned: step('htlcReturned', ({ outgoing }, event) => {
       const failed = fail(ownFailure(event));
       if (event.code === 'permanent_channel_failure') return failed;
-      // The withdrawn HTLC never existed for the peer, and the next one gets its id.
+      // Forget the id of the withdrawn HTLC, since the channel reuses it for the next HTLC.
       return { ...failed, data: { ...failed.data, outgoing: { ...outgoing, id: undefined } } };
     }),
     giveUp: always(() => fail({ by: 'us', failure: { type: 'permanent_channel_failure' } })),
@@ -132,8 +135,8 @@ export const forwardingMachine = setup({
 }).createMachine({
   id: 'forwarding',
   description:
-    'A forwarded payment: an incoming HTLC, and the outgoing one that this node offers for it. Both are meant to end ' +
-    'alike.',
+    'A forwarded payment: an incoming HTLC, and the outgoing one that this node offers for it. Both should be ' +
+    'fulfilled, or both failed.',
   context: ({ input }) => input,
   initial: 'received',
   on: { '*': { actions: 'reportUnexpected' } },
@@ -164,8 +167,8 @@ export const forwardingMachine = setup({
     },
     waiting: {
       description:
-        'Other forwards of the incoming peer take its share of the outgoing channel, a splice has paused that ' +
-        'channel, or its peer is not back yet after a start. This one waits for half a minute at most. ' +
+        'The forward waits for up to 30 seconds. The incoming peer has used up its share of the outgoing channel, ' +
+        'that channel is quiescent for a splice, or its peer has not reconnected since the restart. ' +
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         forward: [
@@ -204,7 +207,7 @@ export const forwardingMachine = setup({
           { guard: 'mayWait', target: 'waiting', actions: 'forgetOffered' },
           { target: 'failing', actions: 'failReturned' },
         ],
-        // The expired HTLC is lost in any case. Giving it up now saves the channel upstream.
+        // We cannot claim the incoming HTLC once it expires, so we fail it now to keep the upstream channel open.
         incomingExpires: { target: 'failing', actions: 'giveUp' },
         htlcEnded: { guard: not('isPaid'), target: 'stranded' },
       },
@@ -221,8 +224,8 @@ export const forwardingMachine = setup({
     },
     failing: {
       description:
-        'The outgoing HTLC came to nothing, so this node fails the incoming one. If a very deep reorg still reveals ' +
-        'the preimage, this node uses it. ' +
+        'The outgoing HTLC failed or was never offered, so this node fails the incoming one. If a very deep reorg ' +
+        'still reveals the preimage, this node uses it. ' +
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         htlcReceived: { actions: 'failAgain' },
@@ -234,7 +237,7 @@ export const forwardingMachine = setup({
     },
     stranded: {
       description:
-        'The chain gave the incoming HTLC back while the outgoing one is pending. If the outgoing one is fulfilled, ' +
+        'The incoming HTLC was lost on chain while the outgoing one is pending. If the outgoing one is fulfilled, ' +
         'this node loses the amount. ' +
         '(BOLT 2, "cltv_expiry_delta Selection")',
       on: {

@@ -1,4 +1,4 @@
-/** Checks a failure that is about to go upstream against the outgoing channel itself, whatever the circuit believes. */
+/** Before we fail an incoming HTLC, checks the outgoing channel's own state, independently of the circuit. */
 import type { ChannelData } from '../channel/data.ts';
 import type { Lifecycle } from '../channel/lifecycle.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -13,22 +13,22 @@ interface Channel {
 }
 
 /**
- * Returns why the incoming HTLC of a forward must not be failed now, or undefined if it may (BOLT 2, "Forwarding HTLCs").
- * `channel` is the outgoing one, unless that has ended.
+ * Returns why the incoming HTLC of a forward must not be failed now, or undefined if it may (BOLT 2, "Forwarding
+ * HTLCs"). `channel` is the outgoing channel, or undefined if it is fully closed.
  */
 export function forwardViolation(
   { incoming, outgoing: { id }, paymentPreimage }: CircuitData,
   channel: Channel | undefined,
   blockHeight: number,
 ): string | undefined {
-  // Close to its expiry, the incoming HTLC is given up if the outgoing channel is closing: see `incomingExpires`.
+  // Close to its expiry, the incoming HTLC may be failed if the outgoing channel is closing: see `incomingExpires`.
   if (channel?.lifecycle !== 'normal' && blockHeight >= incoming.cltvExpiry - GIVE_UP_BLOCKS) return undefined;
   if (paymentPreimage !== undefined) return `HTLC ${incoming.id} was to be failed although its forward was fulfilled`;
   if (id === undefined || channel === undefined || !isPending(channel, id)) return undefined;
   return `HTLC ${incoming.id} was to be failed while its outgoing HTLC is pending`;
 }
 
-/** An HTLC keeps its row when its channel closes on chain. Its output then says whether its resolution is final. */
+/** An HTLC stays in the table after a force close, so the state of its output determines whether it is resolved. */
 function isPending({ data, htlcs, lifecycle }: Channel, id: bigint): boolean {
   if (htlcs.get('offered', id) === undefined || lifecycle === 'abandoned') return false;
   return !data.outputs.some((row) => row.htlc?.direction === 'offered' && row.htlc.id === id && isFinal(row));

@@ -1,33 +1,41 @@
 /**
- * These rules limit how much of an outgoing channel the forwards of one incoming peer may take, so that HTLCs which
- * somebody holds leave room for other peers (docs/operating/jamming.md).
+ * Mitigates channel jamming by limiting the share of an outgoing channel that one incoming peer's forwards may use
+ * (docs/operating/jamming.md).
  *
- * Nobody knows in advance whether an HTLC will stay. So a forward beyond the peer's share first waits: quick payments
- * before it make room within moments, and held ones do not. A share is a part of what the other peers leave, so a
- * second jamming peer gets half of the rest, and not all of it.
+ * We cannot know in advance which HTLCs will be held for long. So a forward over the limit waits briefly, since honest
+ * payments resolve quickly and make room. A share is a percentage of what other peers leave unused, so by default a
+ * second attacker gets only half of the remaining slots.
  */
 import type { Msat } from '../../protocols/units.ts';
 
 export interface PeerShares {
-  /** A peer's forwards may take this much of the slots. 100 sets no limit. */
+  /** The percentage of HTLC slots that one peer's forwards may use. 100 disables the limit. */
   readonly slotsPercent: number;
-  /** While one of them is held, they may take this much of the liquidity. 100 sets no limit. */
+  /**
+   * The percentage of liquidity that one peer's forwards may use while any of them counts as held. 100 disables the
+   * limit.
+   */
   readonly liquidityPercent: number;
-  /** A forward counts as held after this time. */
+  /** A forward counts as held once it has been pending for this long. */
   readonly heldSeconds: number;
 }
 
-/** The parts of an honest payment may wait 60 seconds for each other, so a forward is not held before 90. */
+/** An honest MPP payment may stay pending for 60 seconds, so a forward counts as held only after 90 seconds. */
 export const DEFAULT_PEER_SHARES: PeerShares = { slotsPercent: 50, liquidityPercent: 75, heldSeconds: 90 };
 
-/** A forward waits at most this long for room. That leaves its payer half of the usual minute for another route. */
+/**
+ * The longest that a forward waits for capacity. This leaves the payer half of the usual 60-second timeout to try
+ * another route.
+ */
 export const MAX_WAIT_MS = 30_000;
 
-/** A forward is refused because its peer has its share of this. */
+/** The resource of which the incoming peer has used up its share. */
 export type ShareLimit = 'slots' | 'liquidity';
 export type Admission = 'pass' | 'wait' | ShareLimit;
 
-/** The forwards of one incoming peer take this of one outgoing channel. The held ones are among all. */
+/**
+ * How much of one outgoing channel an incoming peer's forwards use. `count` and `amountMsat` include the held forwards.
+ */
 export interface PeerUse {
   readonly count: number;
   readonly amountMsat: Msat;
@@ -36,17 +44,20 @@ export interface PeerUse {
 }
 
 export interface ChannelRoom {
-  /** The channel's peer accepts this many HTLCs at once. */
+  /** The outgoing peer's `max_accepted_htlcs`. */
   readonly slots: number;
-  /** The forwards of all other incoming peers take this many. */
+  /** The slots used by the forwards of all other incoming peers. */
   readonly othersCount: number;
-  /** Returns what the channel can still send. That takes some computing, and is asked only if forwards are held. */
+  /**
+   * Returns the amount that the channel can still send. It is costly to compute, so it is called only if forwards are
+   * held.
+   */
   readonly freeMsat: () => Msat;
 }
 
 /**
- * Decides about a peer's next forward, which has waited for `waitedMs`. Its own amount does not count: a payment may be
- * as large as the channel allows.
+ * Decides whether a peer's next forward passes, waits or is rejected, after it has waited for `waitedMs`. The forward's
+ * own amount is not counted, so a single payment can use the whole channel.
  */
 export function admission(shares: PeerShares, use: PeerUse, room: ChannelRoom, waitedMs: number): Admission {
   const bySlots = slotsAdmission(shares, use, room);
@@ -66,8 +77,8 @@ function slotsAdmission({ slotsPercent }: PeerShares, use: PeerUse, room: Channe
 }
 
 /**
- * Liquidity is limited only while a forward of the peer is held. The parts of one large payment wait for each other at
- * its payee, so they must not wait for each other here.
+ * Liquidity is limited only while one of the peer's forwards counts as held. Otherwise a large MPP payment could
+ * deadlock: we would delay its later parts, while the payee holds the earlier parts until the rest arrive.
  */
 function liquidityAdmission({ liquidityPercent }: PeerShares, use: PeerUse, room: ChannelRoom): Verdict {
   if (liquidityPercent === 100 || use.heldCount === 0) return 'pass';

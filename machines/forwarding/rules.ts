@@ -4,7 +4,7 @@ import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { Msat } from '../../protocols/units.ts';
 import { relayedMsat } from './blinded-relay.ts';
 
-/** This node asks this of payments that it forwards over one of its channels, and says so in its `channel_update`. */
+/** Our fees and limits for forwarding over one channel, as advertised in `channel_update`. */
 export interface ForwardingPolicy {
   readonly feeBaseMsat: number;
   readonly feeProportionalMillionths: number;
@@ -15,27 +15,24 @@ export interface ForwardingPolicy {
 
 export type Fees = Pick<ForwardingPolicy, 'feeBaseMsat' | 'feeProportionalMillionths'>;
 
-/** This describes the channel over which an HTLC is to leave, as it is now. */
+/** The current state of the outgoing channel of a forward. */
 export interface OutgoingChannel {
   readonly channelIndex: number;
   readonly policy: ForwardingPolicy;
-  /**
-   * The policy replaced these fees a short while ago. They are still accepted, since payers may not know the new ones
-   * yet.
-   */
+  /** Recently replaced fees. They are still accepted, since payers may not know the new fees yet. */
   readonly olderFees: readonly Fees[];
-  /** The `channel_update` says that nothing is forwarded over the channel. */
+  /** Our `channel_update` marks the channel as disabled. */
   readonly isDisabled: boolean;
   /** The peer is connected, and the channel is in normal operation. */
   readonly isUsable: boolean;
   /**
-   * This is our `channel_update` of the channel that the onion names, under the id that the onion used. It is empty
-   * where none may be shown.
+   * Our `channel_update` for failure messages, with the short channel id that the onion used. Empty if no update may be
+   * revealed.
    */
   readonly channelUpdate: Uint8Array;
 }
 
-/** Both HTLCs of a circuit have these terms. */
+/** The amount and expiry of an incoming or outgoing HTLC. */
 export interface HtlcTerms {
   readonly amountMsat: Msat;
   readonly cltvExpiry: number;
@@ -45,23 +42,24 @@ export interface HtlcTerms {
 export const MAX_HTLC_CLTV = 2016;
 
 /**
- * An HTLC that we offer needs this many blocks to its expiry: if the peer goes away with it and is not back by then,
- * that costs a channel, though not the amount (BOLT 2, "`cltv_expiry_delta` Selection"). The next node decides how many
- * blocks it needs itself. Invoices may ask for as few as 9, and this node may be 3 blocks ahead of the payer.
+ * The minimum number of blocks until an outgoing HTLC expires. If the peer goes offline until after the expiry, we must
+ * force close, although we do not lose the amount (BOLT 2, "`cltv_expiry_delta` Selection"). The minimum is low because
+ * invoices may ask for only 9 blocks, and we may be 3 blocks ahead of the payer. The next node enforces its own
+ * minimum.
  */
 export const MIN_OUTGOING_BLOCKS = 6;
 
 /**
  * This is `3R+2G+2S` of BOLT 2, "`cltv_expiry_delta` Selection". With fewer blocks between the two HTLCs of a forward,
- * this node can lose the amount in the worst case. R = 6 is the depth at which it fails upstream what the chain gave
- * back; G = 2 blocks are the grace for a peer; S = 12 blocks may pass until a transaction confirms.
+ * this node can lose the amount in the worst case. R = 6 is the depth at which we fail the upstream HTLC after an
+ * on-chain timeout; G = 2 blocks are the peer's grace period; S = 12 blocks may pass until a transaction confirms.
  */
 export const SAFE_CLTV_EXPIRY_DELTA = 3 * 6 + 2 * 2 + 2 * 12;
 
 /**
- * This many blocks before the incoming HTLC expires, the node gives up an outgoing one that still waits on chain. Both
- * ends then have time to remove the incoming HTLC, and its channel stays open. By then the outgoing one has had its
- * `cltv_expiry_delta`; if it is worth no fee, nobody may ever take it.
+ * We fail an incoming HTLC this number of blocks before it expires, even if the outgoing HTLC is still unresolved on
+ * chain. That leaves time to remove it, and keeps the incoming channel open. Waiting longer may not help, since an
+ * outgoing HTLC that is worth less than its claim fee may never be spent.
  */
 export const GIVE_UP_BLOCKS = 3;
 
@@ -71,8 +69,8 @@ export function forwardingFeeMsat(amountToForwardMsat: Msat, fees: Fees): Msat {
 }
 
 /**
- * An older fee is enough for some time after the `channel_update` that replaced it (BOLT 7, "HTLC Fees"). A blinded path
- * rounds the outgoing amount up, which may take a millisatoshi from a fee that is exactly the channel's.
+ * Returns whether the HTLC pays the current fee or a recently replaced one (BOLT 7, "HTLC Fees"). Blinded forwards use
+ * their own formula, which rounds the outgoing amount up and can leave the fee 1 msat short.
  */
 const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChannel, isBlinded: boolean): boolean =>
   [channel.policy, ...channel.olderFees].some((fees) =>
@@ -113,14 +111,14 @@ export function forwardingFailure(
 }
 
 /**
- * Returns the failure for an outgoing channel that does not take an HTLC now (BOLT 4, "Failure Messages"). It agrees
- * with the `channel_update` that goes with it.
+ * Returns the failure for an outgoing channel that cannot accept an HTLC now (BOLT 4, "Failure Messages").
  *
- * `channel_disabled` keeps payers off the channel for this payment only. Core Lightning reads
- * `temporary_channel_failure` as a lack of balance and remembers that for an hour, which is wrong for a peer that is
- * away for a moment. Yet an update that does not say "disabled" needs `temporary_channel_failure`: LDK before 0.0.124
- * takes the contradiction for a fault of the channel that leads to us, and never uses that channel again. An empty
- * update needs it too, since lnd cannot read any other failure without an update.
+ * If our `channel_update` marks the channel as disabled, we use `channel_disabled`, which affects only this payment.
+ * Core Lightning would treat `temporary_channel_failure` as a lack of balance for an hour, even if the peer is only
+ * briefly offline.
+ *
+ * Otherwise we must use `temporary_channel_failure`. If `channel_disabled` comes with an enabled update, LDK before
+ * 0.0.124 permanently avoids the channel that leads to us. And lnd cannot parse any other failure with an empty update.
  */
 export function channelFailure(channelUpdate: Uint8Array): FailureMessage {
   const gossip = channelUpdate.length === 0 ? undefined : decodeGossip(channelUpdate);

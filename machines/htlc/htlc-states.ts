@@ -1,13 +1,13 @@
 import { htlcMachine, type DanceEvent, type HtlcState } from './htlc.machine.ts';
 
 /*
- * These functions answer from the HTLC chart what each of its states means. They read the chart once at load, so that
- * the arithmetic of commitments needs no second table.
+ * Looks up the properties of each HTLC state. They are derived from the HTLC chart when the module loads, so that
+ * commitment calculations need no separate state table.
  */
 
 export type Side = 'local' | 'remote';
 
-/** An update is not yet in one side's commitment, is in it, or is gone from it. */
+/** Whether an update is not yet in one side's commitment, is in it, or has been removed from it. */
 export type Stage = 'before' | 'in' | 'gone';
 
 export type DanceStep = DanceEvent['type'];
@@ -55,32 +55,32 @@ const factsOf = (state: HtlcState): StateFacts => {
   return found;
 };
 
-/** Tells whether an update in `state` is before, in or gone from the latest commitment of `side`. */
+/** Returns the `Stage` of an update in `state`, relative to the latest commitment of `side`. */
 export const stageOf = (state: HtlcState, side: Side): Stage => factsOf(state).stage[side];
 
 /** Returns the state that `step` leads to, or the same state where the chart has no such transition. */
 export const stateAfter = (state: HtlcState, step: DanceStep): HtlcState => factsOf(state).after[step] ?? state;
 
-/** Returns the state from which `step` leads to this one, or the same state where `step` leads here from none. */
+/** The inverse of `stateAfter`. Returns `state` itself if no transition for `step` leads to it. */
 export const stateBefore = (state: HtlcState, step: DanceStep): HtlcState =>
   htlcStates.find((before) => factsOf(before).after[step] === state) ?? state;
 
 const movedBy: Partial<Record<DanceStep, readonly HtlcState[]>> = {};
 
-/** Returns the states that `step` leads out of. */
+/** Returns the states that have a transition for `step`. */
 export const statesMovedBy = (step: DanceStep): readonly HtlcState[] =>
   (movedBy[step] ??= htlcStates.filter((state) => factsOf(state).after[step] !== undefined));
 
-/** Tells whether our next commitment_signed carries a change of an HTLC in this state. */
+/** Returns whether our next commitment_signed carries a change of an HTLC in this state. */
 export const isUnsigned = (state: HtlcState): boolean => factsOf(state).unsigned;
 
-/** Tells whether the peer's next commitment_signed carries a change of an HTLC in this state. */
+/** Returns whether the peer's next commitment_signed carries a change of an HTLC in this state. */
 export const isUncommitted = (state: HtlcState): boolean => factsOf(state).uncommitted;
 
-/** Tells whether the removal of an HTLC in this state is irrevocably committed on both sides. */
+/** Returns whether the removal of an HTLC in this state is irrevocably committed on both sides. */
 export const isSettled = (state: HtlcState): boolean => factsOf(state).settled;
 
-/** Collects the states from `beginning` to the end of an HTLC's life. */
+/** Collects all states that an HTLC can reach after the event `beginning`. */
 function lifeFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
   const life = new Set<string>();
   const { states } = htlcMachine.root;
@@ -96,9 +96,9 @@ function lifeFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
 
 const livesOf = { offered: lifeFrom('offer'), received: lifeFrom('receive') } as const;
 
-/** Tells whether an HTLC of that direction can be in `state`. */
+/** Returns whether an HTLC of that direction can be in `state`. */
 export const isStateOf = (direction: 'offered' | 'received', state: HtlcState): boolean =>
   livesOf[direction].has(state);
 
-/** Returns the step by which a side's commitment gets its next version. */
+/** Returns the event that signs the next commitment of `side`. */
 export const signingStep = (side: Side): DanceStep => (side === 'local' ? 'commitReceived' : 'commitSent');

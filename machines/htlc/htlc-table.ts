@@ -5,21 +5,21 @@ import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type D
 import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
 
-/** An HTLC's row is what the disk keeps of it, and what the rest of the channel reads. */
+/** An HTLC as plain data, in the form that the database stores and the rest of the channel reads. */
 export interface HtlcRow {
   readonly details: HtlcDetails;
   readonly state: HtlcState;
   readonly removal: HtlcRemoval | undefined;
 }
 
-/** A turn has changed an HTLC. It has no row before if it is new, and none after if it is gone. */
+/** A change to an HTLC within a turn. `before` is undefined for a new HTLC, and `after` for a removed one. */
 export interface HtlcChange {
   readonly key: string;
   readonly before: HtlcRow | undefined;
   readonly after: HtlcRow | undefined;
 }
 
-/** Code that only reads HTLCs takes this: a table of live ones, or rows from disk. */
+/** Read-only access to HTLCs, backed by either a live `HtlcTable` or rows from the database. */
 export interface HtlcRows {
   rows(): Iterable<HtlcRow>;
 }
@@ -31,7 +31,8 @@ interface Slot {
 }
 
 /**
- * Returns the key of an HTLC within its channel. It holds the direction, since the ids of each direction count from 0.
+ * Returns the key of an HTLC within its channel. It includes the direction, since the ids of each direction count from
+ * 0.
  */
 export const htlcKey = (direction: HtlcDetails['direction'], id: bigint): string => `${direction}:${id}`;
 
@@ -53,9 +54,9 @@ export class HtlcTable implements HtlcRows {
   readonly #slots = new Map<string, Slot>();
   readonly #free: Slot[] = [];
   readonly #byState = new Map<HtlcState, Set<Slot>>();
-  /** The changed HTLCs had these rows at the last call of `takeChanges`. */
+  /** For each changed HTLC, its row as of the last call of `takeChanges`. */
   readonly #changed = new Map<string, HtlcRow | undefined>();
-  /** Each side's dust limit has a tally, from the first time that it is asked for. */
+  /** One tally per dust limit, created on first use. */
   readonly #tallies: HtlcTally[] = [];
   #slotsMade = 0;
   #settledMsat: Msat = 0n;
@@ -89,7 +90,10 @@ export class HtlcTable implements HtlcRows {
     return this.#slots.size;
   }
 
-  /** The fulfilled HTLCs that have left this table brought this node so much. `brokenInvariant` holds the balance to it. */
+  /**
+   * Our net gain from all fulfilled HTLCs that have left this table. `brokenInvariant` checks balance changes against
+   * it.
+   */
   get settledMsat(): Msat {
     return this.#settledMsat;
   }
@@ -102,7 +106,7 @@ export class HtlcTable implements HtlcRows {
     for (const slot of this.#slots.values()) if (slot.row !== undefined) yield slot.row;
   }
 
-  /** Returns the sums of the HTLCs, which follow each change. */
+  /** Returns the HTLC totals for this dust limit. The table keeps them up to date. */
   tally(dustLimitMsat: Msat): HtlcTally {
     let tally = this.#tallies.find((each) => each.dustLimitMsat === dustLimitMsat);
     if (tally === undefined) this.#tallies.push((tally = new HtlcTally(dustLimitMsat, this.rows())));
@@ -114,17 +118,17 @@ export class HtlcTable implements HtlcRows {
     return [...(this.#byState.get(state) ?? [])].flatMap((slot) => slot.row ?? []).sort(byId);
   }
 
-  /** Tells whether our next commitment_signed carries a change of an HTLC. */
+  /** Returns whether our next commitment_signed carries a change of an HTLC. */
   get hasUnsigned(): boolean {
     return this.#some(UNSIGNED);
   }
 
-  /** Tells whether the peer's next commitment_signed carries a change of an HTLC. */
+  /** Returns whether the peer's next commitment_signed carries a change of an HTLC. */
   get hasUncommitted(): boolean {
     return this.#some(UNCOMMITTED);
   }
 
-  /** Begins an HTLC's life. */
+  /** Adds a new HTLC, reusing a free slot if there is one. */
   add(details: HtlcDetails): void {
     const slot = this.#free.pop() ?? this.#makeSlot();
     slot.key = keyOf(details);
@@ -141,7 +145,7 @@ export class HtlcTable implements HtlcRows {
     if (slot !== undefined) this.#send(slot, { type: 'remove', removal });
   }
 
-  /** Takes every HTLC that a step of the dance concerns through that step. */
+  /** Advances every HTLC that is affected by this commitment_signed or revoke_and_ack. */
   dance(step: DanceStep): void {
     for (const state of statesMovedBy(step)) {
       for (const slot of this.#byState.get(state) ?? []) this.#send(slot, { type: step });
@@ -149,9 +153,9 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Undoes what was not signed when the connection was lost (BOLT 2, "Message Retransmission"). Returns the HTLCs of
-   * both directions that were added and not signed, as they were. Their ids are free again. They are the last ones of
-   * their direction, since one signature covers all HTLCs that were added before it.
+   * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"). Returns the unsigned HTLC
+   * additions of both directions, which are dropped. Their ids can be reused without leaving gaps, since unsigned HTLCs
+   * always have the highest ids.
    */
   disconnect(): HtlcRow[] {
     const undone = (['RCVD_ADD_HTLC', 'SENT_ADD_HTLC'] as const).flatMap((state) => this.inState(state));
@@ -161,7 +165,7 @@ export class HtlcTable implements HtlcRows {
     return undone;
   }
 
-  /** Frees the slots of the HTLCs whose removal is irrevocable. Returns these HTLCs as they ended, sorted by id. */
+  /** Frees the slots of the HTLCs whose removal is irrevocable. Returns their final rows, sorted by id. */
   releaseSettled(): HtlcRow[] {
     const ended = SETTLED.flatMap((state) => this.inState(state));
     for (const { details, removal } of ended) {

@@ -2,22 +2,22 @@ import type { Msat } from '../../protocols/units.ts';
 import type { HtlcRow } from './htlc-table.ts';
 import type { HtlcDetails, HtlcState } from './htlc.machine.ts';
 
-/** These sums stand for all HTLCs in one state, since commitments treat them alike. */
+/** The totals of all HTLCs in one state. Commitments treat such HTLCs alike. */
 export interface StateSums {
   readonly state: HtlcState;
   readonly direction: HtlcDetails['direction'];
   count: number;
   amountMsat: Msat;
-  /** The HTLCs whose preimage is known add up to this. */
+  /** The total of the HTLCs whose preimage is known. */
   fulfilledMsat: Msat;
-  /** So many HTLCs are below the dust limit. */
+  /** The number of HTLCs below the dust limit. */
   dustCount: number;
   dustMsat: Msat;
 }
 
 /**
- * Adds up HTLCs by their state. Each new HTLC is checked against the sums of the others several times, so counting them
- * anew would make a full channel slower than an empty one.
+ * Keeps running totals of HTLCs by state. Validating a new HTLC needs these totals several times, so recomputing them
+ * would slow down a channel with many HTLCs.
  */
 export class HtlcTally {
   readonly dustLimitMsat: Msat;

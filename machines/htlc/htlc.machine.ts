@@ -25,7 +25,7 @@ export interface HtlcContext {
   readonly removal: HtlcRemoval | undefined;
 }
 
-/** The dance of `commitment_signed` and `revoke_and_ack` has four steps, as this node sees them. */
+/** The four steps of the exchange of `commitment_signed` and `revoke_and_ack`, as this node sees them. */
 export type DanceEvent =
   | { type: 'commitSent' }
   | { type: 'revocationReceived' }
@@ -50,8 +50,8 @@ export type HtlcEvent =
  * - `unsigned`: our next `commitment_signed` will carry a change of it;
  * - `uncommitted`: the peer's next `commitment_signed` has to carry a change of it.
  *
- * An HTLC's life begins and ends in `free`, and its actor is then used for another one: XState keeps every actor id in
- * memory, so new actors would leak.
+ * An actor starts in `free` and returns there, to be reused for another HTLC: XState keeps every actor id in memory, so
+ * new actors would leak.
  */
 export const htlcMachine = setup({
   types: {
@@ -99,7 +99,8 @@ export const htlcMachine = setup({
     },
     RCVD_ADD_REVOCATION: {
       description:
-        'The peer revoked its commitment without the HTLC. It has to sign one of this node with the HTLC. ' +
+        "The peer revoked its commitment without the HTLC. It now has to sign this node's commitment with the " +
+        'HTLC. ' +
         '(BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack")',
       tags: ['inRemote', 'uncommitted'],
       on: { commitReceived: 'RCVD_ADD_ACK_COMMIT' },
@@ -137,7 +138,8 @@ export const htlcMachine = setup({
     },
     SENT_REMOVE_REVOCATION: {
       description:
-        'This node revoked its last commitment with the HTLC. It has to sign one of the peer without it. ' +
+        "This node revoked its last commitment with the HTLC. It now has to sign the peer's commitment without " +
+        'the HTLC. ' +
         '(BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack")',
       tags: ['goneLocal', 'inRemote', 'unsigned'],
       on: { commitSent: 'SENT_REMOVE_ACK_COMMIT' },
@@ -171,7 +173,8 @@ export const htlcMachine = setup({
     },
     SENT_ADD_REVOCATION: {
       description:
-        'This node revoked its commitment without the HTLC. It has to sign one of the peer with the HTLC. ' +
+        "This node revoked its commitment without the HTLC. It now has to sign the peer's commitment with the " +
+        'HTLC. ' +
         '(BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack")',
       tags: ['inLocal', 'unsigned'],
       on: { commitSent: 'SENT_ADD_ACK_COMMIT' },
@@ -207,7 +210,8 @@ export const htlcMachine = setup({
     },
     RCVD_REMOVE_REVOCATION: {
       description:
-        'The peer revoked its last commitment with the HTLC. It has to sign one of this node without it. ' +
+        "The peer revoked its last commitment with the HTLC. It now has to sign this node's commitment without " +
+        'the HTLC. ' +
         '(BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack")',
       tags: ['inLocal', 'goneRemote', 'uncommitted'],
       on: { commitReceived: 'RCVD_REMOVE_ACK_COMMIT' },

@@ -7,7 +7,7 @@ import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { Side } from '../htlc/htlc-states.ts';
 import { REPLACEABLE } from '../onchain/claim.ts';
 
-/** An input spends this output of an earlier transaction. */
+/** The previous output that an input spends. */
 export interface SpentOutput {
   readonly txid: Txid;
   readonly outputIndex: number;
@@ -30,7 +30,7 @@ export type AddedOutput = Output & Numbered;
 export type Addition = MessageOf<'tx_add_input' | 'tx_add_output'>;
 export type Change = Addition | MessageOf<'tx_remove_input' | 'tx_remove_output'>;
 
-/** Both sides know these terms before they begin (BOLT 2, "Set-Up and Vocabulary"). */
+/** The terms that both sides agree on before construction starts (BOLT 2, "Set-Up and Vocabulary"). */
 export interface ConstructionTerms {
   readonly channelId: Uint8Array;
   readonly isInitiator: boolean;
@@ -44,24 +44,26 @@ export interface ConstructionTerms {
   readonly remoteContributionSat: Sat;
 }
 
-/** A transaction that two nodes build together has come this far. */
+/** The current state of an interactive transaction construction. */
 export interface Construction extends ConstructionTerms {
-  /** This node has still to send these. */
+  /** The inputs and outputs that we have not sent yet. */
   readonly unsent: readonly Addition[];
   readonly inputs: readonly AddedInput[];
   readonly outputs: readonly AddedOutput[];
-  /** The peer has sent so many messages of each kind, and so many bytes of earlier transactions. */
+  /** Counts the peer's tx_add_input and tx_add_output messages, and the total size of its `prevtx` fields. */
   readonly received: { readonly inputs: number; readonly outputs: number; readonly prevtxBytes: number };
   readonly failure: string | undefined;
 }
 
-/** This node brings an input with the whole transaction whose output it spends. */
+/** An input that we contribute, with the full previous transaction. */
 export interface OfferedInput {
   readonly prevtx: Uint8Array;
   readonly outputIndex: number;
 }
 
-/** Returns a construction in which nothing has been sent. The initiator also adds what both sides share. */
+/**
+ * Returns the initial construction state. If we are the initiator, our additions include the shared input and output.
+ */
 export function newConstruction(
   terms: ConstructionTerms,
   inputs: readonly OfferedInput[],
@@ -84,8 +86,8 @@ export function newConstruction(
 }
 
 /**
- * Returns a serial id that looks random, so that the order in the transaction does not tell which output is the change
- * (BOLT 2, "The tx_add_input Message"). It follows from the terms, since a chart has no chance.
+ * Returns a serial id that looks random, so that the order of outputs does not reveal which is the change (BOLT 2, "The
+ * tx_add_input Message"). It is derived from the terms, since charts must be deterministic.
  */
 function serialIdAt({ channelId, sharedOutput, isInitiator }: ConstructionTerms, place: number): bigint {
   const hash = sha256(concat([channelId, new TextEncoder().encode(`${sharedOutput.amountSat}/${place}`)]));

@@ -8,7 +8,7 @@ export type InteractiveEvent = { readonly type: 'begin' } | Change | MessageOf<'
 /** Each effect is a message for the peer. */
 export type InteractiveEffect = Addition | MessageOf<'tx_complete'>;
 type Context = ActorContext<Construction, InteractiveEffect | Unexpected>;
-/** The chart rests in these states between two events. */
+/** The states in which the chart can be between events. The other states are transient. */
 export type InteractiveState = 'agreed' | 'theirTurn' | 'theirLastTurn' | 'complete' | 'failed';
 
 const { step, always } = stepsOf<Construction, InteractiveEffect, InteractiveEvent>();
@@ -29,10 +29,7 @@ const changes = { tx_add_input: change, tx_add_output: change, tx_remove_input: 
 const addNext = { guard: 'hasMoreToAdd', target: 'theirTurn', actions: 'addNext' } as const;
 const refuse = { guard: 'isInvalid', target: 'failed', actions: 'noteInvalid' } as const;
 
-/**
- * Two nodes build one transaction by turns. The state of this chart is part of its channel's row, so the channel's
- * journal covers it.
- */
+/** The interactive-tx protocol. Its state is stored in the channel's data, so the channel's journal covers it. */
 export const interactiveMachine = setup({
   types: {
     context: {} as Context,
@@ -61,8 +58,8 @@ export const interactiveMachine = setup({
 }).createMachine({
   id: 'interactive',
   description:
-    'Two nodes build one transaction. They add inputs and outputs by turns, until both say in a row that they have ' +
-    'nothing to add.',
+    'Two nodes build one transaction. They take turns adding inputs and outputs, until both send tx_complete in ' +
+    'succession.',
   context: ({ input }) => input,
   initial: 'agreed',
   states: {

@@ -1,4 +1,7 @@
-/** A fault is a sentence for `tx_abort`. It ends the construction, and never the channel. */
+/**
+ * The reason to send in `tx_abort`, or undefined if the check passed. A fault aborts the construction without force
+ * closing the channel.
+ */
 import { equals } from 'uint8arrays/equals';
 import { MAX_SATOSHIS, maxOf } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
@@ -18,23 +21,28 @@ import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } f
 
 export type Fault = string | undefined;
 
-/** BOLT 2, "The tx_complete Message". So many inputs and outputs stay far below the limit on the weight. */
+/**
+ * The limit on inputs and on outputs in BOLT 2, "The tx_complete Message". It keeps the transaction far below the
+ * weight limit.
+ */
 export const MAX_COUNT = 252;
 /** BOLT 2, "The tx_add_input Message" and "The tx_add_output Message". */
 const MAX_MESSAGES = 4_096;
-/** The journal keeps each earlier transaction. This limit leaves 4 kB for each of 252 inputs. */
+/**
+ * Limits the total size of the peer's `prevtx` fields, which the journal stores. It allows 4 kB for each of 252 inputs.
+ */
 const MAX_PREVTX_BYTES = 1_000_000;
 /** BOLT 3, "Dust Limits": no output of this amount is dust, whatever its script. */
 export const LEGACY_DUST_SAT = 546n;
 
-/** Tells whether a script is a version byte and one push of 2 to 40 bytes (BIP 141). */
+/** Returns whether a script is a version byte and one push of 2 to 40 bytes (BIP 141). */
 export function isWitnessProgram(script: Uint8Array): boolean {
   const [version = -1, length = 0] = script;
   const isVersion = version === 0 || (version >= 0x51 && version <= 0x60);
   return isVersion && length >= 2 && length <= 40 && script.length === length + 2;
 }
 
-/** Tells whether Bitcoin Core relays a payment to the script. */
+/** Returns whether Bitcoin Core relays a payment to the script. */
 function isStandard(script: Uint8Array): boolean {
   const isFramed = (head: readonly number[], tail: readonly number[]): boolean =>
     equals(script, Uint8Array.of(...head, ...script.subarray(head.length, head.length + 20), ...tail)) &&
@@ -43,7 +51,7 @@ function isStandard(script: Uint8Array): boolean {
   return isFramed([0x76, 0xa9, 20], [0x88, 0xac]) || isFramed([0xa9, 20], [0x87]);
 }
 
-/** Checks a message by which the peer adds or removes something. */
+/** Checks a message by which the peer adds or removes an input or output. */
 export function changeFault(construction: Construction, message: Change): Fault {
   const { type, serialId } = message;
   if (senderOf(construction, message) === 'local') return `the serial_id ${serialId} of ${type} has the wrong parity`;
@@ -73,7 +81,7 @@ function inputFault(construction: Construction, message: MessageOf<'tx_add_input
   const spent = spentBy(construction, message);
   if (spent === undefined)
     return isShared ? 'the shared input is not the funding output' : 'prevtx is no transaction with that output';
-  // The peer would otherwise count the whole channel as money that it brings.
+  // Otherwise the peer could count the whole channel capacity as its own contribution.
   if (!isShared && isSameOutpoint(spent, sharedInput)) return 'expected the funding output as the shared input only';
   if (inputs.some((each) => isSameOutpoint(each, spent))) return 'the transaction has that input already';
   if (spent.amountSat < 0n || spent.amountSat > MAX_SATOSHIS) return `no output can hold ${spent.amountSat} sat`;
@@ -104,7 +112,10 @@ export function completionFault(construction: Construction): Fault {
   return feeFault(construction);
 }
 
-/** The peer must bring what it contributes, and pay the feerate for the least weight that its part can have. */
+/**
+ * Checks that the peer's inputs cover its contribution, its outputs, and the fee for the minimum weight of everything
+ * that it added.
+ */
 function feeFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, remoteContributionSat, feeratePerKw } = construction;
   const { inputs, outputs } = addedBy(construction, 'remote');
@@ -116,7 +127,10 @@ function feeFault(construction: Construction): Fault {
   return paidSat < dueSat ? `expected a fee of at least ${dueSat} sat for your part, got ${paidSat}` : undefined;
 }
 
-/** Signatures vary in length, and the witness of a script may be nearly empty. */
+/**
+ * Returns a lower bound for an input's weight. Signatures vary in length, and a script path's witness may be nearly
+ * empty.
+ */
 function leastWeight({ sharedInput }: Construction, input: AddedInput): number {
   if (isSameOutpoint(input, sharedInput)) return SHARED_INPUT_WEIGHT - 4;
   return BARE_INPUT_WEIGHT + (input.script.length === 22 ? 107 : 0);

@@ -1,9 +1,9 @@
 /** Each side pays for what it adds, and the initiator also for the common fields (BOLT 2, "Fee Responsibility"). */
 import type { Output } from './construction.ts';
 
-/** These are the version, the two counts, the lock time, and the segwit marker and flag. */
+/** The weight of the version, the input and output counts, the locktime, and the segwit marker and flag. */
 export const COMMON_WEIGHT = 4 * (4 + 1 + 1 + 4) + 2;
-/** These are the outpoint, the empty script and the sequence. */
+/** The weight of an input's outpoint, empty script and sequence. */
 export const BARE_INPUT_WEIGHT = 4 * 41;
 /** The input that spends a funding output has at most this weight (BOLT 3, "Appendix A: Expected Weights"). */
 export const SHARED_INPUT_WEIGHT = BARE_INPUT_WEIGHT + 222;

@@ -1,11 +1,11 @@
-/** `tx_signatures` carries each witness as Bitcoin's transactions do (BOLT 2, "The tx_signatures Message"). */
+/** `tx_signatures` encodes each witness in Bitcoin's transaction format (BOLT 2, "The tx_signatures Message"). */
 import { script, Transaction } from 'bitcoinjs-lib';
 import { concat } from 'uint8arrays/concat';
 import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 
 /**
- * bitcoinjs-lib reads and writes witnesses only within a transaction. These bytes stand around the witness of a
- * transaction with one input and no output.
+ * bitcoinjs-lib reads and writes witnesses only within a transaction. These bytes surround the witness of a transaction
+ * with one input and no output.
  */
 const HEAD = Uint8Array.of(2, 0, 0, 0, 0, 1, 1, ...new Uint8Array(41), 0);
 const TAIL = new Uint8Array(4);
@@ -17,7 +17,7 @@ export function encodeWitness(items: readonly Uint8Array[]): Uint8Array {
   return carrier.toBuffer().slice(HEAD.length, -TAIL.length);
 }
 
-/** Returns undefined for bytes that are no witness, or an empty one. */
+/** Returns undefined if the witness is malformed or empty. */
 export function decodeWitness(bytes: Uint8Array): Uint8Array[] | undefined {
   try {
     return Transaction.fromBuffer(concat([HEAD, bytes, TAIL])).ins[0]?.witness;
@@ -26,7 +26,10 @@ export function decodeWitness(bytes: Uint8Array): Uint8Array[] | undefined {
   }
 }
 
-/** Tells whether each signature in a witness covers the whole transaction. A Schnorr signature of 64 bytes does. */
+/**
+ * Returns whether each signature in a witness covers the whole transaction. A 64-byte Schnorr signature always does
+ * (SIGHASH_DEFAULT).
+ */
 export function signsAll(items: readonly Uint8Array[]): boolean {
   const isSignature = (item: Uint8Array): boolean =>
     (items.length === 1 && item.length === 65) || script.isCanonicalScriptSignature(item);

@@ -32,7 +32,7 @@ const fulfillPart = ({ channelIndex, id }: HtlcLocation): InvoiceEffect => ({
 type Ended = Extract<InvoiceEvent, { type: 'htlcEnded' }>;
 
 /**
- * Returns what remains of the received amount when a part ends. The chain may have given back a part that was taken.
+ * Returns the received amount after a part is resolved. A part that we fulfilled is subtracted if it was lost on chain.
  */
 function receivedAfter({ parts, receivedMsat = 0n }: InvoiceData, { htlc, isPaid }: Ended): Msat {
   const amountMsat = parts.find((part) => isSame(part, htlc))?.amountMsat ?? 0n;
@@ -49,8 +49,8 @@ const contradicts = ({ totalMsat }: InvoiceData, event: PartArrived): boolean =>
   totalMsat !== undefined && totalMsat !== totalMsatOf(event);
 
 /**
- * An invoice, or a payment that came without one, holds the parts of the payment until all of them are there. Then it
- * takes all of them or none (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the owner decides which.
+ * Collects the parts of an invoice or keysend payment until the full amount has arrived, and then fulfills either all
+ * of them or none (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the user makes that decision.
  */
 export const invoiceMachine = setup({
   types: {
@@ -140,8 +140,8 @@ export const invoiceMachine = setup({
 }).createMachine({
   id: 'invoice',
   description:
-    'An invoice, or a payment that came without one. This node holds the parts until the amount is complete, and ' +
-    'then takes all of them or none. For a hold invoice, the owner decides which.',
+    'An invoice or a keysend payment. This node holds the parts until the amount is complete, and then fulfills ' +
+    'all of them or none. For a hold invoice, the owner decides.',
   context: ({ input }) => input,
   initial: 'open',
   on: {
@@ -228,7 +228,7 @@ export const invoiceMachine = setup({
     },
     lost: {
       description:
-        'This node took the payment, but the chain gave all of it back to the payer. Nobody should pay the invoice ' +
+        'This node fulfilled the payment, but all of its HTLCs were lost on chain. Nobody should pay the invoice ' +
         'again, since its preimage may be known. ' +
         '(BOLT 5, "HTLC Output Handling")',
       tags: ['finished'],
@@ -246,8 +246,8 @@ export const invoiceMachine = setup({
     },
     cancelled: {
       description:
-        'The owner cancelled the invoice, or this node did for its owner. It refuses a payment as if it did not know ' +
-        'the payment hash. ' +
+        'The invoice was cancelled, by the owner or automatically. This node rejects payments as if it did not ' +
+        'know the payment hash. ' +
         '(BOLT 4, "Failure Messages")',
       tags: ['finished'],
       on: { expire: {}, cancel: {} },

@@ -8,44 +8,44 @@ import { cachedLogic } from '../stepping/cached-logic.ts';
 import { invoiceMachine, type InvoiceState } from './invoice.machine.ts';
 
 /**
- * A part is an HTLC that pays an invoice, or some of it. It is held until the whole amount is there, and for a hold
- * invoice until its owner decides.
+ * An HTLC that pays all or part of an invoice. It is held until the full amount has arrived, or for a hold invoice
+ * until the user settles or cancels.
  */
 export interface InvoicePart extends HtlcLocation {
   readonly amountMsat: Msat;
   readonly cltvExpiry: number;
-  /** The sender meant this amount to arrive. The HTLC may carry more, since the hop before us may add to it. */
+  /** The amount that the sender put in the onion. The HTLC may carry more, since the previous hop may overpay. */
   readonly amtToForwardMsat: Msat;
 }
 
-/** This is all the data of an invoice beside its chart's state: plain data. The payment hub keeps the preimage. */
+/** The plain data of an invoice, apart from its chart's state. The preimage is kept outside the state machine. */
 export interface InvoiceData {
   readonly paymentHash: Uint8Array;
   /**
-   * A part must bring this secret, or come over a blinded path that stands for it. Undefined for a payment without an
-   * invoice, whose preimage is its secret.
+   * Each part must carry this secret, or arrive over one of the invoice's blinded paths. Undefined for a keysend
+   * payment, which carries its preimage instead.
    */
   readonly paymentSecret: Uint8Array | undefined;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
-  /** A part must have this many blocks left to its expiry when it comes. It is never less than `MIN_BLOCKS_TO_TAKE`. */
+  /** The minimum number of blocks until a part's expiry when it arrives. Never less than `MIN_BLOCKS_TO_TAKE`. */
   readonly minFinalCltvExpiryDelta: number;
-  /** The owner of a hold invoice decides whether this node takes the payment, once all of it is there. */
+  /** For a hold invoice, the user decides whether to settle once the full amount has arrived. */
   readonly isHold: boolean;
   /** Undefined for a payment without an invoice, which cannot expire. */
   readonly expiresAtMs: number | undefined;
-  /** These HTLCs are held for the invoice, or were fulfilled and are not yet gone for good. */
+  /** The HTLCs that are held for the invoice, or are fulfilled but not yet irrevocably removed. */
   readonly parts: readonly InvoicePart[];
-  /** The sender says that all parts add up to this. Undefined while there is no part. */
+  /** The sender's `total_msat`. Undefined while there are no parts. */
   readonly totalMsat: Msat | undefined;
-  /** The held parts are given up at this time. */
+  /** The MPP timeout: the time at which an incomplete set of parts is failed. */
   readonly deadlineMs: number | undefined;
-  /** All parts that were taken add up to this, less those that the chain gave back after all. */
+  /** The total of the fulfilled parts, minus any that were later lost on chain. */
   readonly receivedMsat: Msat | undefined;
   readonly paidAtMs: number | undefined;
 }
 
-/** With each event that could take a payment, the hub says whether the parts that are held can still be claimed. */
+/** Each event that could settle the invoice says whether the held parts can still be claimed. */
 export interface HeldParts {
   /** See `isSetLost`. */
   readonly isLost?: boolean;
@@ -57,31 +57,37 @@ export interface PartArrived extends HeldParts {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
   readonly payment: PaymentData | undefined;
-  /** The peer says that it kept `extraFeeMsat` of this part. It may keep `allowedMsat` of all parts together. */
+  /**
+   * `extraFeeMsat` is the fee that the LSP says it deducted from this part. `allowedMsat` is the most that it may
+   * deduct from all parts together.
+   */
   readonly deduction?: { readonly extraFeeMsat: Msat; readonly allowedMsat: Msat } | undefined;
   readonly blockHeight: number;
   readonly nowMs: number;
 }
 
 export type InvoiceEvent =
-  /** An HTLC is irrevocably committed, and this node is the last one of its onion. */
+  /** An HTLC is irrevocably committed, and we are its final hop. */
   | PartArrived
-  /** After a restart the channel repeats that it holds the HTLC and that nothing was decided about it. */
+  /** After a restart, the channel reports again that the HTLC is neither fulfilled nor failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcLocation }
-  /** The HTLC is gone for good. `isPaid` tells whether this node got its amount. */
+  /** The HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly htlc: HtlcLocation; readonly isPaid: boolean }
   | { readonly type: 'mppTimeout' }
   | (HeldParts & { readonly type: 'blockHeight'; readonly blockHeight: number })
   | { readonly type: 'expire' }
   | { readonly type: 'cancel'; readonly blockHeight: number }
-  /** The owner takes the payment that is held. The hub has its preimage. */
+  /** The user settles a hold invoice. The caller has the preimage. */
   | (HeldParts & { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number });
 
-/** An invoice wants these things done. The payment hub adds the preimage, and the secrets that make error packets. */
+/**
+ * The effects of an invoice. The code that performs them supplies the preimage, and the shared secrets for error
+ * packets.
+ */
 export type InvoiceEffect =
   | { readonly type: 'fulfillPart'; readonly part: HtlcLocation }
   | { readonly type: 'failPart'; readonly part: HtlcLocation; readonly failure: FailureMessage }
-  /** The hub sends `mppTimeout` at this time. */
+  /** Schedules the `mppTimeout` event for this time. */
   | { readonly type: 'setTimer'; readonly atMs: number }
   | { readonly type: 'clearTimer' }
   | Unexpected;
@@ -93,7 +99,7 @@ export function createInvoiceActor(data: InvoiceData, emit: (effect: InvoiceEffe
   return createActor(cachedLogic(invoiceMachine), { input: { data, emit } }).start();
 }
 
-/** Brings back an invoice from its row on disk. The hub must set the timer again for one that is collecting parts. */
+/** Restores an invoice from its stored state. If it is collecting parts, the caller must set the MPP timer again. */
 export function restoreInvoice(
   state: InvoiceState,
   data: InvoiceData,

@@ -6,17 +6,17 @@ import { FULFILMENT_BLOCKS } from '../channel/ending/deadlines.ts';
 import type { HtlcLoss } from '../channel/ending/lost-htlcs.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
-/** After the first part the others may take this long (BOLT 4, "Basic Multi-Part Payments"). */
+/** How long we wait for the remaining parts after the first has arrived (BOLT 4, "Basic Multi-Part Payments"). */
 export const MPP_TIMEOUT_MS = 60_000;
 
 /**
- * Returns the amount of all parts together. The sender gives it; where it does not, this part is the whole payment
- * (BOLT 4, "`payload` format").
+ * Returns the sender's `total_msat`. Without that field, this part is the whole payment (BOLT 4, "`payload` format").
  */
 export const totalMsatOf = ({ payment, amtToForwardMsat }: PartArrived): Msat => payment?.totalMsat ?? amtToForwardMsat;
 
 /**
- * This one failure answers every mistake of the payer, so that nobody learns which it was (BOLT 4, "Failure Messages").
+ * We return the same failure for every mistake of the payer, so that a prober cannot learn which check failed
+ * (BOLT 4, "Failure Messages").
  */
 export const unknownDetails = (part: Pick<InvoicePart, 'amountMsat'>, height: number): FailureMessage => ({
   type: 'incorrect_or_unknown_payment_details',
@@ -46,19 +46,21 @@ export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMe
   return isAcceptable ? undefined : unknownDetails(part, blockHeight);
 }
 
-/** Returns how much less these parts bring than their sender meant to arrive. */
+/** Returns the total by which these HTLCs fall short of their `amt_to_forward`. */
 export const deductedMsat = (parts: readonly InvoicePart[]): Msat =>
   sumOf(parts.map(({ amountMsat, amtToForwardMsat }) => maxOf(0n, amtToForwardMsat - amountMsat)));
 
-/** bLIP 52: a provider declares exactly what it deducts from each part, and all deductions stay within its fee. */
+/**
+ * bLIP 52: the LSP must declare exactly what it deducts from each part, and the total must not exceed the agreed fee.
+ */
 const isAgreedDeduction = ({ parts }: InvoiceData, { part, deduction }: PartArrived): boolean =>
   deduction !== undefined &&
   deductedMsat([part]) === deduction.extraFeeMsat &&
   deductedMsat([...parts, part]) <= deduction.allowedMsat;
 
 /**
- * Tells whether the held parts and this one make up the total. Their `amt_to_forward` counts (BOLT 4, "Basic Multi-Part
- * Payments").
+ * Returns whether the `amt_to_forward` of the held parts and the new part add up to `total_msat` (BOLT 4, "Basic
+ * Multi-Part Payments").
  */
 export function completesSet({ parts }: InvoiceData, event: PartArrived): boolean {
   const held = parts.reduce((sum, part) => sum + part.amtToForwardMsat, 0n);
@@ -66,34 +68,38 @@ export function completesSet({ parts }: InvoiceData, event: PartArrived): boolea
 }
 
 /**
- * Tells whether it is too late to take a part that we hold. After it is taken, its channel goes to the chain
- * `FULFILMENT_BLOCKS` before the expiry, and the peer needs time before that to remove the HTLC (BOLT 2,
- * "`cltv_expiry_delta` Selection").
+ * Returns whether a held part is too close to its expiry to be fulfilled. We force close if a fulfilled HTLC is still
+ * pending `FULFILMENT_BLOCKS` before its expiry, so the peer needs time to remove it before then
+ * (BOLT 2, "`cltv_expiry_delta` Selection").
  */
 export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_TAKE;
 
 /**
- * Tells whether held parts must not be taken, because the invoice would count as paid with money that is lost. The owner
- * of a complete hold invoice may have delivered already. So one part counts for the whole only once a block confirms its
- * loss: otherwise the payer could cancel at any moment, by failing the channel of one tiny part.
+ * Returns whether the held parts must be failed, because settling would count funds that we cannot claim.
+ *
+ * For a fully paid hold invoice, the user may already have delivered the goods. We then fail the set only if all parts
+ * are lost, or if a loss is confirmed on chain. Otherwise the payer could cancel at any moment by failing the channel
+ * of one tiny part.
  */
 export const isSetLost = (losses: readonly (HtlcLoss | undefined)[], isComplete: boolean): boolean =>
   losses.includes('confirmed') || (losses.includes('unconfirmed') && !(isComplete && losses.includes(undefined)));
 
-/** Returns the first block height at which it is too late to take one of these parts. */
+/** Returns the first block height at which it is too late to fulfill one of these parts. */
 export const lateHeightOf = (parts: readonly InvoicePart[]): number =>
   Math.min(...parts.map(({ cltvExpiry }) => cltvExpiry)) - MIN_BLOCKS_TO_TAKE + 1;
 
 export const heldMsatOf = (parts: readonly InvoicePart[]): Msat =>
   parts.reduce((sum, { amountMsat }) => sum + amountMsat, 0n);
 
-/** This many blocks may come while the peer removes an HTLC that we fulfill. */
+/** The blocks that we allow the peer for removing an HTLC that we have fulfilled. */
 const REMOVAL_BLOCKS = 3;
-/** A part with fewer blocks left to its expiry is failed and never taken. */
+/** A part with fewer blocks until its expiry is failed instead of fulfilled. */
 export const MIN_BLOCKS_TO_TAKE = FULFILMENT_BLOCKS + REMOVAL_BLOCKS;
 
-/** Tells whether a part brings the invoice's secret, or brings none where there is none. */
+/**
+ * Returns whether a part carries the invoice's payment secret. If no secret is expected, the part must not carry one.
+ */
 export function knowsSecret({ paymentSecret }: InvoiceData, payment: PaymentData | undefined): boolean {
   if (paymentSecret === undefined) return payment === undefined;
   return payment !== undefined && equals(payment.paymentSecret, paymentSecret);

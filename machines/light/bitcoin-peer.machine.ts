@@ -10,7 +10,7 @@ export type BitcoinPeerEvent =
   | { readonly type: 'verack' | 'timer' }
   | { readonly type: 'end'; readonly reason: string; readonly hasLied: boolean };
 
-/** A connection wants these things done, in this order. A new timer replaces the one before it. */
+/** The chart's effects, which are performed in order. A new timer replaces the previous one. */
 export type BitcoinPeerEffect =
   | { readonly type: 'sendVerack' | 'ping' | 'tellReady' }
   | { readonly type: 'setTimer'; readonly delayMs: number }
@@ -49,7 +49,7 @@ export const bitcoinPeerMachine = setup({
       on: { timer: { target: 'ended', actions: 'dropSilent' }, end: { target: 'ended', actions: 'close' } },
       states: {
         awaitingVersion: {
-          description: 'The peer has not said yet what it serves.',
+          description: 'The peer has not sent its version message yet.',
           on: {
             version: [
               { guard: 'isUseful', target: 'awaitingVerack', actions: 'sendVerack' },
@@ -58,7 +58,7 @@ export const bitcoinPeerMachine = setup({
           },
         },
         awaitingVerack: {
-          description: 'The peer serves blocks with their witnesses, and has yet to accept this node.',
+          description: 'The peer serves blocks with their witnesses, and has not sent verack yet.',
           on: { verack: { target: '#bitcoinPeer.ready', actions: ['schedulePing', 'tellReady'] } },
         },
       },
@@ -70,7 +70,7 @@ export const bitcoinPeerMachine = setup({
       on: { timer: { actions: ['schedulePing', 'ping'] }, end: { target: 'ended', actions: 'close' } },
     },
     ended: {
-      description: 'The connection is closed. A peer that has lied is not dialled again for an hour.',
+      description: 'The connection is closed. A misbehaving peer is not dialled again for an hour.',
     },
   },
 });

@@ -1,16 +1,16 @@
 import { assign, setup } from 'xstate';
 
-/** Once one peer has told its headers, the others get this long to tell theirs. */
+/** Once one peer has sent all its headers, the others have this long to send theirs. */
 const PATIENCE_MS = 10_000;
 
-/** The chain counts its peers whenever one comes, goes or tells its headers, and once a second. */
+/** The peer counts, reported once a second and whenever a peer connects, disconnects or finishes sending headers. */
 interface Count {
   readonly type: 'counted';
   readonly nowMs: number;
-  /** The chain tries to have so many peers. */
+  /** The target number of peers. */
   readonly numWanted: number;
   readonly numReady: number;
-  /** So many of the ready peers have told all their headers. */
+  /** The number of ready peers that have sent all their headers. */
   readonly numHeard: number;
 }
 
@@ -26,13 +26,13 @@ export const lightChainMachine = setup({
   actions: { noteTime: assign(({ event }) => (event.type === 'counted' ? { firstHeardMs: event.nowMs } : {})) },
 }).createMachine({
   id: 'lightChain',
-  description: 'Has a light node heard enough of its Bitcoin peers to follow the best chain that they have told?',
+  description: 'Has a light node received headers from enough Bitcoin peers to choose the best chain?',
   context: { firstHeardMs: 0 },
   initial: 'awaitingFirst',
   on: { stop: '.stopped' },
   states: {
     awaitingFirst: {
-      description: 'No peer has told all its headers. The node reads no block.',
+      description: 'No peer has sent all its headers yet. The node processes no blocks.',
       on: {
         counted: [
           { guard: 'hasHeardAll', target: 'following' },
@@ -42,8 +42,8 @@ export const lightChainMachine = setup({
     },
     awaitingOthers: {
       description:
-        'The other peers have ten seconds to tell their headers. The quickest must not decide alone which chain is ' +
-        'the best, or which blocks are skipped.',
+        'The other peers have ten seconds to send their headers. The quickest must not decide alone which chain ' +
+        'is the best, or which blocks are skipped.',
       on: {
         counted: [
           { guard: 'hasHeardNone', target: 'awaitingFirst' },

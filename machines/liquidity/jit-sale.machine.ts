@@ -4,14 +4,14 @@ import { channelClosed, saleSetup, soldStates } from './sale-setup.ts';
 const fail = { target: 'failed', actions: ['forgetChannel', 'noteProblem'] } as const;
 
 /**
- * A provider runs this chart for each channel that it opens because a payment for the buyer has arrived (bLIP 52,
- * "5. Channel Opening And Forwarding").
+ * An LSP runs this chart for each channel that it opens because a payment for the buyer has arrived (bLIP 52, "5.
+ * Channel Opening And Forwarding").
  */
 export const jitSaleMachine = saleSetup.createMachine({
   id: 'jit-sale',
   description:
     'A channel that this node opens just in time for a payment. The price is deducted from the first payment that ' +
-    'the buyer takes.',
+    'the buyer accepts.',
   context: ({ input }) => input,
   initial: 'opening',
   on: { costsChanged: { actions: 'noteLaterCosts' }, '*': { actions: 'reportUnexpected' } },

@@ -3,7 +3,7 @@ import { saleSetup, soldStates } from './sale-setup.ts';
 
 const refund = { target: 'refunded', actions: ['forgetChannel', 'noteProblem', 'refund'] } as const;
 
-/** A provider runs this chart for each channel that a buyer orders and pays in advance (bLIP 51, "4.1 Channel Open"). */
+/** An LSP runs this chart for each channel that a buyer orders and pays in advance (bLIP 51, "4.1 Channel Open"). */
 export const orderMachine = saleSetup.createMachine({
   id: 'order',
   description:
@@ -40,7 +40,7 @@ export const orderMachine = saleSetup.createMachine({
       },
     },
     settling: {
-      description: 'The channel is funded, so this node takes the payment.',
+      description: 'The channel is funded, so this node settles the payment.',
       on: {
         paymentSettled: { target: 'leased', actions: 'notePaid' },
         paymentCanceled: { target: 'reclaiming', actions: 'close' },

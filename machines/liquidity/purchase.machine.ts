@@ -4,14 +4,14 @@ import type { PurchaseData, PurchaseEvent } from './purchase.ts';
 
 const { step, always } = stepsOf<PurchaseData, Unexpected, PurchaseEvent>();
 
-/** A provider has about a day from the payment until its channel must have confirmed. */
+/** The LSP's channel must confirm within about a day of the payment. */
 export const DELIVERY_BLOCKS = 144;
 
 const opened = { target: 'confirming', actions: 'noteChannel' } as const;
 const late = { target: 'overdue', actions: 'noteProblem' } as const;
 const broken = { target: 'cheated', actions: 'noteProblem' } as const;
 const confirmed = { target: 'leased', actions: 'forgetProblem' } as const;
-/** A provider that has taken the payment cannot undo that by saying so. */
+/** Once the LSP has settled the payment, we ignore its claim to have refunded it. */
 const refunded = { guard: 'isUnpaid', target: 'refunded', actions: 'forgetChannel' } as const;
 
 /** The events are facts about payment, channel and chain. They may come again, and a state ignores those that it has no use for. */
@@ -50,14 +50,13 @@ export const purchaseMachine = setup({
   },
 }).createMachine({
   id: 'liquidity-purchase',
-  description: 'This node buys a channel from a provider: by an order as in bLIP 51, or just in time as in bLIP 52.',
+  description: 'This node buys a channel from an LSP: by an order as in bLIP 51, or just in time as in bLIP 52.',
   context: ({ input }) => input,
   initial: 'agreed',
   on: { paid: { actions: 'notePayment' }, riskChanged: { actions: 'noteRisk' } },
   states: {
     agreed: {
-      description:
-        'The provider has named a price within the limits of the owner. No purchase is on disk in this state.',
+      description: "The LSP has quoted a price within the owner's limits. A purchase is never stored in this state.",
       always: [{ guard: 'isOrder', target: 'ordered' }, { target: 'offered' }],
     },
     ordered: {
@@ -70,7 +69,7 @@ export const purchaseMachine = setup({
       },
     },
     paying: {
-      description: 'The payment is in flight. An honest provider holds it until the funding is broadcast.',
+      description: 'The payment is in flight. An honest LSP holds it until the funding transaction is broadcast.',
       on: {
         paid: { target: 'paid', actions: 'notePayment' },
         paymentFailed: [
@@ -84,7 +83,7 @@ export const purchaseMachine = setup({
     },
     offered: {
       description:
-        'An invoice of this node leads over a channel that does not exist yet. The provider may open one zero-conf channel for it.',
+        'An invoice has a route hint for a channel that does not exist yet. The LSP may open one zero-conf channel for it.',
       on: { partHeld: { target: 'receiving', actions: 'reserveFee' }, lapsed: 'unpaid' },
     },
     receiving: {
@@ -95,30 +94,30 @@ export const purchaseMachine = setup({
         partsFailed: { target: 'offered', actions: 'forgetChannel' },
       },
     },
-    paid: { description: 'The provider has its price, and owes the channel.', on: { opened, late } },
+    paid: { description: 'The LSP is paid, and owes the channel.', on: { opened, late } },
     confirming: {
       description:
-        'The channel waits for its confirmations. A just-in-time channel is used meanwhile, up to the amount that the owner trusts providers with.',
+        'The channel waits for its confirmations. A just-in-time channel is used meanwhile, up to the amount that the owner trusts LSPs with.',
       on: { opened: { actions: 'noteChannel' }, confirmed, refunded, late, broken, released: 'ended' },
     },
     overdue: {
       description:
-        'No channel has confirmed within a day, or its funding has left the mempool. The owner gets an alarm, and the node avoids the provider.',
+        'No channel has confirmed within a day, or its funding transaction has left the mempool. The owner gets an alarm, and the node avoids the LSP.',
       on: { opened: { actions: 'noteChannel' }, confirmed, refunded, broken },
     },
     leased: {
-      description: 'The channel has confirmed, and the provider has promised to keep it open.',
+      description: 'The channel has confirmed, and the LSP has promised to keep it open.',
       on: { released: 'ended', broken },
     },
     ended: { description: 'The lease has run out, or this node has closed the channel.', tags: ['finished'] },
-    refunded: { description: 'The provider opened no channel, and gave the payment back.', tags: ['finished'] },
+    refunded: { description: 'The LSP opened no channel, and refunded the payment.', tags: ['finished'] },
     unpaid: {
       description: 'Nobody paid in time, or the payment needed no new channel. Nothing was bought.',
       tags: ['finished'],
     },
     cheated: {
       description:
-        'The channel never confirmed, or the provider closed or shrank it within the lease. The node does not choose that provider again by itself.',
+        'The channel never confirmed, or the LSP closed or shrank it within the lease. The node does not choose that LSP again automatically.',
       tags: ['finished'],
     },
   },

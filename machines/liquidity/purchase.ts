@@ -5,7 +5,7 @@ import { purchaseMachine, type PurchaseState } from './purchase.machine.ts';
 
 /** The buyer keeps this about one channel that it buys, beside the chart's state. */
 export interface PurchaseData {
-  /** This is the hash of the provider's invoice for an order, and of our own invoice for a just-in-time channel. */
+  /** This is the hash of the LSP's invoice for an order, and of our own invoice for a just-in-time channel. */
   readonly paymentHash: Uint8Array;
   readonly kind: 'order' | 'jit';
   readonly provider: NodeId;
@@ -14,22 +14,22 @@ export interface PurchaseData {
   readonly priceMsat: Msat;
   /** Given if the payer chooses the amount. `priceMsat` is the least fee then. */
   readonly feePpm?: number | undefined;
-  /** This node has paid the provider so much. It stays 0 if another wallet pays an order. */
+  /** The amount that we have paid the LSP. It stays 0 if another wallet pays the order. */
   readonly feePaidMsat: Msat;
   readonly capacitySat?: Sat | undefined;
   readonly leaseBlocks: number;
   readonly orderId?: string | undefined;
   readonly invoice?: string | undefined;
-  /** The provider broadcasts the funding only once it has the preimage (`client_trusts_lsp`). */
+  /** The LSP broadcasts the funding transaction only once it has the preimage (`client_trusts_lsp`). */
   readonly trustsProvider: boolean;
-  /** The provider's channels with a lower index are older than the purchase. */
+  /** The LSP's channels with a lower index are older than the purchase. */
   readonly firstChannelIndex: number;
   readonly channelIndex?: number | undefined;
   readonly channelId?: string | undefined;
   /** The channel must have confirmed by this block. */
   readonly dueHeight?: number | undefined;
   readonly leaseEndHeight?: number | undefined;
-  /** This node loses so much if the funding never confirms. The amount outlives the channel. */
+  /** The amount that we lose if the funding transaction never confirms. It is kept after the channel is gone. */
   readonly atRiskMsat: Msat;
   readonly problem?: string | undefined;
   readonly createdMs: number;
@@ -39,10 +39,10 @@ export interface PurchaseData {
 }
 
 export type PurchaseEvent =
-  /** This node's payment for an order is in flight, or the provider says that it holds another wallet's. */
+  /** This node's payment for an order is in flight, or the LSP says that it holds another wallet's. */
   | { readonly type: 'paymentSent'; readonly height: number }
   | { readonly type: 'paymentFailed'; readonly problem: string }
-  /** The invoice holds a part from which the provider has deducted. */
+  /** The invoice holds a part from which the LSP has deducted its fee. */
   | { readonly type: 'partHeld'; readonly channelIndex: number }
   | { readonly type: 'partsFailed' }
   | { readonly type: 'paid'; readonly feePaidMsat: Msat; readonly nowMs: number; readonly height: number }
@@ -77,7 +77,7 @@ export function stepPurchase(purchase: Purchase, event: PurchaseEvent, nowMs: nu
 export const isFinished = ({ state }: Purchase): boolean =>
   purchaseMachine.states[state]?.tags.includes('finished') === true;
 
-/** Tells whether the provider has yet to deliver the channel, or to get the payment for it. */
+/** Returns whether the LSP has yet to deliver the channel, or to get the payment for it. */
 export const isPending = (purchase: Purchase): boolean => purchase.state !== 'leased' && !isFinished(purchase);
 
 export function newPurchase(data: PurchaseData): Purchase {

@@ -1,13 +1,15 @@
-/** These functions give the price of a channel, and what it may cost its provider on chain. */
+/** These functions give the price of a channel, and what it may cost the LSP on chain. */
 import { openingFeeMsat, type OpeningFeeParams } from '../../protocols/lsps/lsps2.ts';
 import { maxOf, sumOf, type Msat, type Sat } from '../../protocols/units.ts';
 import type { ChannelPolicy } from '../channel/policy.ts';
 import { htlcTransactionWeight, openerCost } from '../commitment/fees.ts';
 
-/** A funding has this weight with one coin and change, and a cooperative close with two outputs. */
+/** The weights of a funding transaction with one input and change, and of a cooperative close with two outputs. */
 const FUNDING_WEIGHT = 612;
 const CLOSING_WEIGHT = 676;
-/** After a force close the wallet pays for the anchor's child, for a coin and change beside each HTLC, and for sweeps. */
+/**
+ * After a force close, the wallet pays for the CPFP transaction, for a fee input and change per HTLC, and for sweeps.
+ */
 const CHILD_WEIGHT = 720;
 const COIN_AND_CHANGE_WEIGHT = 396;
 const SWEEP_WEIGHT = 490;
@@ -38,7 +40,7 @@ export const priceSat = (
 
 /**
  * Returns the fee for a payment whose amount the payer chose. ldk-node applies the proportion to the amount that
- * arrives, and refuses more. The bLIP lets a provider deduct less than its formula gives, so this node does.
+ * arrives, and refuses more. The bLIP lets an LSP deduct less than its formula gives, so this node does.
  */
 export function variableFeeMsat(params: OpeningFeeParams, paymentMsat: Msat): Msat | undefined {
   if (openingFeeMsat(params, paymentMsat) === undefined) return undefined;

@@ -9,7 +9,7 @@ export interface SaleData {
   readonly paymentHash: Uint8Array;
   /** The chart gets `timedOut` at this time. */
   readonly deadlineMs: number;
-  /** So many openings have begun for the sale. */
+  /** The number of attempts to open the channel. */
   readonly attempts: number;
   /** The channel's share of the funding fee, and the estimated fee of a cooperative close. */
   readonly costSat: Sat;
@@ -21,20 +21,20 @@ export interface SaleData {
   readonly costs?: readonly SaleCosts[];
   readonly channelIndex?: number | undefined;
   readonly funding?: SaleFunding;
-  /** Of the parts that carry the price, so many are in flight, and so many are not fulfilled. */
+  /** Counts the parts that pay the price: those in flight, and those not fulfilled. */
   readonly parts?: { readonly inFlight: number; readonly unpaid: number };
   readonly paidAtMs?: number;
   readonly endedAtMs?: number;
-  /** Says why the sale came to nothing. */
+  /** Why the sale failed. */
   readonly problem?: string;
 }
 
 /** A channel had cost this much beyond its funding by `atMs`. */
 export interface SaleCosts {
   readonly atMs: number;
-  /** The child that raised the fee of the funding paid this. */
+  /** The fee of the CPFP transaction that fee-bumped the funding transaction. */
   readonly childFeeSat: Sat;
-  /** The close and its claims paid this. Undefined until a block holds the close. */
+  /** The fees of the close and its claims. Undefined until the close is confirmed. */
   readonly closeFeesSat?: Sat | undefined;
   /** The close gave this much of our money to the miners as dust, or to the buyer. */
   readonly lostSat: Sat;
@@ -53,7 +53,7 @@ export type SaleInput =
   | { readonly type: 'paymentCanceled' }
   /** The turn of this event creates the channel. */
   | { readonly type: 'open'; readonly channelIndex: number }
-  /** The buyer has accepted the channel, and the wallet has chosen the coins. */
+  /** The buyer has accepted the channel, and the wallet has chosen the UTXOs. */
   | { readonly type: 'accepted'; readonly costSat: Sat; readonly fundingFeeSat: Sat; readonly riskSat: Sat }
   | { readonly type: 'funded'; readonly funding: SaleFunding }
   /** A restart, a lost connection or another buyer of the batch has ended the opening. */
@@ -76,7 +76,7 @@ export type SaleEvent = SaleInput & { readonly nowMs: number };
 
 export type SaleEffect = { readonly type: 'refund' | 'close' | 'forceClose' } | Unexpected;
 
-/** A loss counts against the provider's budget for this long. */
+/** A loss counts against the LSP's budget for this long. */
 export const BUDGET_PERIOD_MS = 24 * 60 * 60_000;
 /** A paid order is refunded if its opening has not begun within this time. */
 export const ORDER_PATIENCE_MS = 10 * 60_000;

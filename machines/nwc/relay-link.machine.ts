@@ -61,7 +61,7 @@ export const relayLinkMachine = setup({
       on: { opened: { target: 'open', actions: 'resend' }, lost: 'waiting' },
     },
     open: {
-      description: 'The WebSocket is open. The node takes requests, and sends answers and notifications.',
+      description: 'The WebSocket is open. The node receives requests, and sends responses and notifications.',
       initial: 'subscribing',
       on: { changed: '.subscribing', lost: 'waiting', timer: 'waiting' },
       states: {
@@ -76,7 +76,7 @@ export const relayLinkMachine = setup({
           on: { timer: 'pinged' },
         },
         pinged: {
-          description: 'The relay has to answer a query. Only a link that lasts until then shortens the next wait.',
+          description: 'The relay has to answer a query. Its response resets the reconnection delay.',
           entry: ['ping', 'awaitAnswer'],
           on: { pong: { target: 'listening', actions: 'waitAnew' } },
         },

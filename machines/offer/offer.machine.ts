@@ -45,8 +45,8 @@ export const offerMachine = setup({
   states: {
     active: {
       description:
-        'Each invoice request that keeps the terms gets an invoice, also if the offer is for single use: the first ' +
-        'payment decides. (BOLT 12, "Requirements for Invoice Requests")',
+        'Each valid invoice request gets an invoice, even for a single-use offer, where the first payment wins. ' +
+        '(BOLT 12, "Requirements for Invoice Requests")',
       on: {
         requested: { actions: 'invoice' },
         paid: [
@@ -58,7 +58,7 @@ export const offerMachine = setup({
       },
     },
     used: {
-      description: 'An offer for single use is paid. The turn that took the payment canceled its other invoices.',
+      description: 'A single-use offer is paid. Its other invoices were canceled in the same turn.',
       tags: ['finished'],
       on: { requested: { actions: 'refuseUsed' } },
     },
@@ -69,7 +69,8 @@ export const offerMachine = setup({
     },
     expired: {
       description:
-        'The offer has expired, and its invoices with it. A payment whose first part came in time is still taken. ' +
+        'The offer has expired, and its invoices with it. A payment whose first part came in time is still ' +
+        'accepted. ' +
         '(BOLT 12, "Requirements For Offers")',
       tags: ['finished'],
       on: {

@@ -2,7 +2,7 @@ import type { Msat } from '../../protocols/units.ts';
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { offerMachine, type OfferState } from './offer.machine.ts';
 
-/** The data of an offer's chart beside its state. */
+/** The data that an offer's chart stores in addition to its state. */
 export interface OfferData {
   readonly isSingleUse: boolean;
   /** The number of the offer's invoices that are paid, and what they have received together. */
@@ -29,7 +29,7 @@ export type OfferEffect =
   | { readonly type: 'withdrawInvoices' }
   | Unexpected;
 
-/** Takes an offer through one event of its chart. */
+/** Applies one event to an offer. */
 export const stepOffer = (
   state: OfferState,
   data: OfferData,

@@ -73,7 +73,7 @@ export const payoutMachine = setup({
       },
     },
     canceling: {
-      description: 'The owner has canceled the payout, but nobody can call back a payment that is in flight.',
+      description: 'The owner has canceled the payout, but a payment in flight cannot be recalled.',
       on: {
         invoiced: [{ guard: 'isRepeated' }, { actions: 'refuseCanceled' }],
         paid: 'paid',

@@ -1,7 +1,7 @@
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { payoutMachine, type PayoutState } from './payout.machine.ts';
 
-/** The data of a payout's chart beside its state. */
+/** The data that a payout's chart stores in addition to its state. */
 export interface PayoutData {
   /** The payment hash of the invoice that was tried last. */
   readonly paymentHash: Uint8Array | undefined;
@@ -30,7 +30,7 @@ export type PayoutEffect =
   | { readonly type: 'reportFailure' }
   | Unexpected;
 
-/** Takes a payout through one event of its chart. */
+/** Applies one event to a payout. */
 export const stepPayout = (
   state: PayoutState,
   data: PayoutData,

@@ -25,8 +25,8 @@ export const requestMachine = setup({
 }).createMachine({
   id: 'request',
   description:
-    'An invoice request that waits for its invoice, or an invoice that waits for the payment of a payout. Whatever ' +
-    'comes after its end is ignored.',
+    'An invoice request that waits for its invoice, or an invoice that waits for the payment of a payout. Late ' +
+    'responses are ignored.',
   context: ({ input }) => input,
   initial: 'new',
   states: {
@@ -36,7 +36,7 @@ export const requestMachine = setup({
     },
     asking: {
       description:
-        'Onion messages get lost, so the node repeats the same message on other ways. ' +
+        'Onion messages can get lost, so the node resends the message over other paths. ' +
         '(BOLT 12, "Requirements For Offers")',
       exit: 'end',
       on: {
@@ -48,13 +48,13 @@ export const requestMachine = setup({
         abandon: 'abandoned',
       },
     },
-    answered: { description: 'The invoice or the payment has come.', tags: ['finished'] },
+    answered: { description: 'The invoice or the payment has arrived.', tags: ['finished'] },
     invalid: { description: 'The invoice must not be paid. (BOLT 12, "Invoices")', tags: ['finished'] },
     refused: { description: 'The other node has refused. (BOLT 12, "Invoice Errors")', tags: ['finished'] },
     unreachable: { description: 'The message could not be sent.', tags: ['finished'] },
-    unanswered: { description: 'No answer came in time.', tags: ['finished'] },
+    unanswered: { description: 'No response arrived in time.', tags: ['finished'] },
     abandoned: {
-      description: 'The caller has hung up, and may ask again. So an invoice that comes now must not be paid.',
+      description: 'The caller has disconnected and may ask again, so an invoice that arrives now must not be paid.',
       tags: ['finished'],
     },
   },

@@ -1,7 +1,7 @@
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { requestMachine, type RequestState } from './request.machine.ts';
 
-/** The data of a request's chart beside its state. */
+/** The data that a request's chart stores in addition to its state. */
 export interface RequestData {
   /** The text of the other node's `invoice_error`, or why the message could not be sent or its answer not be used. */
   readonly problem: string | undefined;
@@ -27,7 +27,7 @@ export type RequestEffect =
   | { readonly type: 'end' }
   | Unexpected;
 
-/** Takes a request through one event of its chart. */
+/** Applies one event to a request. */
 export const stepRequest = (
   state: RequestState,
   data: RequestData,

@@ -1,13 +1,17 @@
 /**
- * Says by which height a block must hold a commitment or a claim, so that no money is lost (BOLT 2,
- * "`cltv_expiry_delta` Selection"). Where nothing is lost by waiting there is no deadline, and nothing is paid for haste.
+ * Computes the heights by which commitments and claims must confirm to avoid a loss of funds
+ * (BOLT 2, "`cltv_expiry_delta` Selection"). If waiting costs nothing, there is no deadline and no extra fee is paid
+ * for speed.
  */
 import type { ChannelContext } from '../channel/context.ts';
 import { FULFILMENT_BLOCKS, GRACE_BLOCKS } from '../channel/ending/deadlines.ts';
 import { GIVE_UP_BLOCKS } from '../forwarding/rules.ts';
 import type { OutputHtlc, OutputRow } from './output.ts';
 
-/** Returns the expiry of the incoming HTLC for which this node offered the one with this id; undefined for its own payments. */
+/**
+ * Given the id of an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined for our own
+ * payments.
+ */
 export type UpstreamExpiryOf = (offeredId: bigint) => number | undefined;
 
 export type ChannelHtlcs = Pick<ChannelContext, 'data' | 'htlcs'>;
@@ -29,7 +33,10 @@ export function outputDeadline(
   return timeoutDeadline(Math.max(htlc.cltvExpiry, blockHeight), upstreamExpiryOf(htlc.id));
 }
 
-/** Returns the deadline that an HTLC sets for its commitment, which gets the first half of the blocks that both have. */
+/**
+ * Returns the confirmation deadline that an HTLC imposes on its commitment. The available blocks are split evenly
+ * between the commitment and the HTLC claim.
+ */
 export function commitmentDeadline(
   context: ChannelHtlcs,
   htlc: OutputHtlc,
@@ -42,7 +49,10 @@ export function commitmentDeadline(
   return end && Math.ceil((start + end) / 2);
 }
 
-/** Returns the deadline that an HTLC sets for an unconfirmed funding, which gets the first half of the commitment's blocks. */
+/**
+ * Returns the confirmation deadline that an HTLC imposes on an unconfirmed funding transaction: halfway between the
+ * force close and the commitment's deadline.
+ */
 export function fundingDeadline(
   context: ChannelHtlcs,
   htlc: OutputHtlc,
@@ -54,9 +64,10 @@ export function fundingDeadline(
 }
 
 /**
- * Returns the deadline for taking back a forwarded HTLC that can be claimed from `start` on. Until then the peer may still
- * show the preimage, and this node needs `FULFILMENT_BLOCKS` to enforce that upstream. If the expiries are too close for
- * both, the claim gets its usual time, but not beyond the height at which the forward is given up.
+ * Returns the deadline for the timeout claim of a forwarded HTLC, which is valid from height `start`. The peer can
+ * reveal the preimage until our claim confirms, and we then need `FULFILMENT_BLOCKS` to enforce the upstream HTLC. If
+ * the two expiries are too close for that, the claim gets `BLOCKS_TO_CONFIRM`, up to the height at which we fail the
+ * upstream HTLC.
  */
 function timeoutDeadline(start: number, upstreamExpiry: number | undefined): number | undefined {
   if (upstreamExpiry === undefined) return undefined;

@@ -19,13 +19,13 @@ export interface ClaimOutput {
 
 /** An input has an outpoint, an empty script and a sequence. */
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
-/** A signature in a witness is a length, then DER with a low S and the sighash type, at its longest. */
+/** The maximum size of a signature in a witness: a length byte, the low-S DER encoding and the sighash type. */
 const SIGNATURE_SIZE = 1 + 72;
 const EMPTY_SIZE = 1;
 const EMPTY = new Uint8Array();
 const ONE = Uint8Array.of(1);
 
-/** These are the greatest sizes of the witness elements between the element count and the witness script. */
+/** The maximum size of each kind of witness, excluding the element count and the witness script. */
 const WITNESS_SIZE: Readonly<Record<ClaimWitness['kind'], number>> = {
   delayed: SIGNATURE_SIZE + EMPTY_SIZE,
   to_remote: SIGNATURE_SIZE,
@@ -53,7 +53,7 @@ export function outputWeight(outputScript: Uint8Array): number {
   return 4 * (8 + compactSize(outputScript.length) + outputScript.length);
 }
 
-/** Returns the greatest weight of a transaction that takes these claims and pays to these scripts. */
+/** Returns the maximum weight of a transaction that spends these claims and pays to these scripts. */
 export function claimTransactionWeight(claims: readonly Claim[], scripts: readonly Uint8Array[]): number {
   // The first term is version, lock time and the two counts; the second is the segwit marker and flag.
   const frame = 4 * (8 + compactSize(claims.length) + compactSize(scripts.length)) + 2;
@@ -62,8 +62,8 @@ export function claimTransactionWeight(claims: readonly Claim[], scripts: readon
 }
 
 /**
- * Returns the outputs that belong to claims. Each has the index of its claim's input, so claims with such an
- * output must come first.
+ * Returns the claims' paired outputs. Each must have the same index as its claim's input, so those claims must come
+ * first.
  */
 export function pairedOutputs(claims: readonly Claim[]): ClaimOutput[] {
   const paired = claims.flatMap(({ pairedOutput }) => pairedOutput ?? []);
@@ -74,7 +74,8 @@ export function pairedOutputs(claims: readonly Claim[]): ClaimOutput[] {
 }
 
 /**
- * Returns a lock time that all claims allow. Throws `RangeError` where an HTLC transaction was signed with another one.
+ * Returns a locktime that satisfies all claims. Throws `RangeError` if an HTLC transaction was signed with a different
+ * locktime.
  */
 export function claimLockTime(claims: readonly Claim[]): number {
   const lockTime = claims.reduce((highest, claim) => Math.max(highest, claim.lockTime), 0);
@@ -83,11 +84,11 @@ export function claimLockTime(claims: readonly Claim[]): number {
   throw new RangeError(`expected HTLC transactions of lock time ${lockTime} alone, got one of ${signed.lockTime}`);
 }
 
-/** Returns the version that the claims need. */
+/** Returns the transaction version that the claims need. */
 export const claimVersion = (claims: readonly Claim[]): number =>
   Math.max(2, ...claims.map(({ version = 2 }) => version));
 
-/** Returns the unsigned transaction that takes these claims and pays these outputs, in the given order. */
+/** Returns the unsigned transaction that spends these claims and pays these outputs, in the given order. */
 export function claimTransaction(claims: readonly Claim[], outputs: readonly ClaimOutput[]): Transaction {
   const transaction = new Transaction();
   transaction.version = claimVersion(claims);
@@ -190,8 +191,8 @@ function isReceived(witnessScript: Uint8Array): boolean {
 }
 
 /**
- * Finds the payment hash after `OP_HASH160` by the OP_EQUALVERIFY that follows it. After the hash of the revocation key
- * comes OP_EQUAL.
+ * Finds the payment hash in an HTLC script, between OP_HASH160 and OP_EQUALVERIFY. The revocation key's hash does not
+ * match, since OP_EQUAL follows it.
  */
 function paymentHash160(witnessScript: Uint8Array): Uint8Array | undefined {
   const chunks = script.decompile(witnessScript) ?? [];

@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat, Txid } from '../../protocols/units.ts';
 
-/** This sequence allows to replace the transaction by one that pays more (BIP 125). */
+/** The input sequence that signals RBF (BIP 125). */
 export const REPLACEABLE = 0xfffffffd;
 
 export interface Outpoint {
@@ -11,9 +11,9 @@ export interface Outpoint {
 }
 
 /**
- * A claim's witness depends on its kind. Each kind lists its elements before the witness script, which comes last (BOLT
- * 3, "Commitment Transaction Outputs" and "HTLC-Timeout and HTLC-Success Transactions"). Points and secrets are those
- * of the commitment from which the output descends.
+ * The kinds of witness that a claim can have. The comments show the stack elements that precede the witness script
+ * (BOLT 3, "Commitment Transaction Outputs" and "HTLC-Timeout and HTLC-Success Transactions"). Per-commitment points
+ * and secrets belong to the commitment from which the output descends.
  */
 export type ClaimWitness =
   /** `to_local` of our own commitment, or the output of our own HTLC transaction: `<sig> <>`. */
@@ -48,25 +48,28 @@ export type ClaimWitness =
   /** An HTLC of a revoked commitment, of either direction: `<sig> <revocation pubkey>`. */
   | { readonly kind: 'revoked_htlc'; readonly perCommitmentSecret: Uint8Array; readonly revocationPubkey: Uint8Array }
   /**
-   * The output of a stream channel, taken by its payee: `<payer sig> <sig> 1`. The payer signed with
-   * SIGHASH_SINGLE|ANYONECANPAY. The salt is that of the payee's key.
+   * A stream channel's funding output, spent by the payee: `<payer sig> <sig> 1`. The payer signed with
+   * SIGHASH_SINGLE|ANYONECANPAY. The payee's key is derived from `payeeSalt`.
    */
   | { readonly kind: 'stream_closing'; readonly payeeSalt: Uint8Array; readonly payerSignature: Uint8Array }
-  /** The same output, taken back by the payer after the expiry: `<sig> <>`. */
+  /** A stream channel's funding output, refunded to the payer after the expiry: `<sig> <>`. */
   | { readonly kind: 'stream_refund' }
   /** The output of a stream channel's closing transaction that goes back to the payer: `<sig>`. */
   | { readonly kind: 'stream_return' };
 
 /**
- * A claim is an output that this node may take now, with everything that it needs to do so. It is plain data, derived
- * from a channel's state.
+ * An output that we can spend now, with everything needed to spend it. It is plain data, derived from a channel's
+ * state.
  */
 export interface Claim {
   readonly outpoint: Outpoint;
   readonly amountSat: Sat;
   /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
   readonly witnessScript: Uint8Array;
-  /** The transaction must have this version, since the peer signed that or the parent waits for a block (default 2). */
+  /**
+   * The required transaction version (default 2). It is set if the peer signed a TRUC transaction, or if the parent is
+   * an unconfirmed TRUC transaction.
+   */
   readonly version?: number;
   /**
    * The input's sequence is the relative delay in blocks where the script demands one, otherwise 0xfffffffd (BIP 125).
@@ -80,66 +83,83 @@ export interface Claim {
   readonly lockTime: number;
   readonly witness: ClaimWitness;
   /**
-   * The transaction must have this output at the index of the claim's input. That of an HTLC transaction leaves nothing
-   * for a fee, while a stream channel's leaves what its payee has earned.
+   * An output that the transaction must have at the same index as the claim's input. For an HTLC transaction it has the
+   * input's full value. For a stream channel it is the payer's change.
    */
   readonly pairedOutput: { readonly script: Uint8Array; readonly amountSat: Sat } | undefined;
   /**
-   * The peer could spend the output too, now or before the deadline. Such a claim shares a transaction only with claims
-   * that can be made again.
+   * The peer could also spend the output, now or before the deadline. That would invalidate our whole transaction, so
+   * such a claim is batched only with claims that can be retried.
    */
   readonly isContested: boolean;
   /**
-   * From this height on the peer can take the output, or we lose by its delay in another way. A lower block should hold
-   * our transaction. Undefined where waiting costs nothing.
+   * Our transaction should confirm below this height. From then on the peer can spend the output, or the delay causes
+   * another loss. Undefined if waiting costs nothing.
    */
   readonly deadline: number | undefined;
-  /** The peer takes the whole output unless a block soon holds our transaction. All that the claim brings may pay for it. */
+  /**
+   * The peer gets the whole output unless our transaction confirms soon, so the claim's entire value may be spent on
+   * fees.
+   */
   readonly isLastChance?: boolean;
 }
 
-/** Returns what a claim leaves for fees and for us, beside the output that must go with it. */
+/** Returns a claim's value minus its paired output, which is the amount available for fees and for our wallet. */
 export const remainderSat = ({ amountSat, pairedOutput }: Claim): Sat => amountSat - (pairedOutput?.amountSat ?? 0n);
 
-/** A commitment of either side waits for a block, and our anchor lets us raise its fee (BOLT 5, "Failing a Channel"). */
+/**
+ * An unconfirmed commitment of either side, which we can fee-bump by CPFP through our anchor (BOLT 5, "Failing a
+ * Channel").
+ */
 export interface CommitmentBump {
-  /** The transaction has all its signatures. */
+  /** The fully signed commitment. */
   readonly commitment: Transaction;
   readonly isInMempool: boolean;
-  /** The txid of our own commitment, by which the owner knows the close. It differs while we pay for another. */
+  /**
+   * The txid of our own commitment, by which the user identifies the close. It differs from the txid of `commitment`
+   * while we fee-bump the peer's commitment.
+   */
   readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
-  /** The commitment spends this splice, which waits for a block too. So the child pays for both. */
+  /** The unconfirmed splice that the commitment spends. The CPFP transaction must pay for both. */
   readonly splice?: {
     readonly weight: number;
     readonly feeSat: Sat;
-    /** The peer has begun the splice, or has added to it. */
+    /** The peer initiated the splice or contributed to it. */
     readonly hasPeerPart: boolean;
   };
-  /** The commitment and its child must replace transactions in the mempool that pay this fee together. */
+  /** The total fee of the mempool transactions that the commitment and its CPFP transaction must replace. */
   readonly displacedSat?: Sat;
-  /** Undefined where the commitment has no anchor that we can spend. Then it pays us nothing. */
+  /** Undefined if the commitment has no anchor for us, in which case it has no funds of ours either. */
   readonly anchor: Claim | undefined;
-  /** Our output in the peer's commitment, if it has no delay. The child spends it too, and so needs no coin. */
+  /**
+   * Our `to_remote` output, if it has no CSV delay. The CPFP transaction spends it too, and so needs no wallet UTXO.
+   */
   readonly balance?: Claim | undefined;
-  /** The peer has failed the channel, so it is about to pay for a commitment itself. Ours would have no fee without us. */
+  /** The peer failed this zero-fee channel, so we expect it to broadcast and pay for its own commitment. */
   readonly isPeersTurn?: boolean;
-  /** The owner has asked for this force close. */
+  /** The user requested this force close. */
   readonly isOwnersClose?: boolean;
-  /** All our money in the commitment, HTLCs included. Its confirmation may cost a part of this. */
+  /** Our total funds in the commitment, including HTLCs. The fee budget is a fraction of this amount. */
   readonly ownSat: Sat;
-  /** This part of `ownSat` is in HTLCs that we have received and not fulfilled. The node pays nothing for it by itself. */
+  /**
+   * The part of `ownSat` that is in received HTLCs that we have not fulfilled. It does not count towards the automatic
+   * fee budget.
+   */
   readonly unearnedSat?: Sat;
-  /** This amount is lost if the commitment confirms after the deadline. Haste may cost a part of it. */
+  /**
+   * The amount that we lose if the commitment confirms after the deadline. A fraction of it may be spent on faster
+   * confirmation.
+   */
   readonly valueAtStakeSat: Sat;
-  /** The largest single HTLC in that amount. */
+  /** The largest single HTLC in `valueAtStakeSat`. */
   readonly largestAtStakeSat?: Sat;
-  /** So many HTLC transactions with a deadline follow the commitment, and the wallet must pay for them too. */
+  /** The number of HTLC transactions with a deadline that follow the commitment. The wallet must pay their fees too. */
   readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;
 }
 
-/** This amount may be lost unless a block below the deadline holds a transaction. */
+/** An amount that may be lost unless a transaction confirms before the deadline. */
 export interface Stake {
   readonly deadline: number;
   readonly valueAtStakeSat: Sat;

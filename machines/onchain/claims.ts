@@ -23,7 +23,7 @@ import {
 import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump, type Stake } from './claim.ts';
 import type { OutputRow } from './output.ts';
 
-/** Returns the outputs of an ended channel that this node may take now. Their charts are in `claimable`. */
+/** Returns a claim for each output of a closed channel that is in the state `claimable`. */
 export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
   const { ending, outputs } = context.data;
   if (ending === undefined) return [];
@@ -35,11 +35,11 @@ export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpi
 }
 
 /**
- * Describes the commitment that waits for a block, so that its fee can be raised through our anchor (BOLT 5, "Failing a
- * Channel"). `own` is our signed commitment, and `inMempool` is what spends the funding output in the mempool.
+ * Describes an unconfirmed commitment, so that it can be fee-bumped through our anchor (BOLT 5, "Failing a Channel").
+ * `own` is our signed commitment, and `inMempool` is the mempool transaction that spends the funding output.
  *
- * A commitment of the peer's in the mempool takes the place of ours. Two descendants make it irreplaceable, whatever we
- * pay, and it is the better one for us anyway: its HTLCs can be claimed without coins.
+ * If the peer's commitment is in the mempool, we fee-bump it instead of ours. Two descendants can pin it against
+ * replacement at any fee. It is also better for us, since we can claim its HTLCs without wallet UTXOs.
  */
 export function bumpOf(
   context: ChannelContext,
@@ -50,11 +50,11 @@ export function bumpOf(
   const built = ownCommitment(context);
   const { data } = context;
   const { version, hasFeerate } = formatRulesOf(data);
-  // A mutual close may pay to the script of the shared anchor as well, but has another version.
+  // The version check excludes a mutual close that pays to the shared anchor's script.
   const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
   const balance = balanceIn(commitment, data);
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
-  // The peer's commitment may hold an HTLC that ours does not have yet, or has no longer.
+  // Consider all HTLCs, since the peer's commitment may include some that ours does not.
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
@@ -83,7 +83,10 @@ export function bumpOf(
   };
 }
 
-/** Returns by when a block must hold the channel's funding, and what is lost otherwise. Undefined if nothing is. */
+/**
+ * Returns the height by which the funding transaction must confirm, and the amount lost otherwise. Returns undefined if
+ * nothing is at stake.
+ */
 export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamExpiryOf): Stake | undefined {
   const htlcs = [...context.htlcs.rows()].flatMap(({ details }) => {
     const deadline = hasOutput(context, details) ? fundingDeadline(context, details, upstreamExpiryOf) : undefined;
@@ -94,8 +97,9 @@ export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamEx
 }
 
 /**
- * Returns the sum of the HTLCs that only a commitment can secure: those that we have offered and whose preimage is
- * unknown, and those that we have fulfilled. Our own payments count, since one may be a swap for a hold invoice.
+ * Returns the total of the HTLCs that we may need a force close to enforce: offered HTLCs whose preimage is unknown,
+ * and received HTLCs that we fulfilled. Our own payments are included, since a payment may be one leg of a swap with a
+ * hold invoice.
  */
 export function unsecuredSat(context: ChannelHtlcs): Sat {
   const rows = [...context.htlcs.rows()].filter((row) => {
@@ -105,13 +109,15 @@ export function unsecuredSat(context: ChannelHtlcs): Sat {
   return sumOf(rows.map(({ details }) => details));
 }
 
-/** Tells whether the HTLC is large enough for an output in the commitment of either side. */
+/** Returns whether the HTLC is large enough for an output in the commitment of either side. */
 function hasOutput({ data }: ChannelHtlcs, { amountMsat }: HtlcDetails): boolean {
   const { local, remote } = negotiated(data);
   return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
 }
 
-/** Returns our output in a commitment of the peer, if it has no delay and can therefore pay for that commitment. */
+/**
+ * Returns our `to_remote` output in the peer's commitment, if it has no CSV delay and can therefore be spent for CPFP.
+ */
 export function balanceIn(commitment: Transaction, data: ChannelData): Claim | undefined {
   const { outputDelay, version } = formatRulesOf(data);
   if (outputDelay !== 0 || commitment.version !== version) return undefined;
@@ -123,7 +129,7 @@ function anchorIn(commitment: Transaction, data: ChannelData): Claim | undefined
   return claimIn(commitment, anchorItem(formatOf(data), data.local.fundingPubkey), { kind });
 }
 
-/** Returns the claim of an output for the child of a commitment that waits for a block. */
+/** Returns a claim on an output of an unconfirmed commitment, for use in a CPFP transaction. */
 function claimIn(commitment: Transaction, witnessScript: Uint8Array, witness: ClaimWitness): Claim | undefined {
   const script = scriptPubkeyOf(witnessScript);
   const outputIndex = commitment.outs.findIndex((output) => equals(output.script, script));
@@ -171,8 +177,8 @@ function claimOf(
     lockTime: isTimeout ? (row.htlc?.cltvExpiry ?? 0) : 0,
     witness,
     pairedOutput: paired && { script: paired.script, amountSat: paired.value },
-    // The peer can still take an expired HTLC with the preimage, and the HTLCs of its revoked commitment with HTLC
-    // transactions.
+    // The peer can still claim an expired HTLC with the preimage. It can also spend the HTLC outputs of its revoked
+    // commitment with HTLC transactions.
     isContested: isTimeout || row.kind === 'revoked_htlc',
   };
 }
@@ -202,7 +208,9 @@ function witnessFor(
   }
 }
 
-/** An HTLC of a revoked commitment is taken with the revocation key (BOLT 5, "Revoked Transaction Close Handling"). */
+/**
+ * An HTLC of a revoked commitment is claimed with the revocation key (BOLT 5, "Revoked Transaction Close Handling").
+ */
 function revokedHtlcWitness({ data }: ChannelContext, ending: EndingCommitment): ClaimWitness | undefined {
   const { perCommitmentPoint, perCommitmentSecret } = ending;
   if (perCommitmentPoint === undefined || perCommitmentSecret === undefined) return undefined;
@@ -238,7 +246,8 @@ function htlcTransactionWitness(
   if (remoteSignature === undefined) return undefined;
   return {
     kind: 'htlc_transaction',
-    // `built` is always our latest commitment, so only the confirmed one can show the signer a revoked number.
+    // Pass the number of the confirmed commitment, so that the signer can refuse if it is revoked. `built` always has
+    // our latest number.
     commitmentNumber: ending.commitmentNumber,
     lowestUnrevoked: data.localCommitmentNumber,
     remoteSignature,

@@ -101,9 +101,9 @@ function withoutOutput({ details, removal }: HtlcRow, blockHeight: number, amoun
 }
 
 /**
- * Lists the outputs of a commitment that the peer revoked. All of them are ours (BOLT 5, "Revoked Transaction Close
- * Handling"). Its HTLCs are found by their scripts among the present and the past ones. The present HTLCs end with this
- * commitment, whoever gets its outputs.
+ * Lists the outputs of a revoked commitment of the peer, all of which we can claim (BOLT 5, "Revoked Transaction Close
+ * Handling"). HTLC outputs are identified by matching their scripts against pending and past HTLCs. Each pending HTLC
+ * also gets a `no_output` row, which resolves it regardless of who spends the outputs.
  */
 export function outputsOfRevoked(
   channel: NegotiatedChannel,
@@ -136,8 +136,8 @@ export function outputsOfRevoked(
 }
 
 /**
- * Lists what is ours of a peer's commitment that this node cannot rebuild, because it lost state. That is the output to
- * the static remote key (BOLT 2, "Message Retransmission").
+ * Lists our outputs in a peer's commitment that we cannot rebuild because of data loss. Only our anchor and
+ * `to_remote`, which has a static key, can be found (BOLT 2, "Message Retransmission").
  */
 export function outputsOfUnknown(
   channel: NegotiatedChannel,
@@ -153,8 +153,8 @@ export function outputsOfUnknown(
 }
 
 /**
- * Lists what is ours of our own commitment when this node lost state after it had closed the channel. That is the
- * output which pays us after the delay. The HTLCs are lost, since the peer's signatures for them are.
+ * Lists our outputs in our own commitment, if we lost data after force closing. Only `to_local` and our anchor can be
+ * claimed. The HTLCs are lost, since we no longer have the peer's signatures for them.
  */
 export function outputsOfLostOwn(
   channel: NegotiatedChannel,
@@ -175,8 +175,8 @@ export function outputsOfLostOwn(
 }
 
 /**
- * Tells whether a commitment pays us after a delay, as only our own does. One that pays us nothing looks like the
- * peer's.
+ * Returns whether a commitment is ours, by looking for our `to_local` script. Without that output, our commitment is
+ * indistinguishable from the peer's.
  */
 export function isLostOwn(channel: NegotiatedChannel, { outs }: Transaction, perCommitmentPoint: Uint8Array): boolean {
   const toLocal = p2wsh(ownToLocal(channel, perCommitmentPoint));

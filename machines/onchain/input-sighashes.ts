@@ -5,12 +5,13 @@ import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../protocols/units.ts';
 import { uint64 } from '../commitment/transaction-hash.ts';
 
-/** Returns what a signature of this input signs with SIGHASH_ALL. Throws `RangeError` if there is no such input. */
+/** Returns the SIGHASH_ALL hash of an input. Throws `RangeError` if there is no such input. */
 export type InputSighashes = (inputIndex: number, scriptCode: Uint8Array, amountSat: Sat) => Uint8Array;
 
 /**
- * Hashes once what the signatures of all inputs share (BIP 143). `hashForWitnessV0` of bitcoinjs-lib hashes the whole
- * transaction for each input, which takes seconds for a thousand. Only the witnesses may change after this call.
+ * Precomputes the parts of the sighash that all inputs share (BIP 143). `hashForWitnessV0` of bitcoinjs-lib hashes the
+ * whole transaction for each input, which takes seconds for a thousand inputs. Only the witnesses may change after this
+ * call.
  */
 export function inputSighashes({ version, ins, outs, locktime }: Transaction): InputSighashes {
   const head = concat([

@@ -12,11 +12,11 @@ const depthOf = (blockHeight: number, height: number): number => height - blockH
 const isDeep = ({ row }: OutputContext, event: OutputEvent, depth: number): boolean =>
   event.type === 'blockConnected' && depthOf(row.spend?.blockHeight ?? row.blockHeight, event.height) >= depth;
 
-/** Tells whether the HTLC expired at least this many blocks ago. */
+/** Returns whether the HTLC expired at least this many blocks ago. */
 const isExpiredBy = ({ row }: OutputContext, event: OutputEvent, blocks: number): boolean =>
   event.type === 'blockConnected' && row.htlc !== undefined && event.height >= row.htlc.cltvExpiry + blocks;
 
-/** Tells whether the next block could hold a transaction that respects the delay in the output's script. */
+/** Returns whether the output's CSV delay allows a spend in the next block. */
 const isMature = ({ row }: OutputContext, event: OutputEvent): boolean =>
   event.type === 'blockConnected' && depthOf(row.blockHeight, event.height) >= row.csvDelay;
 
@@ -25,8 +25,8 @@ const outputSetup = setup({
   types: { context: {} as OutputContext, input: {} as OutputContext, events: {} as OutputEvent },
   guards: {
     isMature: ({ context, event }) => isMature(context, event),
-    // The HTLC-timeout transaction has the expiry as its lock time, so the block after that height is the first that
-    // can hold it.
+    // The locktime of an HTLC-timeout transaction is the expiry, so it can first confirm in the block after that
+    // height.
     isExpired: ({ context, event }) => isExpiredBy(context, event, 0),
     isLongExpired: ({ context, event }) => isExpiredBy(context, event, context.depths.reasonableDepth),
     isIrrevocablyExpired: ({ context, event }) => isExpiredBy(context, event, context.depths.irrevocableDepth),
@@ -63,7 +63,10 @@ const outputSetup = setup({
   },
 });
 
-/** A reorg removed the transaction that makes the output, or only the one that spends it. */
+/**
+ * Transitions for a reorg that removes the transaction that created the output (`orphaned`), or only its spend
+ * (`unspent`).
+ */
 const orphaned = { guard: 'isOrphaned', target: 'unconfirmed', actions: 'forgetSpend' } as const;
 const unspent = [orphaned, { guard: 'isSpendGone', target: 'waiting', actions: 'forgetSpend' }] as const;
 const immature = [orphaned, { target: 'waiting' }] as const;
@@ -75,7 +78,10 @@ const spent = {
   ],
 } as const;
 
-/** The peer shows the preimage when it takes an HTLC. It fulfills the HTLC upstream, whoever gets this output. */
+/**
+ * If the peer's spend reveals the preimage, we use it to fulfill the upstream HTLC, regardless of who finally gets this
+ * output.
+ */
 const learning = {
   spent: [
     { guard: 'isByUs', target: 'claimed', actions: 'noteSpend' },
@@ -85,28 +91,26 @@ const learning = {
 
 const unconfirmed = {
   description:
-    'A reorg removed the transaction that makes the output. Nobody can act before a block holds it again. ' +
+    'A reorg removed the transaction that created the output. Nobody can act until it confirms again. ' +
     '(BOLT 5, "General Nomenclature")',
   on: { confirmed: { target: 'waiting', actions: 'noteConfirmed' } },
 } as const;
 
 const resolved = {
   description:
-    'The output is irrevocably resolved: its end has 100 confirmations, and no reorg reaches so deep. ' +
+    'The output is irrevocably resolved: its resolution has 100 confirmations, which is safe from reorgs. ' +
     '(BOLT 5, "General Nomenclature")',
 } as const;
 
 const claimed = {
   description:
-    'A block holds the transaction by which this node takes the output. A reorg can still undo it. ' +
-    '(BOLT 5, "General Nomenclature")',
+    'This node\'s spend of the output is confirmed. A reorg can still undo it. (BOLT 5, "General Nomenclature")',
   on: { blockConnected: { guard: 'isIrrevocable', target: 'resolved' }, blockDisconnected: unspent },
 } as const;
 
 const taken = {
   description:
-    'A block holds a transaction by which the peer takes the output. A reorg can still undo it. ' +
-    '(BOLT 5, "General Nomenclature")',
+    'The peer\'s spend of the output is confirmed. A reorg can still undo it. (BOLT 5, "General Nomenclature")',
   on: { blockConnected: { guard: 'isIrrevocable', target: 'resolved' }, blockDisconnected: unspent },
 } as const;
 
@@ -150,8 +154,8 @@ export const htlcChart = outputSetup.createMachine({
     unconfirmed,
     waiting: {
       description:
-        'This node cannot claim the HTLC yet. It needs the expiry of one that it offered, or the preimage of one ' +
-        'that it received. ' +
+        'This node cannot claim the HTLC yet. An offered HTLC has to expire first, and a received HTLC needs its ' +
+        'preimage. ' +
         '(BOLT 5, "HTLC Output Handling")',
       on: {
         blockConnected: [
@@ -173,11 +177,11 @@ export const htlcChart = outputSetup.createMachine({
     },
     expired: {
       description:
-        'The HTLC was received and expired, and this node does not know the preimage. The peer may take it back. ' +
+        'The HTLC was received and expired, and this node does not know the preimage. The peer may time it out. ' +
         '(BOLT 5, "HTLC Output Handling: Local Commitment, Remote Offers")',
       on: {
-        // The output is not given up sooner: until the peer takes it, a preimage from the channel downstream can still
-        // claim it.
+        // We keep watching the expired output because a preimage from downstream can still claim it until the peer
+        // spends it.
         blockConnected: { guard: 'isIrrevocablyExpired', target: 'resolved', actions: 'tellTheirs' },
         preimageKnown: { target: 'claimable', actions: 'notePreimage' },
         blockDisconnected: immature,
@@ -186,8 +190,8 @@ export const htlcChart = outputSetup.createMachine({
     },
     claimed: {
       description:
-        'A block holds the claim of this node. It needs more confirmations before this node acts on the incoming ' +
-        'HTLC of a forward. ' +
+        "This node's claim is confirmed. It needs more confirmations before this node acts on the incoming HTLC " +
+        'of a forward. ' +
         '(BOLT 5, "HTLC Output Handling")',
       on: {
         blockConnected: { guard: 'isBuried', target: 'claimBuried', actions: 'tellOurs' },
@@ -203,8 +207,8 @@ export const htlcChart = outputSetup.createMachine({
     },
     taken: {
       description:
-        'The peer took the HTLC, with the preimage or after the expiry. A preimage fulfills the incoming HTLC of a ' +
-        'forward at once. ' +
+        'The peer claimed the HTLC, with the preimage or after the expiry. A preimage fulfills the incoming HTLC ' +
+        'of a forward at once. ' +
         '(BOLT 5, "HTLC Output Handling")',
       on: {
         blockConnected: { guard: 'isBuried', target: 'takeBuried', actions: 'tellTheirs' },
@@ -213,7 +217,7 @@ export const htlcChart = outputSetup.createMachine({
     },
     takeBuried: {
       description:
-        'The peer took the HTLC, and its transaction has enough confirmations to rely on it. ' +
+        'The peer claimed the HTLC, and its transaction has enough confirmations to rely on it. ' +
         '(BOLT 5, "HTLC Output Handling")',
       on: { blockConnected: { guard: 'isIrrevocable', target: 'resolved' }, blockDisconnected: unspent },
     },
@@ -224,8 +228,8 @@ export const htlcChart = outputSetup.createMachine({
 export const penaltyChart = outputSetup.createMachine({
   id: 'revoked output',
   description:
-    'An output of a revoked commitment, or of an HTLC transaction that spends one. This node may take it at once ' +
-    'with the revocation key.',
+    'An output of a revoked commitment, or of an HTLC transaction that spends one. This node can claim it ' +
+    'immediately with the revocation key.',
   context: ({ input }) => input,
   initial: 'waiting',
   states: {
@@ -238,7 +242,7 @@ export const penaltyChart = outputSetup.createMachine({
     },
     claimable: {
       description:
-        'This node has to take the output with the revocation key before the delay of the peer is over. ' +
+        "This node has to claim the output with the revocation key before the peer's to_self_delay expires. " +
         '(BOLT 5, "Revoked Transaction Close Handling")',
       on: { blockDisconnected: immature, ...learning },
     },
@@ -246,7 +250,8 @@ export const penaltyChart = outputSetup.createMachine({
     taken: {
       ...taken,
       description:
-        'The peer took the output. If it used an HTLC transaction, this node can take the output of that one. ' +
+        "The peer spent the output. If it used an HTLC transaction, this node can claim that transaction's " +
+        'output. ' +
         '(BOLT 5, "Revoked Transaction Close Handling")',
     },
     resolved,
@@ -256,15 +261,14 @@ export const penaltyChart = outputSetup.createMachine({
 export const anchorChart = outputSetup.createMachine({
   id: 'anchor output',
   description:
-    "This node's anchor, or the shared one. It is of use only while the commitment waits for a block: it raises " +
-    'the fee.',
+    "This node's anchor, or the shared anchor. Its only use is to fee-bump the unconfirmed commitment by CPFP.",
   context: ({ input }) => input,
   initial: 'waiting',
   states: {
     unconfirmed,
     waiting: {
       description:
-        'The anchor is worth less than the fee to spend it, so this node leaves it. Anyone may take a shared ' +
+        'The anchor is worth less than the fee to spend it, so this node leaves it. Anyone can spend a shared ' +
         'anchor at once, and any other after 16 blocks. ' +
         '(BOLT 5, "Unilateral Close Handling: Local Commitment Transaction")',
       on: { blockConnected: { guard: 'isIrrevocable', target: 'resolved' }, blockDisconnected: orphaned, ...spent },
@@ -278,7 +282,7 @@ export const anchorChart = outputSetup.createMachine({
 export const noOutputChart = outputSetup.createMachine({
   id: 'HTLC without output',
   description:
-    'An HTLC without an output in the confirmed commitment, which did not have it or for which it was too small.',
+    'An HTLC that has no output in the confirmed commitment, because it was trimmed as dust or not included.',
   context: ({ input }) => input,
   initial: 'waiting',
   states: {

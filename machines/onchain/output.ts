@@ -36,7 +36,10 @@ export type OutputState =
   | 'buried'
   | 'resolved';
 
-/** An output stands for this HTLC. For a revoked commitment only the facts in the HTLC's script are known. */
+/**
+ * The HTLC that an output belongs to. It has only the fields needed to identify the output, since past HTLCs of revoked
+ * commitments are stored without the rest.
+ */
 export interface OutputHtlc extends Pick<HtlcDetails, 'direction' | 'amountMsat' | 'paymentHash' | 'cltvExpiry'> {
   readonly id: bigint;
 }
@@ -45,35 +48,34 @@ export interface OutputSpend {
   /** 32 bytes in internal order. */
   readonly txid: Txid;
   readonly blockHeight: number;
-  /** The transaction is ours or the peer's. */
+  /** Whose transaction spent the output. */
   readonly by: 'us' | 'peer';
 }
 
 /**
- * This node watches an output of the transaction that ended a channel, or of one that spends such an output. Each has a
- * row of plain data.
+ * The stored state of one watched output, which belongs either to the commitment that closed the channel or to one of
+ * its HTLC transactions.
  */
 export interface OutputRow {
   readonly kind: OutputKind;
-  /** The state belongs to the chart of this kind. */
+  /** The current state in the chart for this `kind` of output. */
   readonly state: OutputState;
   /** Undefined for `no_output`. */
   readonly outpoint: Outpoint | undefined;
-  /**
-   * For `no_output` this is what the miners got of an HTLC that was too small, or 0 for one that was not in the
-   * commitment.
-   */
+  /** For `no_output`, the amount of a trimmed HTLC, or 0 if the HTLC was not in the commitment. */
   readonly amountSat: Sat;
   /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
   readonly witnessScript: Uint8Array;
   /** The script demands this many confirmations before we may spend the output; 0 means none. */
   readonly csvDelay: number;
-  /** This block holds the transaction that makes the output. */
+  /** The height at which the transaction that created the output confirmed. */
   readonly blockHeight: number;
   readonly htlc: OutputHtlc | undefined;
-  /** We claim a received HTLC with the preimage. For an offered one the chain showed it. */
+  /**
+   * For a received HTLC, the preimage with which we claim it. For an offered HTLC, the preimage that the peer revealed.
+   */
   readonly paymentPreimage: Uint8Array | undefined;
-  /** The output of an HTLC transaction (second stage) names the HTLC output that was spent for it. */
+  /** For a second-stage output, the HTLC output that its transaction spent. */
   readonly parent: Outpoint | undefined;
   readonly spend: OutputSpend | undefined;
 }
@@ -85,29 +87,32 @@ export type OutputEvent =
   | { readonly type: 'blockConnected'; readonly height: number }
   /** A reorg removed the block of that height. */
   | { readonly type: 'blockDisconnected'; readonly height: number }
-  /** A block holds the transaction that makes the output, possibly again. */
+  /** The transaction that created the output has confirmed, possibly again after a reorg. */
   | { readonly type: 'confirmed'; readonly height: number }
   | {
       readonly type: 'spent';
       readonly spend: OutputSpend;
-      /** The spending transaction may show the preimage of an HTLC. */
+      /** The HTLC preimage, if the spending transaction reveals it. */
       readonly paymentPreimage: Uint8Array | undefined;
     }
   /** The preimage of a received HTLC became known, so it can be claimed. */
   | { readonly type: 'preimageKnown'; readonly paymentPreimage: Uint8Array }
-  /** The peer's claim of an offered HTLC waits in the mempool, and shows the preimage. */
+  /** The peer's claim of an offered HTLC is in the mempool, and reveals the preimage. */
   | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array };
 
 /** An output's chart reports these facts about its HTLC. */
 export type OutputEffect =
-  /** The chain showed the preimage of an HTLC that we offered. The channel upstream needs it at once. */
+  /** A transaction revealed the preimage of an HTLC that we offered. The upstream channel needs it immediately. */
   | { readonly type: 'fulfilled'; readonly paymentPreimage: Uint8Array }
-  /** The HTLC's fate is buried under enough blocks: we have the amount, or the peer does. */
+  /** The HTLC's on-chain outcome has enough confirmations. `to` says who received its amount. */
   | { readonly type: 'ended'; readonly to: 'us' | 'peer' };
 
-/** Some decisions wait until a transaction has this many confirmations. */
+/** The confirmation thresholds for on-chain resolution. */
 export interface Depths {
-  /** At this depth a transaction is acted upon in other channels. BOLT 5 calls it a "reasonable depth". */
+  /**
+   * The confirmations required before we act on an HTLC's outcome in the upstream channel. BOLT 5 calls this a
+   * "reasonable depth".
+   */
   readonly reasonableDepth: number;
   /** At this depth a transaction counts as irrevocable (BOLT 5, "General Nomenclature"). */
   readonly irrevocableDepth: number;

@@ -8,9 +8,8 @@ export interface ResolverStep {
 }
 
 /**
- * Takes an output's row through one event of its chart. Returns the new row, or the same object if nothing changed. An
- * actor lives only for this event: the rows are part of the channel's own row, so the channel's journal and recovery
- * cover them.
+ * Applies one event to an output's row. Returns the new row, or the same object if nothing changed. The actor exists
+ * only for this call. Output rows are stored in the channel's data, so the channel's journal and recovery cover them.
  */
 export function resolve(row: OutputRow, event: OutputEvent, depths: Depths): ResolverStep {
   const effects: OutputEffect[] = [];

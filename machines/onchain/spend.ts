@@ -7,7 +7,7 @@ import { isSharedAnchor, type OutputRow } from './output.ts';
 type Witness = readonly Uint8Array[];
 
 /**
- * Tells whose transaction spends a watched output. The witness shows which path through the script it takes, and only
+ * Returns whose transaction spends a watched output. The witness shows which path through the script it takes, and only
  * one side could take that path (BOLT 3, "Commitment Transaction Outputs"). `owner` is the owner of the commitment.
  */
 export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' | 'peer' {
@@ -22,7 +22,8 @@ export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' |
     case 'revoked_second_stage':
       return usesRevocationKey(witness) ? 'us' : 'peer';
     case 'anchor':
-      // The shared anchor takes no signature, so only the wallet can tell a child of ours: see `withOwnChild`.
+      // The shared anchor needs no signature, so only the wallet can recognize our own CPFP transaction (see
+      // `withOwnChild`).
       return isSharedAnchor(row) || isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
       // The witness is `<sig> <revocation pubkey>`. Only the revocation path takes a public key.
@@ -46,7 +47,7 @@ export function preimageIn({ htlc }: OutputRow, witness: Witness): Uint8Array | 
   return witness.find((item) => item.length === 32 && equals(sha256(item), htlc.paymentHash));
 }
 
-/** Tells whether the output is an HTLC that we offered, and which no block has given to either side yet. */
+/** Returns whether the output is an HTLC that we offered and that has no confirmed spend yet. */
 export const isOpenOffer = ({ kind, state, htlc }: OutputRow): boolean =>
   kind === 'htlc' && htlc?.direction === 'offered' && (state === 'waiting' || state === 'claimable');
 
@@ -60,8 +61,8 @@ export function inputSpending({ outpoint }: Pick<OutputRow, 'outpoint'>, { ins }
 const isEmpty = (item: Uint8Array | undefined): boolean => item === undefined || item.length === 0;
 
 /**
- * Tells whether OP_IF takes the item for false. Consensus accepts any zero, also a negative one; nodes relay only the
- * empty element.
+ * Returns whether OP_IF treats the item as false. Consensus accepts any encoding of zero, including negative zero,
+ * although only the empty item is standard.
  */
 const isFalse = (item: Uint8Array | undefined): boolean =>
   item === undefined || item.every((byte, at) => byte === 0 || (byte === 0x80 && at === item.length - 1));

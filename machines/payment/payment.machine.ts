@@ -4,7 +4,7 @@ import { stepsOf, type ActorContext } from './stepping.ts';
 
 const { step, always, reportUnexpected } = stepsOf<PaymentData, PaymentEffect, PaymentEvent>();
 
-/** Returns the parts that are in flight, or for which a channel was asked. */
+/** Returns the parts that are in flight or about to be offered. */
 export const outstanding = ({ parts }: PaymentData): PaymentPart[] =>
   parts.filter(({ outcome }) => outcome === undefined);
 
@@ -16,25 +16,25 @@ const changePart = (parts: readonly PaymentPart[], number: number, change: Parti
 const ended = (parts: readonly PaymentPart[], number: number, outcome: PartOutcome) =>
   changePart(parts, number, { outcome });
 
-/** Tells whether these parts are only the one that the event names. */
+/** Returns whether the list contains no part other than the event's part. */
 const isLast = (parts: readonly PaymentPart[], event: PaymentEvent): boolean =>
   'part' in event && parts.every(({ number }) => number === event.part);
 
 const isTimeUp = ({ deadlineMs }: PaymentData, { nowMs }: PartFailed): boolean => nowMs >= deadlineMs;
 
 /**
- * Returns why the payment ends with this part. That is the part's own failure, unless this node chose not to try again.
+ * Returns the payment's final failure. That is the part's own failure, unless only the time limit or the attempt limit
+ * prevents a retry.
  */
 function reasonToEnd(data: PaymentData, event: PartFailed): PaymentFailure {
   const { failure, mayRetry } = event;
   if (!mayRetry) return failure;
   const last = `last failure: ${failure.message}`;
-  if (isTimeUp(data, event))
-    return { ...failure, code: 'timeout', message: `the time for the payment is up (${last})` };
+  if (isTimeUp(data, event)) return { ...failure, code: 'timeout', message: `the payment timed out (${last})` };
   return { ...failure, code: 'attempts_exhausted', message: `gave up after ${data.parts.length} attempts (${last})` };
 }
 
-/** Adds the last part's failure to "no route", since this node had found routes before and they failed. */
+/** Appends the last failed attempt to a "no route" message, since it explains why the earlier routes did not work. */
 function afterAttempts({ parts }: PaymentData, failure: PaymentFailure): PaymentFailure {
   const last = parts.findLast(({ outcome }) => outcome?.kind === 'failed')?.outcome;
   return last?.kind === 'failed'
@@ -42,7 +42,7 @@ function afterAttempts({ parts }: PaymentData, failure: PaymentFailure): Payment
     : failure;
 }
 
-const FULL = "this node's channels that lead to the payee have as many payments in flight as they take";
+const FULL = "this node's channels towards the payee have reached their limit of HTLCs in flight";
 const CHANNELS_FULL: PaymentFailure = {
   code: 'no_route',
   message: `No route: ${FULL} (max_accepted_htlcs).`,
@@ -70,10 +70,10 @@ const CHAIN_OLD: PaymentFailure = {
   cause: OLD,
 };
 
-/** An event about a part that has already ended changes nothing. */
+/** Ignores an event about a part that has already succeeded or failed. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
-/** The preimage proves that the payee has all parts, so it will take each of them. */
+/** The preimage shows that the payee received all parts, so we expect it to fulfill the others too. */
 const fulfilled = [
   stale,
   { guard: 'isLastOutstanding', target: 'succeeded', actions: 'notePreimage' },
@@ -81,8 +81,8 @@ const fulfilled = [
 ] as const;
 
 /**
- * A part that failed for good ends the payment once the others have come back. A part that reached the payee answers a
- * probe.
+ * A part that cannot be retried fails the payment, once the other parts have failed too. A probe succeeds when its part
+ * reaches the payee.
  */
 const end = [
   { guard: and(['isProbeAnswered', 'isLastOutstanding']), target: 'probed', actions: 'noteArrival' },
@@ -91,10 +91,10 @@ const end = [
 ] as const;
 
 /**
- * A payment finds routes for one part or several, sends them and waits. What fails is sent again in other parts, while
- * the others stay in flight. Each payment hash has one actor, so that it is never paid twice.
+ * A payment finds routes for one or more parts (MPP), sends them and waits. The amount of a failed part is retried
+ * while the other parts stay in flight. There is one actor per payment hash, so that no hash is paid twice.
  *
- * A probe is a payment that nobody can settle. It is sent in the same way and has an end of its own.
+ * A probe is a payment whose preimage nobody knows. It is sent in the same way, and finishes in the state `probed`.
  */
 export const paymentMachine = setup({
   types: {
@@ -193,8 +193,8 @@ export const paymentMachine = setup({
     },
     queued: {
       description:
-        'A channel on the way to the payee has as many HTLCs as it takes, or the node must first read the chain, ' +
-        'meet its peer or load the graph. The payment waits for its turn. ' +
+        'The payment is queued. A channel on the route has no free HTLC slot, or the node must first sync the ' +
+        'chain, reconnect to its peer or load the graph. ' +
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         search: { target: 'routing', actions: 'findRoutes' },
@@ -211,7 +211,7 @@ export const paymentMachine = setup({
     },
     sending: {
       description:
-        'This node asks its channels for one HTLC a part. They answer at once. ' +
+        'This node asks its channels to offer one HTLC for each part. They respond immediately. ' +
         '(BOLT 2, "Adding an HTLC: update_add_htlc")',
       on: {
         htlcOffered: [
@@ -231,7 +231,7 @@ export const paymentMachine = setup({
     },
     waiting: {
       description:
-        'The HTLCs are in flight. This node cannot take them back, and waits until each is fulfilled or failed. ' +
+        'The HTLCs are in flight. This node cannot cancel them, and waits until each is fulfilled or failed. ' +
         '(BOLT 2, "Forwarding HTLCs")',
       on: {
         htlcOffered: {},
@@ -241,7 +241,7 @@ export const paymentMachine = setup({
     },
     failing: {
       description:
-        'The payment failed, and nothing more is sent. The payee has to give back the parts that are in flight, ' +
+        'The payment failed, and nothing more is sent. The payee has to fail back the parts that are in flight, ' +
         'since the amount is not complete. ' +
         '(BOLT 4, "Basic Multi-Part Payments")',
       on: {
@@ -256,7 +256,8 @@ export const paymentMachine = setup({
     },
     settling: {
       description:
-        'The payee revealed the preimage, which proves the payment. It takes the other parts as well. ' +
+        'The payee revealed the preimage, which proves the payment. The remaining parts are still being ' +
+        'fulfilled. ' +
         '(BOLT 11, "Tagged Fields")',
       on: {
         htlcOffered: [stale, { actions: 'noteHtlc' }],

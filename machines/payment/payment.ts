@@ -6,11 +6,11 @@ import { paymentMachine, type PaymentState } from './payment.machine.ts';
 import type { Route } from './route.ts';
 import type { Unexpected } from './stepping.ts';
 
-/** A part or a payment failed for this reason. The message has the evidence, and the code is for programs. */
+/** Why a part or a payment failed. The message gives the details, and the code is for programs. */
 export interface PaymentFailure {
   readonly code: string;
   readonly message: string;
-  /** The cause in plain words, where neither the code nor the node that reported it says it. */
+  /** A short explanation for users, if the code and the reporting node do not already make the cause clear. */
   readonly cause?: string;
   /** The node that reported the failure, where it is known. */
   readonly nodeId?: NodeId;
@@ -21,7 +21,7 @@ export interface PaymentFailure {
 
 /** A part is one HTLC of a payment. Failed parts stay in the list: they are the payment's attempts. */
 export interface PaymentPart {
-  /** The part's place in the list. */
+  /** The part's index in `PaymentData.parts`. */
   readonly number: number;
   readonly route: Route;
   /** Undefined until the channel has offered the HTLC. */
@@ -32,23 +32,23 @@ export interface PaymentPart {
 export type PartOutcome =
   | { readonly kind: 'succeeded' }
   | { readonly kind: 'failed'; readonly failure: PaymentFailure }
-  /** A probe's part reached the payee, who gave it back. */
+  /** The probe reached the payee, which failed it back. */
   | { readonly kind: 'arrived' };
 
 /**
- * A payment's HTLCs are sent to pay, or, for `probe`, to learn whether a payment would arrive. Nobody knows the
- * preimage of a probe's payment hash, so it cannot be settled.
+ * A `probe` only tests whether a payment would arrive. Nobody knows the preimage of its payment hash, so it cannot be
+ * settled.
  */
 export type PaymentPurpose = 'payment' | 'probe';
 
 /**
- * This is all the data of a payment beside its chart's state: plain data. The payment hub keeps the secrets of its
- * parts.
+ * The plain data of a payment, apart from its chart's state. The onion secrets of its parts are kept outside the state
+ * machine.
  */
 export interface PaymentData {
   readonly purpose: PaymentPurpose;
   readonly paymentHash: Uint8Array;
-  /** The payee should receive this. */
+  /** The amount that the payee should receive. */
   readonly amountMsat: Msat;
   readonly maxAttempts: number;
   /** No attempt begins after this time. */
@@ -63,13 +63,19 @@ export type PaymentEvent =
   | { readonly type: 'search' }
   /** The router found routes for the whole amount that is not in flight, one for each part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
-  /** `mayWait` says that the payment has time left, and that the loading graph or a returning peer may bring a route. */
+  /**
+   * `mayWait` is true if the payment has time left and a route may still appear, because the graph is loading or a peer
+   * may reconnect.
+   */
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure; readonly mayWait?: boolean }
-  /** The only routes begin with channels of ours that take no more HTLCs now. The best one begins with this channel. */
+  /**
+   * All routes start with channels of ours that have no free HTLC slot. `shortChannelId` is the first hop of the best
+   * route.
+   */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
-  /** The only routes lead over channels further on that have refused a part while other payments of ours used them. */
+  /** All routes use remote channels that rejected a part while our other payments were in flight over them. */
   | { readonly type: 'routeBusy' }
-  /** The payment cannot wait for the channel: its time is up, or too many others wait. */
+  /** The queued payment cannot wait any longer, because it has timed out or the queue is full. */
   | {
       readonly type: 'giveUp';
       readonly isChainOld?: boolean;
@@ -79,9 +85,9 @@ export type PaymentEvent =
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }
   | { readonly type: 'htlcFulfilled'; readonly part: number; readonly paymentPreimage: Uint8Array }
   /**
-   * No HTLC of this part is left, if there ever was one. `mayRetry` says that another route may work (BOLT 4,
-   * "Receiving Failure Codes"). `isUnknownToPayee` says that the payee itself knows of no such payment
-   * (`incorrect_or_unknown_payment_details`), so the part had reached it.
+   * The part failed, and has no HTLC in flight. `mayRetry` is true if another route may work (BOLT 4, "Receiving
+   * Failure Codes"). `isUnknownToPayee` is true if the part reached the payee, which returned
+   * `incorrect_or_unknown_payment_details`.
    */
   | {
       readonly type: 'partFailed';
@@ -98,13 +104,16 @@ export type PaymentEffect =
    * answers it. `isFirst` says that the payment has neither waited nor tried a route yet.
    */
   | { readonly type: 'findRoutes'; readonly isFirst: boolean }
-  /** Asks for `search` once the channel takes an HTLC again, or for `giveUp` at the payment's deadline. */
+  /** Requests a `search` event when the channel has a free HTLC slot, or a `giveUp` event at the payment's deadline. */
   | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
-  /** Asks for `search` once a busy channel further on may have room, or for `giveUp` at the payment's deadline. */
+  /**
+   * Requests a `search` event when a busy remote channel may have capacity again, or a `giveUp` event at the payment's
+   * deadline.
+   */
   | { readonly type: 'awaitRoute' }
-  /** Asks for `search` when more of the graph may have come, and at the payment's deadline at the latest. */
+  /** Requests a `search` event when more of the graph may have loaded, or at the payment's deadline at the latest. */
   | { readonly type: 'awaitGraph' }
-  /** `htlcOffered` or `partFailed` answers it. */
+  /** Sends a part. The response is `htlcOffered` or `partFailed`. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }
   | Unexpected;
 
@@ -115,7 +124,7 @@ export function createPayment(data: PaymentData, emit: (effect: PaymentEffect) =
   return createActor(cachedLogic(paymentMachine), { input: { data, emit } }).start();
 }
 
-/** Brings back a payment from its row on disk. */
+/** Restores a payment from its stored state. */
 export function restorePayment(
   state: PaymentState,
   data: PaymentData,

@@ -20,13 +20,14 @@ export interface RouteHop {
 }
 
 /**
- * A route ends in this blinded path (BOLT 4, "Route Blinding"). Its last hop is then the introduction node and stands
- * for the whole path: it has the path's fee, and forwards what the payee gets.
+ * The blinded path at the end of a route (BOLT 4, "Route Blinding"). The route's last hop is then the introduction
+ * node, and represents the whole path: its fee is the path's total fee, and its forwarded amount is what the payee
+ * receives.
  */
 export interface RouteEnd {
-  /** The path's place among those of the invoice, from 0. */
+  /** The zero-based index of the path in the invoice. */
   readonly index: number;
-  /** The path has so many hops behind the route's last. With none, that hop is the payee. */
+  /** The number of blinded hops after the introduction node. If 0, the introduction node is the payee. */
   readonly hiddenHops: number;
 }
 
@@ -38,7 +39,10 @@ export interface Route {
   /** The `amount_msat` of the HTLC that we send to the first hop. */
   readonly totalAmountMsat: Msat;
   readonly totalFeeMsat: Msat;
-  /** The `cltv_expiry` of that HTLC: the block height for which the route was made, plus `totalCltvDelta`. */
+  /**
+   * The `cltv_expiry` of our HTLC to the first hop: the block height for which the route was made, plus
+   * `totalCltvDelta`.
+   */
   readonly cltvExpiry: number;
   readonly totalCltvDelta: number;
   readonly blindedPath?: RouteEnd;

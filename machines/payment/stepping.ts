@@ -1,18 +1,18 @@
 import { assertEvent, assign, createActor, type AnyStateMachine, type EventObject } from 'xstate';
 
-/** An actor that pays, gets paid or forwards has its data, and `emit` puts its effects into the turn's outbox. */
+/** The context of a payment, invoice or forwarding actor. `emit` puts an effect into the turn's outbox. */
 export interface ActorContext<Data, Effect> {
   readonly data: Data;
   readonly emit: (effect: Effect) => void;
 }
 
-/** An action decides a step: changes of the actor's data, and effects for the outbox, in order. */
+/** The result of an action: changes to the actor's data, and an ordered list of effects for the outbox. */
 export interface Step<Data, Effect> {
   readonly data?: Partial<Data>;
   readonly effects?: readonly Effect[];
 }
 
-/** An actor got an event that its chart does not expect. It did nothing, and the log should say so. */
+/** Reports that an actor ignored an unexpected event, so that the node can log it. */
 export interface Unexpected {
   readonly type: 'unexpected';
   readonly event: string;
@@ -53,14 +53,14 @@ export function stepsOf<Data, Effect, Event extends EventObject>() {
   };
 }
 
-/** An event led to this new state and data, and to these effects. */
+/** The new state, data and effects that result from one event. */
 export interface Stepped<State, Data, Effect> {
   readonly state: State;
   readonly data: Data;
   readonly effects: readonly Effect[];
 }
 
-/** Takes what is on disk through one event of its chart. An actor lives only for this event. */
+/** Applies one event to a stored state, using an actor that exists only for this call. */
 export function stepOnce<State extends string, Data, Effect>(
   machine: AnyStateMachine,
   state: State,
@@ -69,7 +69,7 @@ export function stepOnce<State extends string, Data, Effect>(
 ): Stepped<State, Data, Effect> {
   const effects: Effect[] = [];
   const context: ActorContext<Data, Effect> = { data, emit: (effect) => void effects.push(effect) };
-  // XState would restore the snapshot by searching all data for actors, byte by byte. The data has none.
+  // Skip XState's `restoreSnapshot`, which scans every byte of the data for actors. The data contains none.
   const logic: AnyStateMachine = Object.assign(Object.create(machine), { restoreSnapshot: undefined });
   const actor = createActor(logic, { snapshot: machine.resolveState({ value: state, context }), input: context });
   actor.start();

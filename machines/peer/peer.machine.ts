@@ -144,7 +144,7 @@ const peerSetup = setup({
     refuseInit: ({ context, event }) => {
       const init = initOf(event);
       const reason = (init && initFault(context, init)) ?? 'init was refused';
-      // The warning tells the peer why this node hangs up (BOLT 1, "The error and warning Messages").
+      // The warning tells the peer why this node disconnects (BOLT 1, "The error and warning Messages").
       context.emit({
         type: 'send',
         message: { type: 'warning', channelId: ALL_CHANNELS, data: fromString(reason, 'ascii') },
@@ -181,7 +181,7 @@ const peerSetup = setup({
       context.emit({ type: 'disconnect', reason: 'this node no longer needs the connection' }),
     hangUp: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
     turnAway: ({ context }) =>
-      context.emit({ type: 'disconnect', reason: 'this node has woken, and reads the chain first' }),
+      context.emit({ type: 'disconnect', reason: 'this node has woken from sleep, and syncs the chain first' }),
     scheduleRetry: ({ context: { emit, retryMs } }) => emit({ type: 'setTimer', delayMs: retryMs }),
     waitAnew: assign(({ context: { timing } }) => ({ retryMs: timing.firstRetryMs })),
     scheduleLasting: ({ context: { emit, timing } }) => emit({ type: 'setTimer', delayMs: timing.lastingMs }),
@@ -224,7 +224,7 @@ export const peerMachine = peerSetup.createMachine({
       },
     },
     choice: {
-      description: 'Has the user named the peer?',
+      description: 'Has the user asked to connect to the peer?',
       initial: 'unnamed',
       states: {
         unnamed: { description: 'The user has not asked for this peer.', on: { name: 'named' } },
@@ -245,7 +245,7 @@ export const peerMachine = peerSetup.createMachine({
       states: {
         apart: {
           description:
-            'The user wants no connection with this peer. This node does not dial it, and hangs up when the peer ' +
+            'The user wants no connection with this peer. This node does not dial it, and disconnects if the peer ' +
             'connects.',
           on: {
             linkUp: { actions: 'hangUp' },
@@ -259,8 +259,8 @@ export const peerMachine = peerSetup.createMachine({
         },
         suspended: {
           description:
-            'This node has woken, so its connection may be dead and its height is old. Until it has read the chain, ' +
-            'it does not dial the peer, and hangs up when the peer connects.',
+            'This node has woken from sleep, so the connection may be dead and its block height is stale. Until ' +
+            'it has synced the chain, it neither dials the peer nor accepts its connections.',
           on: {
             linkUp: { actions: 'turnAway' },
             resume: { target: 'lost', actions: 'waitAnew' },
@@ -335,7 +335,7 @@ export const peerMachine = peerSetup.createMachine({
             },
             pinged: {
               description:
-                'This node sent a ping. The peer has to answer with a pong, or this node hangs up. ' +
+                'This node sent a ping. The peer has to answer with a pong, or this node disconnects. ' +
                 '(BOLT 1, "The ping and pong Messages")',
               on: {
                 message: { guard: 'isAwaitedPong', target: 'answered' },

@@ -8,7 +8,7 @@ interface ActionArguments {
   readonly self: AnyActorScope['self'];
 }
 
-/** An action is a plain function, or XState's `assign` or `raise` has made it. */
+/** An action is either a plain function or the result of XState's `assign` or `raise`. */
 type Action =
   | ((() => void) & { readonly type?: undefined })
   | { readonly type: 'xstate.assign'; readonly assignment: (args: ActionArguments) => object }
@@ -16,7 +16,7 @@ type Action =
 
 const logics = new WeakMap<AnyStateMachine, AnyStateMachine>();
 
-/** An actor took these transitions at once. They led it from the states `before` to the states `after`. */
+/** The transitions of one microstep, with the active states before and after it. */
 export interface TakenTogether {
   readonly transitions: readonly Transition[];
   readonly before: readonly AnyStateNode[];
@@ -37,11 +37,11 @@ export function transitionsDuring<Result>(work: () => Result): [Result, TakenTog
 }
 
 /**
- * Returns the logic for the actors of a chart that takes steps for each payment. They behave as with the machine itself.
- * XState works out the states to leave and enter anew for each event, which took a sixth of a busy node's time. This
- * logic asks it once for each combination of states and transitions, and runs only guards and actions each time.
+ * Returns actor logic that behaves like the machine but is faster, for charts that run on every payment. XState
+ * recomputes the states to exit and enter for each event, which costs a sixth of a busy node's time. This logic caches
+ * that result for each combination of states and transitions, and runs only the guards and actions each time.
  *
- * Throws if the chart needs more than that: see `unsupportedIn`.
+ * Throws if the chart uses an unsupported XState feature (see `unsupportedIn`).
  */
 export function cachedLogic<Machine extends AnyStateMachine>(machine: Machine): Machine {
   if (!logics.has(machine)) logics.set(machine, makeLogic(machine));
@@ -55,7 +55,7 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
   const configurations = new Configurations(machine);
 
   function transition(snapshot: AnyMachineSnapshot, event: AnyEventObject, scope: AnyActorScope): AnyMachineSnapshot {
-    // XState's own events stop an actor, or bring it the error of a child.
+    // XState handles its own events, which stop an actor or report a child's error.
     if (event.type.startsWith('xstate.')) return machine.transition(snapshot, event, scope);
     const macrostep = new Macrostep(configurations, snapshot, event, scope);
     macrostep.takeEvent();
@@ -79,13 +79,13 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
     return { ...(resolved.get(key) as AnyMachineSnapshot), context };
   }
 
-  // A restored snapshot comes from `resolveState`, and is whole. XState would search each byte of its context for actors.
+  // Snapshots from `resolveState` need no restoring. XState's default would scan every byte of the context for actors.
   const restoreSnapshot = (snapshot: AnyMachineSnapshot): AnyMachineSnapshot => snapshot;
 
   return Object.assign(Object.create(machine), { transition, getInitialSnapshot, resolveState, restoreSnapshot });
 }
 
-/** Takes an actor through one event, and through the eventless transitions and raised events that follow from it. */
+/** Processes one event, and then all eventless transitions and raised events that follow from it. */
 class Macrostep {
   readonly #configurations: Configurations;
   readonly #scope: AnyActorScope;
@@ -128,7 +128,7 @@ class Macrostep {
     this.#configuration = to;
   }
 
-  /** Returns the snapshot once nothing more follows. */
+  /** Processes eventless transitions and raised events until none remain, and returns the final snapshot. */
   settle(): AnyMachineSnapshot {
     for (;;) {
       if (this.#takeEventless()) continue;
@@ -139,7 +139,7 @@ class Macrostep {
     }
   }
 
-  /** Returns whether the actor has changed. */
+  /** Takes the enabled eventless transitions, and returns whether the snapshot changed. */
   #takeEventless(): boolean {
     const before = this.#snapshot;
     const enabled: Transition[] = [];
@@ -172,7 +172,7 @@ class Macrostep {
   }
 }
 
-/** Lists what a state and those inside it use of XState that `cachedLogic` does not provide. */
+/** Lists the XState features that a state or its descendants use but `cachedLogic` does not support. */
 function unsupportedIn(node: AnyStateNode): string[] {
   const { machine, id, type, parent } = node;
   const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];

@@ -10,34 +10,38 @@ import {
 
 export type Transition = AnyTransitionDefinition;
 
-/** Transitions that are taken together lead to these states. They run these actions, by name and in this order. */
+/**
+ * The result of taking a set of transitions: the target configuration, and the names of the actions to run, in order.
+ */
 export interface Microstep {
   readonly to: Configuration;
   readonly actions: readonly string[];
-  /** The microstep raises these events for the states that it completes. */
+  /** The `xstate.done.state` events for the states that this microstep completes. */
   readonly done: readonly AnyEventObject[];
 }
 
-/** An active state has these transitions for an event. They count only if no state inside it takes the event. */
+/**
+ * An active state's transitions for one event. Its `own` transitions apply only if no `inner` state handles the event.
+ */
 export interface Candidates {
   readonly inner: readonly Candidates[];
   readonly own: readonly Transition[];
 }
 
-/** The microsteps are found by their transitions, one after the other. */
+/** A trie of cached microsteps, keyed by their sequence of transitions. */
 interface Known {
   microstep?: Microstep;
   readonly after: Map<Transition, Known>;
 }
 
 /**
- * A configuration is a set of states that are active together. What follows from the chart's structure alone is the same
- * for every actor in it, so XState is asked once and its answer is kept.
+ * A set of states that are active together. Results that depend only on the chart's structure are the same for all
+ * actors, so XState computes them once and this class caches them.
  */
 export class Configuration {
-  /** This snapshot has the states, and no actor's context. */
+  /** A snapshot with these states and an empty context. */
   readonly snapshot: AnyMachineSnapshot;
-  /** Each innermost state has these eventless transitions, with those of the states around it last. */
+  /** For each active leaf state, its eventless transitions followed by those of its ancestors. */
   readonly eventless: readonly (readonly Transition[])[];
   readonly #all: Configurations;
   readonly #candidates = new Map<string, Candidates>();
@@ -94,12 +98,12 @@ export class Configurations {
     return found;
   }
 
-  /** A new actor enters its first states by this microstep. */
+  /** The microstep by which a new actor enters its initial states. */
   get initial(): Microstep {
     return (this.#initial ??= this.#first(getInitialMicrosteps(this.#dryMachine([]), undefined), []));
   }
 
-  /** Has XState take the transitions from the snapshot's states. */
+  /** Uses XState to compute the microstep for these transitions from the snapshot's states. */
   resolve(from: AnyMachineSnapshot, transitions: readonly Transition[]): Microstep {
     const machine = this.#dryMachine(transitions);
     return this.#first(getMicrosteps(machine, { ...from, machine }, DRY_EVENT), from._nodes);
@@ -112,14 +116,17 @@ export class Configurations {
     return { to, actions: actions.map(({ type }) => type), done: doneEvents(before, to.snapshot._nodes) };
   }
 
-  /** Returns the chart as one that takes these transitions, and only names its actions. No guard holds in it. */
+  /**
+   * Returns a dry-run copy of the machine that takes exactly these transitions. It lists actions without running them,
+   * and all its guards return false.
+   */
   #dryMachine(transitions: readonly Transition[]): AnyStateMachine {
     const { machine } = this;
     const guards = Object.fromEntries(Object.keys(machine.implementations.guards).map((name) => [name, () => false]));
     return Object.assign(Object.create(machine), {
       config: { ...machine.config, context: {} },
       implementations: { ...machine.implementations, actions: {}, guards },
-      // XState makes an actor for the occasion, whose start would run the real guards and actions.
+      // XState creates a temporary actor here. Its initial snapshot would otherwise run the real guards and actions.
       getInitialSnapshot: () => undefined,
       getTransitionData: (_: unknown, event: AnyEventObject) => (event === DRY_EVENT ? transitions : []),
     });
@@ -145,7 +152,7 @@ function candidatesOf(node: AnyStateNode, active: readonly AnyStateNode[], event
   };
 }
 
-/** Returns the events of the states that are complete now and were not before, those further inside first. */
+/** Returns the done events of the newly completed states, innermost first. */
 function doneEvents(before: readonly AnyStateNode[], after: readonly AnyStateNode[]): AnyEventObject[] {
   return after
     .filter((node) => isComplete(node, after) && !isComplete(node, before))

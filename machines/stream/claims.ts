@@ -4,8 +4,8 @@ import type { StreamTerms, Voucher } from './terms.ts';
 import { CLOSING_SEQUENCE, VoucherHashes } from './voucher-hash.ts';
 
 /**
- * Returns what the payee may take: all that the payer has signed for, less the fee. `payeeSalt` is that of the payee's
- * key.
+ * Returns the payee's claim on the total that the payer has signed. The fee is paid from that total. The payee's key is
+ * derived from `payeeSalt`.
  */
 export function closingClaim(
   terms: StreamTerms,
@@ -28,7 +28,10 @@ export function closingClaim(
   };
 }
 
-/** Returns the payer's claim on the whole channel. It can be made from the expiry on, while the payee has taken nothing. */
+/**
+ * Returns the payer's claim on the whole channel. It is valid from the expiry height, unless the payee has closed the
+ * channel.
+ */
 export function refundClaim(terms: StreamTerms): Claim {
   return {
     outpoint: terms.outpoint,
@@ -43,7 +46,7 @@ export function refundClaim(terms: StreamTerms): Claim {
   };
 }
 
-/** Returns the payer's claim on what the payee's closing transaction has paid back. */
+/** Returns the payer's claim on its change output in the payee's closing transaction. */
 export function returnClaim(refundKey: Uint8Array, output: Pick<Claim, 'outpoint' | 'amountSat'>): Claim {
   return {
     ...output,

@@ -2,7 +2,7 @@ import { concat } from 'uint8arrays/concat';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { StreamTerms } from './terms.ts';
 
-// A page that pays builds these scripts too, so they are written without the large library for Bitcoin.
+// Payers in a browser also build these scripts, so this file avoids the large bitcoinjs-lib.
 const OP_1 = 0x51;
 const OP_IF = 0x63;
 const OP_ELSE = 0x67;
@@ -14,8 +14,8 @@ const OP_CHECKLOCKTIMEVERIFY = 0xb1;
 const OP_CHECKSEQUENCEVERIFY = 0xb2;
 
 /**
- * Returns the witness script of a stream channel's output. It is BIP 65's script for payment channels, in the form that
- * miniscript has, so that other wallets can take the refund. Its policy is `refundDescriptor`.
+ * Returns the witness script of a stream channel's funding output. It is BIP 65's payment channel script in miniscript
+ * form, so that other wallets can claim the refund. `refundDescriptor` returns the matching descriptor.
  */
 export function streamScript({ payeeKey, payerKey, refundKey, expiryHeight }: StreamKeys): Uint8Array {
   return concat([
@@ -34,8 +34,8 @@ export function streamScript({ payeeKey, payerKey, refundKey, expiryHeight }: St
 export type StreamKeys = Pick<StreamTerms, 'payeeKey' | 'payerKey' | 'refundKey' | 'expiryHeight'>;
 
 /**
- * Returns the witness script of the output that pays the rest back when the payee closes. It can be spent one block
- * later, so that the payer cannot keep the closing transaction out of blocks with a large and cheap child.
+ * Returns the witness script of the payer's change output in the closing transaction. Its one-block CSV delay stops the
+ * payer from pinning that transaction with a large, low-feerate child.
  */
 export function returnScript(refundKey: Uint8Array): Uint8Array {
   return concat([push(refundKey), Uint8Array.of(OP_CHECKSIGVERIFY, OP_1, OP_CHECKSEQUENCEVERIFY)]);
@@ -47,7 +47,7 @@ export const scriptHashOutput = (witnessScript: Uint8Array): Uint8Array =>
 
 const push = (bytes: Uint8Array): Uint8Array => concat([Uint8Array.of(bytes.length), bytes]);
 
-/** Pushes a positive number in its shortest form, as Bitcoin's scripts have it. */
+/** Pushes a positive number in the minimal encoding of Bitcoin script. */
 function pushNumber(value: number): Uint8Array {
   if (!Number.isInteger(value) || value < 1 || value >= 500_000_000) {
     throw new RangeError(`expected the height of a block, got ${value}`);

@@ -4,7 +4,10 @@ import type { StreamPayeeData, StreamPayeeEffect, StreamPayeeEvent } from './str
 
 const { step, always, reportUnexpected } = stepsOf<StreamPayeeData, StreamPayeeEffect, StreamPayeeEvent>();
 
-/** Payments are no events here but arithmetic (`machines/credit/meter.ts`), since thousands come a second. */
+/**
+ * Individual payments bypass this chart, since thousands can arrive per second. `machines/credit/meter.ts` accounts for
+ * them.
+ */
 export const streamPayeeMachine = setup({
   types: {
     context: {} as ActorContext<StreamPayeeData, StreamPayeeEffect>,
@@ -30,7 +33,7 @@ export const streamPayeeMachine = setup({
   on: { '*': { actions: 'reportUnexpected' } },
   states: {
     funding: {
-      description: 'The funding transaction waits for a block. By default, nothing is served for it yet.',
+      description: 'The funding transaction is unconfirmed. By default, no payments are accepted yet.',
       on: {
         confirmed: [{ guard: 'isAsked', target: 'closing' }, { target: 'open' }],
         timedOut: { target: 'void' },
@@ -38,17 +41,18 @@ export const streamPayeeMachine = setup({
       },
     },
     open: {
-      description: 'The payer pays by signing totals. This node can take the latest one at any time.',
+      description: 'The payer pays by signing a growing total. This node can claim the latest total at any time.',
       on: {
         unconfirmed: { target: 'funding' },
         close: { target: 'closing', actions: 'noteReason' },
-        // Nothing was paid, or the node was away until the expiry.
+        // Nothing was paid, or the node was offline until the expiry.
         refunded: { target: 'lost', actions: ['noteSpend', 'reportLoss'] },
       },
     },
     closing: {
       description:
-        'The node takes what was paid, with a fee that rises towards the expiry. Many channels share a transaction.',
+        'The node claims the amount paid, with a fee that rises towards the expiry. Many channels share a ' +
+        'transaction.',
       on: {
         close: {},
         unconfirmed: { target: 'funding' },
@@ -59,15 +63,15 @@ export const streamPayeeMachine = setup({
       },
     },
     lost: {
-      description: 'The payer’s refund was in a block first. Unless a reorg removes it, nothing can be taken any more.',
+      description: 'The payer’s refund confirmed first. Unless a reorg removes it, nothing can be claimed any more.',
       on: {
         unspent: { target: 'closing', actions: ['forgetSpend', 'reportChance'] },
         buried: { target: 'refunded' },
       },
     },
-    settled: { description: 'What was paid is in the wallet.', type: 'final' },
-    refunded: { description: 'The payer has taken all of it back.', type: 'final' },
-    void: { description: 'The channel never came into being: its funding was in no block in time.', type: 'final' },
+    settled: { description: 'The amount paid is in the wallet.', type: 'final' },
+    refunded: { description: 'The payer has reclaimed the whole capacity.', type: 'final' },
+    void: { description: 'The funding transaction did not confirm in time.', type: 'final' },
   },
 });
 

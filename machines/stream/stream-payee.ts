@@ -1,10 +1,13 @@
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { streamPayeeMachine, type StreamPayeeState } from './stream-payee.machine.ts';
 
-/** Why the payee closes: the payer or the owner asks, nothing comes any more, all is spent, or the expiry is near. */
+/**
+ * Why the payee closes: the payer or the user requested it, the channel is idle, its capacity is used up, or it is
+ * about to expire.
+ */
 export type ClosingReason = 'asked' | 'idle' | 'usedUp' | 'expiring';
 
-/** The data of the payee's chart beside its state. */
+/** The data that the payee's chart stores in addition to its state. */
 export interface StreamPayeeData {
   /** Undefined while the channel is open. */
   readonly reason: ClosingReason | undefined;
@@ -16,28 +19,28 @@ export type StreamPayeeEvent =
   | { readonly type: 'confirmed' }
   /** A reorg has removed the funding transaction from the chain. */
   | { readonly type: 'unconfirmed' }
-  /** The funding transaction was not in a block in time, or something else has spent its coins. */
+  /** The funding transaction did not confirm in time, or its inputs were double-spent. */
   | { readonly type: 'timedOut' }
   | { readonly type: 'close'; readonly reason: ClosingReason }
-  /** A block has this node's closing transaction. */
+  /** Our closing transaction has confirmed. */
   | { readonly type: 'closed'; readonly height: number }
-  /** A block has the payer's refund. */
+  /** The payer's refund has confirmed. */
   | { readonly type: 'refunded'; readonly height: number }
   /** A reorg has removed the transaction that spent the channel. */
   | { readonly type: 'unspent' }
-  /** The spend is so deep in the chain that no reorg takes it away. */
+  /** The spend has enough confirmations to be safe from reorgs. */
   | { readonly type: 'buried' };
 
 export type StreamPayeeEffect =
-  /** The payer's refund was faster: what this node earned in the channel is gone. */
+  /** The payer's refund confirmed first, so we have lost our earnings in the channel. */
   | { readonly type: 'lost' }
-  /** A reorg has given this node another chance. */
+  /** A reorg removed the payer's refund, so we can try again to close the channel. */
   | { readonly type: 'regained' }
   | Unexpected;
 
 export type StreamPayeeStep = Stepped<StreamPayeeState, StreamPayeeData, StreamPayeeEffect>;
 
-/** Takes a stream channel through one event of its payee's chart. */
+/** Applies one event to a stream channel, using its payee's chart. */
 export const stepStreamPayee = (
   state: StreamPayeeState,
   data: StreamPayeeData,

@@ -5,8 +5,8 @@ import type { StreamPayerData, StreamPayerEffect, StreamPayerEvent } from './str
 const { step, always, reportUnexpected } = stepsOf<StreamPayerData, StreamPayerEffect, StreamPayerEvent>();
 
 /**
- * Payments are no events here: each is a signature over a total (`machines/stream/voucher-hash.ts`), since thousands a
- * second must not step a chart each.
+ * Individual payments bypass this chart, since there can be thousands per second. Each is just a signature over the new
+ * total (`machines/stream/voucher-hash.ts`).
  */
 export const streamPayerMachine = setup({
   types: {
@@ -26,17 +26,17 @@ export const streamPayerMachine = setup({
   },
 }).createMachine({
   id: 'streamPayer',
-  description: 'A stream channel as its payer sees it: where its money is, and how the rest comes back.',
+  description: 'A stream channel as its payer sees it: where its funds are, and how the unspent rest is returned.',
   context: ({ input }) => input,
   initial: 'preparing',
   on: { '*': { actions: 'reportUnexpected' } },
   states: {
     preparing: {
-      description: 'All that a refund takes is on disk. The chain has not taken the funding transaction yet.',
+      description: 'The data needed for a refund is stored. The funding transaction has not been broadcast yet.',
       on: { published: { target: 'funding' }, refused: { target: 'abandoned' }, confirmed: { target: 'open' } },
     },
     funding: {
-      description: 'The funding transaction waits for a block.',
+      description: 'The funding transaction is unconfirmed.',
       on: {
         published: {},
         refused: { target: 'abandoned' },
@@ -55,7 +55,7 @@ export const streamPayerMachine = setup({
     },
     closing: {
       description:
-        'The payee closes, and this node sweeps the output that pays it back. If a closing is not worth its fee, the channel expires.',
+        'The payee closes, and this node sweeps its change output. If closing is not worth the fee, the channel expires instead.',
       on: {
         unconfirmed: { target: 'funding' },
         closed: { target: 'closing', actions: 'noteClosing' },
@@ -68,7 +68,8 @@ export const streamPayerMachine = setup({
       },
     },
     refunding: {
-      description: 'The channel has expired, and this node takes all of it back. The payee can still be faster.',
+      description:
+        "The channel has expired, and this node claims a full refund. The payee's close can still confirm first.",
       on: {
         unexpired: [{ guard: 'isAnnounced', target: 'closing' }, { target: 'open' }],
         unconfirmed: { target: 'funding' },
@@ -79,8 +80,8 @@ export const streamPayerMachine = setup({
       },
     },
     returned: { description: 'The payee has closed, and the rest is back in the wallet.', type: 'final' },
-    refunded: { description: 'The payee has taken nothing, and all is back in the wallet.', type: 'final' },
-    abandoned: { description: 'No money was ever locked: the chain did not take the funding.', type: 'final' },
+    refunded: { description: 'The payee claimed nothing, and the refund is in the wallet.', type: 'final' },
+    abandoned: { description: 'No funds were locked: the funding transaction was rejected.', type: 'final' },
   },
 });
 

@@ -3,50 +3,50 @@ import type { Outpoint } from '../onchain/claim.ts';
 import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts';
 import { streamPayerMachine, type StreamPayerState } from './stream-payer.machine.ts';
 
-/** What a closing transaction of the payee has paid back to this node. */
+/** Our change output in the payee's closing transaction. */
 export interface ReturnedOutput {
   readonly outpoint: Outpoint;
   readonly amountSat: Sat;
 }
 
-/** The data of the payer's chart beside its state. */
+/** The data that the payer's chart stores in addition to its state. */
 export interface StreamPayerData {
   /** The height of the block with the transaction that spends the channel. Undefined while it is unspent. */
   readonly spentHeight: number | undefined;
   /** Undefined unless the payee has closed. */
   readonly returned: ReturnedOutput | undefined;
-  /** True once the payee has said that it closes. No reorg takes that back. */
+  /** True once the payee has announced that it will close. A reorg does not reset this. */
   readonly isAnnounced?: true;
 }
 
 export type StreamPayerEvent =
-  /** The chain has taken the funding transaction. */
+  /** The funding transaction was broadcast successfully. */
   | { readonly type: 'published' }
-  /** The chain will never take it, and no other node has it. */
+  /** The funding transaction was permanently rejected, and no other node has it. */
   | { readonly type: 'refused' }
   | { readonly type: 'confirmed' }
   /** A reorg has removed the funding transaction from the chain. */
   | { readonly type: 'unconfirmed' }
-  /** From the next block on, the refund may be taken. */
+  /** The refund is valid from the next block on. */
   | { readonly type: 'expired' }
   /** A reorg has taken the chain back below the expiry. */
   | { readonly type: 'unexpired' }
-  /** The payee says that it closes, and takes no more payments. */
+  /** The payee has announced that it will close, and accepts no more payments. */
   | { readonly type: 'announced' }
-  /** A block has the payee's closing transaction. */
+  /** The payee's closing transaction has confirmed. */
   | { readonly type: 'closed'; readonly height: number; readonly returned: ReturnedOutput }
-  /** A block has the refund of this node. */
+  /** Our refund transaction has confirmed. */
   | { readonly type: 'refunded'; readonly height: number }
   /** A reorg has removed the transaction that spent the channel. */
   | { readonly type: 'unspent' }
-  /** The money that came back is so deep in the chain that no reorg takes it away. */
+  /** The transaction that returned our funds has enough confirmations to be safe from reorgs. */
   | { readonly type: 'buried' };
 
 export type StreamPayerEffect = Unexpected;
 
 export type StreamPayerStep = Stepped<StreamPayerState, StreamPayerData, StreamPayerEffect>;
 
-/** Takes a stream channel through one event of its payer's chart. */
+/** Applies one event to a stream channel, using its payer's chart. */
 export const stepStreamPayer = (
   state: StreamPayerState,
   data: StreamPayerData,

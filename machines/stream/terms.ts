@@ -2,22 +2,25 @@ import { toMsat, type Msat, type Sat } from '../../protocols/units.ts';
 import type { Outpoint } from '../onchain/claim.ts';
 
 /**
- * Both sides of a stream channel know these facts, which never change. One output of a transaction holds its money. The
- * payee may take as much of it as the payer has signed for, and after the expiry the payer may take all of it back.
+ * The fixed terms of a stream channel, which is a unidirectional (Spilman) channel with one funding output. The payee
+ * can claim the total that the payer has signed. After the expiry, the payer can reclaim the whole output.
  */
 export interface StreamTerms {
   readonly outpoint: Outpoint;
   readonly capacitySat: Sat;
-  /** From this height on, the payer can take back what the payee has not taken. */
+  /** From this height on, the payer can reclaim the funds unless the payee has closed the channel. */
   readonly expiryHeight: number;
-  /** Public keys of 33 bytes. Whoever has the payer's secret key can pay this payee, and do nothing else with it. */
+  /** 33-byte public keys. The payer's secret key can be used only to pay this payee. */
   readonly payeeKey: Uint8Array;
   readonly payerKey: Uint8Array;
   /** The payer's money goes back to this key. */
   readonly refundKey: Uint8Array;
 }
 
-/** A payment: the payer allows the payee to take this much in all. A later one replaces it. */
+/**
+ * A payment: the payer's signature over the cumulative total that the payee may claim. Each voucher supersedes the
+ * previous one.
+ */
 export interface Voucher {
   readonly totalMsat: Msat;
   /** 64 bytes. */
@@ -25,8 +28,8 @@ export interface Voucher {
 }
 
 /**
- * This much always goes back to the payer, so that every closing transaction has the same form. It is the least amount
- * that nodes relay in any kind of output (BOLT 3, "Dust Limits").
+ * The minimum change that returns to the payer, so that every closing transaction has a change output. It meets the
+ * dust limit of every segwit output type (BOLT 3, "Dust Limits").
  */
 export const LEAST_RETURN_SAT: Sat = 354n;
 
@@ -35,8 +38,8 @@ export const spendableMsat = ({ capacitySat }: Pick<StreamTerms, 'capacitySat'>)
   toMsat(capacitySat - LEAST_RETURN_SAT);
 
 /**
- * Returns how many blocks a new channel should last: a little less than the most that the payee takes, since the two
- * nodes may not know the same blocks yet.
+ * Returns the lifetime of a new channel, in blocks. It is slightly below the payee's maximum, since the two nodes may
+ * be at different block heights.
  */
 export const lifeBlocks = (leastBlocks: number, mostBlocks: number): number =>
   Math.max(leastBlocks, mostBlocks - Math.ceil(mostBlocks / 25));

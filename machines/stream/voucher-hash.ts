@@ -13,15 +13,15 @@ const NONE = new Uint8Array(32);
 const OUTPUT_HASH_FROM_END = 32 + 4 + 4;
 
 /**
- * Computes the hashes that the payer of one channel signs. They are those of BIP 143 for SIGHASH_SINGLE|ANYONECANPAY:
- * they cover the channel's input and the output that goes back to the payer, so the payee chooses all else.
+ * Computes the sighashes that the payer of one channel signs. They use SIGHASH_SINGLE|ANYONECANPAY (BIP 143), so they
+ * cover only the channel's input and the payer's change output. The payee chooses the rest of the transaction.
  *
- * Thousands of payments a second need one each. All but the amount that goes back is the same for them, so the bytes
- * are laid out once.
+ * Only the change amount differs between payments, so the other bytes are serialized once. This matters at thousands of
+ * payments per second.
  */
 export class VoucherHashes {
   readonly #terms: StreamTerms;
-  /** The output that goes back to the payer begins with its amount. */
+  /** The payer's serialized change output. Its first 8 bytes are the amount. */
   readonly #output: Uint8Array;
   readonly #amount: DataView;
   readonly #preimage: Uint8Array;
@@ -49,14 +49,14 @@ export class VoucherHashes {
     ]);
   }
 
-  /** Returns the hash for a total. Totals that need the same number of whole satoshis have the same hash. */
+  /** Returns the sighash for a total. Totals that round up to the same number of satoshis have the same sighash. */
   of(totalMsat: Msat): Uint8Array {
     this.#amount.setBigUint64(0, this.returnSat(totalMsat), true);
     this.#preimage.set(hash256(this.#output), this.#preimage.length - OUTPUT_HASH_FROM_END);
     return hash256(this.#preimage);
   }
 
-  /** Returns what goes back to the payer if the payee closes with this total. */
+  /** Returns the payer's change if the payee closes with this total. */
   returnSat(totalMsat: Msat): Sat {
     if (totalMsat < 0n || totalMsat > spendableMsat(this.#terms)) {
       throw new RangeError(`expected a total of 0 to ${spendableMsat(this.#terms)} msat, got ${totalMsat}`);

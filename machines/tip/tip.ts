@@ -9,7 +9,7 @@ export interface TipPayment {
   readonly totalMsat: Msat;
 }
 
-/** The data of a tip's chart beside its state. */
+/** The data that a tip's chart stores in addition to its state. */
 export interface TipData {
   /**
    * The payee is to get this much. `owedTotalMsat` is the sum of the tips, over all payees, of which this is the
@@ -46,6 +46,6 @@ export type TipEffect =
 
 export type TipStep = Stepped<TipState, TipData, TipEffect>;
 
-/** Takes a tip through one event of its chart. */
+/** Applies one event to a tip. */
 export const stepTip = (state: TipState, data: TipData, event: TipEvent): TipStep =>
   stepOnce(tipMachine, state, data, event);

@@ -1,61 +1,63 @@
 import { assign, setup } from 'xstate';
 import { ANSWER_MS } from './tower-link.machine.ts';
 
-/** The states that are revoked within this time share one portion, and its writes to the disk. */
+/** States revoked within this interval are sent, and written to disk, as one batch. */
 const GATHER_MS = 100;
-/** lnd's tower ends a connection after 15 s of silence, so the node hangs up before that. */
+/** lnd's watchtower drops a connection after 15 s of silence, so we disconnect before that. */
 const LINGER_MS = 10_000;
-/** The protocol has no ping. The node asks for an idle session at this interval, to notice a tower that has gone. */
+/** The protocol has no ping, so we query an idle session at this interval to detect an offline watchtower. */
 const HEARTBEAT_MS = 60_000;
-/** The wait between attempts doubles from the first to the longest. */
+/** The initial and maximum retry delays. The delay doubles after each failure. */
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
-/** A session is given up after so many connections in a row that ended before the tower took an update. */
+/** We abandon a session after this number of consecutive connections on which the watchtower accepted no update. */
 const MAX_FAILURES = 5;
 
-/** The chart wants these things done, in this order. A new timer replaces the one before it. */
+/** The chart's effects, which are performed in order. A new timer replaces the previous one. */
 export type ClientSessionEffect =
   | { readonly type: 'ask' | 'sendPortion' | 'hangUp' | 'closeSession' }
   | { readonly type: 'setTimer'; readonly delayMs: number };
 
-/** Says how many states wait for the tower: none, less than a portion, or more. */
+/** How many revoked states are waiting to be sent: none, less than a full batch, or more. */
 export type Backlog = 'none' | 'short' | 'long';
 
 export type ClientSessionEvent =
   | { readonly type: 'timer' }
-  /** Somebody waits for the tower, so the node does now what it would do later. */
+  /** A caller is waiting for the watchtower, so the current delay is skipped. */
   | { readonly type: 'hurry' }
-  /** A state is on disk that the tower lacks. */
+  /** We have stored a revoked state that the watchtower does not have yet. */
   | { readonly type: 'changed' }
   /**
-   * The tower has the session, and its count of updates agrees with the disk. A session is over when it is full, or
-   * when all of its channels have ended.
+   * The watchtower knows the session, and its update count matches ours. `isOver` is true if the session is full or all
+   * of its channels are closed.
    */
   | { readonly type: 'agreed'; readonly backlog: Backlog; readonly isOver: boolean; readonly hasAdvanced: boolean }
-  /** The tower counts fewer updates than it has confirmed, or more than the disk has sent. */
+  /** The watchtower reports fewer updates than it has acknowledged, or more than we have recorded as sent. */
   | { readonly type: 'disagreed'; readonly problem: string }
   | { readonly type: 'confirmed'; readonly backlog: Backlog; readonly isOver: boolean }
-  /** The tower has not taken an update. */
+  /** The watchtower rejected an update. */
   | { readonly type: 'rejected'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   | { readonly type: 'lost'; readonly problem: string }
-  /** No state waits, and the session has no update of an open channel. */
+  /** No states are waiting to be sent, and the session contains no update for an open channel. */
   | { readonly type: 'emptied' }
   | { readonly type: 'stop' };
 
 interface ClientSessionInput {
   readonly emit: (effect: ClientSessionEffect) => void;
-  /** The node keeps a session of this feerate even without states, to know that the tower serves it. */
+  /**
+   * Whether we keep a session at this feerate even with nothing to send, to verify that the watchtower still serves us.
+   */
   readonly isStanding: boolean;
 }
 
 interface ClientSessionContext extends ClientSessionInput {
   readonly retryMs: number;
   readonly failures: number;
-  /** Says why the last attempt failed. Undefined once the tower has done what it was asked. */
+  /** Why the last attempt failed. Cleared by the next successful request. */
   readonly problem: string | undefined;
   readonly isRefused: boolean;
-  /** Counts how often the tower has done what it was asked. */
+  /** The number of successful requests to the watchtower. */
   readonly successes: number;
 }
 
@@ -103,8 +105,8 @@ export const clientSessionMachine = setup({
 }).createMachine({
   id: 'clientSession',
   description:
-    "A node's sessions of one feerate at a tower of somebody else, one after the other, by lnd's protocol: whether " +
-    'the tower has the penalty of every revoked state.',
+    "A node's successive sessions at one feerate with a third-party watchtower, using lnd's protocol. Does the " +
+    'tower have a justice transaction for every revoked state?',
   context: ({ input }) => ({
     ...input,
     retryMs: FIRST_RETRY_MS,
@@ -121,14 +123,14 @@ export const clientSessionMachine = setup({
   },
   states: {
     unneeded: {
-      description: 'No state waits for a session of this feerate.',
+      description: 'No revoked state needs a session at this feerate.',
       entry: emit('hangUp'),
       on: { changed: 'asking', hurry: 'asking' },
     },
     asking: {
       description:
         'The node sends create_session, with a fresh key if it has no session. For a session that is in use, the ' +
-        'answer says how many updates the tower has. So the node resumes after a lost answer or a restart.',
+        'response says how many updates the tower has. So the node resumes after a lost response or a restart.',
       tags: 'waiting',
       entry: [emit('hangUp'), wait(ANSWER_MS), emit('ask')],
       on: {
@@ -144,8 +146,8 @@ export const clientSessionMachine = setup({
     },
     sending: {
       description:
-        'The node signs a portion of penalties, writes their numbers to the disk, and sends them without waiting ' +
-        'for each answer.',
+        'The node signs a batch of justice transactions, stores their sequence numbers, and sends them without ' +
+        'waiting for each response.',
       tags: 'waiting',
       entry: [wait(ANSWER_MS), emit('sendPortion')],
       on: {
@@ -161,23 +163,23 @@ export const clientSessionMachine = setup({
       },
     },
     gathering: {
-      description: 'A state waits. The node waits 100 ms for more, to send all of them at once.',
+      description: 'A revoked state is ready. The node waits 100 ms for more, to send them as one batch.',
       tags: 'waiting',
       entry: wait(GATHER_MS),
       on: { timer: 'sending' },
     },
     lingering: {
-      description: 'The tower has everything. The connection stays open for 10 s, in case more comes.',
+      description: 'The tower is up to date. The connection stays open for 10 s in case more states follow.',
       entry: wait(LINGER_MS),
       on: { changed: 'gathering', hurry: 'asking', timer: 'idle', lost: 'idle' },
     },
     idle: {
-      description: 'The tower has everything. The node asks for the session once a minute, as a sign of life.',
+      description: 'The tower is up to date. The node queries the session once a minute as a heartbeat.',
       entry: [emit('hangUp'), wait(HEARTBEAT_MS)],
       on: { changed: 'gathering', hurry: 'asking', timer: 'asking' },
     },
     over: {
-      description: 'The session is full, its channels have ended, or the tower takes no more updates in it.',
+      description: 'The session is full, its channels are closed, or the tower accepts no more updates for it.',
       entry: [emit('closeSession'), 'forgetFailures'],
       always: [
         { guard: 'isNeeded', target: 'asking' },
@@ -190,7 +192,8 @@ export const clientSessionMachine = setup({
       on: { timer: 'asking', hurry: 'asking', emptied: giveUp },
     },
     refused: {
-      description: 'The tower grants no session, as when a quota is used up. The node asks again twice a minute.',
+      description:
+        'The tower refuses a session, for example because a quota is used up. The node retries every 30 seconds.',
       entry: [emit('hangUp'), wait(LONGEST_RETRY_MS)],
       on: { timer: 'asking', hurry: 'asking', emptied: giveUp },
     },

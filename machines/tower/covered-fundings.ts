@@ -1,15 +1,21 @@
-/** A spliced channel has several fundings on which a revoked commitment could confirm. Towers must cover each. */
+/**
+ * A spliced channel has several funding outputs that a revoked commitment could spend. Watchtowers must cover all of
+ * them.
+ */
 import { scidToParts } from '../../protocols/gossip/short-channel-id.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from '../channel/data.ts';
 import { hasSigned } from '../channel/splice/attempts.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../channel/splice/fundings.ts';
 
-/** A reorg may bring a former funding back until its splice has this depth (BOLT 5, "General Nomenclature"). */
+/**
+ * A reorg could revive a spent funding output until the splice that spent it has this depth (BOLT 5, "General
+ * Nomenclature").
+ */
 export const FORMER_FUNDING_BLOCKS = 100;
 
 /**
- * Returns the outputs that a tower of the owner must watch while the best block has this height. The attempts of a dual
- * funding are not among them, since no commitment is revoked before the channel has settled on one.
+ * Returns the funding outputs that our own watchtowers must watch at this block height. Dual-funding RBF attempts are
+ * excluded, since no commitment is revoked before one attempt is locked in.
  */
 export function fundingsToCover(data: ChannelData, height: number): Funding[] {
   const { funding, formerFundings = [], confirmation, unlockedSplice } = data;
@@ -19,15 +25,16 @@ export function fundingsToCover(data: ChannelData, height: number): Funding[] {
     const spentAt = next === undefined ? confirmation?.blockHeight : scidToParts(next).blockHeight;
     return spentAt === undefined || height - spentAt + 1 < FORMER_FUNDING_BLOCKS;
   });
-  // A channel that has taken up a splice without a lock has it among the attempts too.
+  // If the channel switched to a splice that was not locked, `unlockedSplice.splices` already includes the current
+  // funding output.
   const attempts = (unlockedSplice?.splices ?? splicesOf(data)).filter(hasSigned);
   const present = unlockedSplice === undefined ? [funding] : [];
   return [...present, ...[...attempts, ...formers].map((each) => each.funding)];
 }
 
 /**
- * Returns the channel on each funding that has the peer's oldest valid commitment. The commitment that is current when
- * a splice is signed or locked exists on both fundings, under one number.
+ * Returns a view of the channel for each funding output on which the peer's oldest unrevoked commitment exists. During
+ * a splice, the same commitment number is signed for both the old and the new funding output.
  */
 export function onFundingsToRevoke(channel: NegotiatedChannel): NegotiatedChannel[] {
   return [channel, ...splicesOf(channel).map((splice) => onSplice(channel, splice)), ...onFormerFundings(channel)];

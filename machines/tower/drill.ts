@@ -9,12 +9,15 @@ import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { p2wsh, toLocalScript } from '../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 
-/** The made-up commitment pays the cheater this much, which is worth a penalty at any feerate. */
+/**
+ * The `to_local` amount of the dummy commitment. It is large enough to be worth a penalty transaction at any feerate.
+ */
 export const DRILL_SAT: Sat = 1_000_000n;
 
 /**
- * Makes up a commitment that the peer has revoked. It has the real number and the real `to_local` script, as its only
- * output. Nobody signs it, so no block can hold it. Throws `RangeError` if that commitment is not revoked.
+ * Builds a dummy revoked commitment for testing a watchtower. It has the real commitment number, and a single output
+ * with the real `to_local` script. It is unsigned, so it can never confirm. Throws `RangeError` if the peer has not
+ * revoked that number.
  */
 export function madeUpCommitment(channel: NegotiatedChannel, commitmentNumber: number): Transaction {
   const { funding, local, remote, remoteSecrets } = channel;

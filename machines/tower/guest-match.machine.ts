@@ -2,15 +2,15 @@ import { setup, type StateValueFrom } from 'xstate';
 import type { Sat, Txid } from '../../protocols/units.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
-/** A guest has signed this justice transaction. The tower cannot change its fee. */
+/** A justice transaction signed by a watchtower client. The tower cannot change its fee. */
 export interface Justice {
   readonly feeratePerKw: number;
   readonly raw: Uint8Array;
-  /** The transaction spends these outputs of the commitment: `to_local`, and maybe the guest's own. */
+  /** The commitment outputs that the transaction spends: `to_local`, and optionally the client's `to_remote`. */
   readonly outputIndexes: readonly number[];
 }
 
-/** A block spends an output of the commitment. */
+/** A confirmed spend of one of the commitment's outputs. */
 export interface OutputSpend {
   readonly outputIndex: number;
   readonly txid: Txid;
@@ -18,32 +18,32 @@ export interface OutputSpend {
   readonly isPenalty: boolean;
 }
 
-/** A block holds a revoked commitment, and blobs of a guest have opened with its txid. */
+/** A breach: a confirmed revoked commitment whose txid decrypts one or more blobs of a watchtower client. */
 export interface GuestMatchData {
   readonly txid: Txid;
   readonly height: number;
-  /** This is the commitment's `to_local`, which pays the cheater from the block at `deadline` on. */
+  /** The commitment's `to_local` output, which the cheater can spend from height `deadline`. */
   readonly outputIndex: number;
   readonly amountSat: Sat;
   readonly deadline: number;
-  /** The cheapest comes first. */
+  /** Sorted by feerate, lowest first. */
   readonly justices: readonly Justice[];
   readonly offered?: Justice;
   readonly spends: readonly OutputSpend[];
 }
 
 export type GuestMatchEvent =
-  /** A block has come or gone. `spends` are all that the best chain has of the commitment. */
+  /** A block was connected or disconnected. `spends` lists all confirmed spends of the commitment's outputs. */
   | {
       readonly type: 'chainChanged';
       readonly height: number;
-      /** No reorg reaches the block of this height any more. */
+      /** Blocks up to this height are considered safe from reorgs. */
       readonly irrevocableHeight: number;
       readonly spends: readonly OutputSpend[];
     }
-  /** The guest has sent the same state in another session. */
+  /** Another blob was decrypted, because the client sent the same state in another session. */
   | { readonly type: 'blobOpened'; readonly justice: Justice }
-  /** The tower has all blocks, and knows which feerate gets a transaction into one in time. */
+  /** The watchtower is synced, and has estimated the feerate needed to confirm before the deadline. */
   | { readonly type: 'feerateKnown'; readonly feeratePerKw: number };
 
 export interface GuestMatchEffect {
@@ -51,24 +51,31 @@ export interface GuestMatchEffect {
   readonly justice: Justice;
 }
 
-/** A tower offers a justice transaction for so many blocks, which is twice the longest delay that nodes accept. */
+/**
+ * The number of blocks for which a watchtower rebroadcasts a justice transaction: twice the largest `to_self_delay`
+ * that nodes accept.
+ */
 export const MAX_OFFER_BLOCKS = 4_032;
-/** A match keeps so many feerates. Only who has the revocation key can add one, so no stranger can fill the list. */
+/**
+ * The maximum number of justice transactions per breach. Each needs a signature by the revocation key, so an attacker
+ * cannot fill the list.
+ */
 export const MAX_JUSTICES = 16;
 
 type Context = ActorContext<GuestMatchData, GuestMatchEffect | Unexpected>;
 
 const { step } = stepsOf<GuestMatchData, GuestMatchEffect, GuestMatchEvent>();
 
-/** Returns the spend of the cheater's output, if a block has one. */
+/** Returns the confirmed spend of the cheater's `to_local` output, if any. */
 export const spendOfCheaters = (
   { outputIndex }: Pick<GuestMatchData, 'outputIndex'>,
   spends: readonly OutputSpend[],
 ): OutputSpend | undefined => spends.find((spend) => spend.outputIndex === outputIndex);
 
 /**
- * Returns the cheapest transaction that pays the feerate, or else the dearest. A cheaper one than the one before could
- * not replace that. One that also takes the guest's own output is void once a block has spent that output.
+ * Returns the cheapest justice transaction that meets the feerate, or else the most expensive one. The target never
+ * drops below the last broadcast's feerate, since a cheaper transaction could not replace it. Transactions with an
+ * already spent input are skipped.
  */
 function justiceFor({ justices, offered, spends }: GuestMatchData, feeratePerKw: number): Justice | undefined {
   const valid = justices.filter(
@@ -135,34 +142,36 @@ export const guestMatchMachine = setup({
 }).createMachine({
   id: 'guestMatch',
   description:
-    "A revoked commitment that a guest's blob fits: the tower gets the guest's justice transaction into a block.",
+    "A revoked commitment that matches a watchtower client's blob. The tower gets the client's justice " +
+    'transaction confirmed.',
   context: ({ input }) => input,
   initial: 'found',
   states: {
     found: {
       description:
-        "A block holds the commitment, and no block spends the cheater's output. The signatures are checked.",
+        "The commitment is confirmed, and the cheater's output is unspent. The client's signatures are verified.",
       on: { ...whileUnspent, feerateKnown: { guard: 'hasJustice', target: 'offered', actions: 'offer' } },
     },
     offered: {
       description:
-        'With each block the tower broadcasts the cheapest justice transaction that will do. It takes a dearer one ' +
-        'when fees rise or the delay nears its end.',
+        'After each block, the tower broadcasts the cheapest justice transaction that pays enough. It switches to ' +
+        'a higher feerate when fees rise or the deadline nears.',
       on: { ...whileUnspent, feerateKnown: { actions: 'offer' } },
     },
     confirmed: {
-      description: "A block spends the output with the revocation key: by this tower's transaction, or by any other.",
+      description: 'A spend with the revocation key is confirmed, whether this tower or somebody else broadcast it.',
       on: whileSpent,
     },
     missed: {
-      description: 'The delay was over before a block held a penalty, and the cheater has taken the output.',
+      description:
+        'The CSV delay expired before a justice transaction confirmed, and the cheater has spent the output.',
       on: whileSpent,
     },
     done: { description: 'The spend of the output has 100 confirmations. The tower forgets the match.', type: 'final' },
     dropped: {
       description:
-        'A reorg has removed the commitment, and the blobs will match again if it returns. Or no block has spent the ' +
-        'output for four weeks.',
+        'A reorg has removed the commitment, and the blobs will match again if it returns. Or the output has ' +
+        'stayed unspent for four weeks.',
       type: 'final',
     },
   },
@@ -170,7 +179,7 @@ export const guestMatchMachine = setup({
 
 export type GuestMatchState = StateValueFrom<typeof guestMatchMachine>;
 
-/** Takes a match through one event of its chart. */
+/** Applies one event to a match. */
 export const stepGuestMatch = (
   state: GuestMatchState,
   data: GuestMatchData,

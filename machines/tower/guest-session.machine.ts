@@ -8,16 +8,16 @@ import {
 } from '../../protocols/watchtower/lnd-messages.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
-/** A tower keeps this of a session of lnd's protocol, beside its blobs. */
+/** The data that a watchtower stores for a session of lnd's protocol, apart from its blobs. */
 export interface GuestSessionData {
   readonly blobType: number;
   readonly feeratePerKw: number;
   readonly maxUpdates: number;
   /** The number of the last update that the tower has stored. */
   readonly lastApplied: number;
-  /** The hint of that update, as `shortHint` gives it. */
+  /** The breach hint of the last stored update, truncated by `shortHint`. */
   readonly lastHint: number;
-  /** The client has confirmed that it knows of this many stored updates. */
+  /** The latest `lastApplied` that the client has echoed back. */
   readonly clientLastApplied: number;
 }
 
@@ -31,11 +31,11 @@ export const NO_SESSION: GuestSessionData = {
 };
 
 type Create = LndMessageOf<'create_session'> & {
-  /** The invitation can grant this many updates beyond those that it has granted. */
+  /** The remaining quota of updates for the client's tower URI. */
   readonly updatesLeft: number;
 };
 type Update = LndMessageOf<'state_update'> & {
-  /** No other update has come before this one on its connection. */
+  /** Whether this is the first update on its connection. */
   readonly isFirst: boolean;
 };
 
@@ -43,14 +43,14 @@ export type GuestSessionEvent = Create | Update | LndMessageOf<'delete_session'>
 
 export type GuestReply = LndMessageOf<'create_session_reply' | 'state_update_reply' | 'delete_session_reply'>;
 
-/** A reply leaves only when the blob before it is on disk. */
+/** A reply is sent only after the preceding `keepBlob` effect has been written to disk. */
 export type GuestSessionEffect =
   | GuestReply
   | { readonly type: 'keepBlob'; readonly hint: number; readonly blob: Uint8Array };
 
 /**
- * Returns the first 48 bits of a hint, which are all that a tower keeps. Among 100 million blobs one commitment in three
- * million finds a wrong one, and that blob does not decrypt.
+ * Truncates a breach hint to the 48 bits that the watchtower stores. With 100 million blobs, about one commitment in
+ * three million gives a false match, which then fails to decrypt.
  */
 export const shortHint = (hint: Uint8Array): number => hint.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0);
 
@@ -58,7 +58,10 @@ type Context = ActorContext<GuestSessionData, GuestSessionEffect | Unexpected>;
 
 const { step, always } = stepsOf<GuestSessionData, GuestSessionEffect, GuestSessionEvent>();
 
-/** An unused session that is created again has been counted already, so only what it asks beyond that needs quota. */
+/**
+ * Returns the reply code for create_session. If an unused session is created again, only the increase in `maxUpdates`
+ * counts against the quota.
+ */
 function createCode(session: GuestSessionData, create: Create): number {
   if (!isBlobType(create.blobType)) return LND_CODES.blobTypeRefused;
   if (create.rewardBase !== 0 || create.rewardRate !== 0) return LND_CODES.rewardRefused;
@@ -68,9 +71,10 @@ function createCode(session: GuestSessionData, create: Create): number {
 }
 
 /**
- * The checks and their order are lnd's (`watchtower/wtdb/session_info.go`). Only the repetition of the last update is
- * stricter: lnd stores another state under the same number, which would make a quota worthless. And
- * a reply is lost only with its connection, so a repetition later in a connection is just work that no quota counts.
+ * Returns the reply code for state_update, with lnd's checks in lnd's order (`watchtower/wtdb/session_info.go`). We are
+ * stricter about a repeated sequence number, which could otherwise bypass the quota. It must carry the same hint,
+ * whereas lnd would store a different state. It must also be the first update of a connection, since only a disconnect
+ * can lose a reply.
  */
 function updateCode(session: GuestSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
   if (blob.length !== BLOB_BYTES) return LND_CODES.temporaryFailure;
@@ -123,12 +127,14 @@ export const guestSessionMachine = setup({
   },
 }).createMachine({
   id: 'guestSession',
-  description: "A session of lnd's protocol as the tower sees it: room for so many states of a guest, at one feerate.",
+  description:
+    "A session of lnd's watchtower protocol, as the tower sees it: room for a fixed number of a client's states, " +
+    'at one feerate.',
   context: ({ input }) => input,
   initial: 'unknown',
   states: {
     unknown: {
-      description: "The tower has no session of the client's key. It grants one if the invitation has the quota.",
+      description: "The tower has no session for the client's key. It grants one if the tower URI has enough quota.",
       on: {
         create_session: [{ guard: 'mayGrant', target: 'granted', actions: 'grant' }, { actions: 'refuseSession' }],
         state_update: { actions: 'refuseUpdate' },
@@ -145,8 +151,7 @@ export const guestSessionMachine = setup({
       },
     },
     used: {
-      description:
-        'The tower takes the updates in order, also when the quota or the days of the invitation are used up.',
+      description: 'The tower accepts updates in order, even if the tower URI has expired or has no quota left.',
       on: {
         create_session: { actions: 'answerExists' },
         state_update: [toFull, { guard: 'isNext', actions: 'keepBlob' }, keptNothing],
@@ -157,9 +162,10 @@ export const guestSessionMachine = setup({
       description: 'The session has all of its blobs. The tower keeps them however long the client is silent.',
       on: { create_session: { actions: 'answerExists' }, state_update: keptNothing, ...ends },
     },
-    deleted: { description: 'The client needs the blobs no more. Their room is free again.', type: 'final' },
+    deleted: { description: 'The client no longer needs the blobs. Their storage is released.', type: 'final' },
     lapsed: {
-      description: 'The days of the invitation and a grace of 2,016 blocks are over. The tower deletes the blobs.',
+      description:
+        'The tower URI has expired, and a grace period of 2,016 blocks has passed. The tower deletes the blobs.',
       type: 'final',
     },
   },
@@ -167,7 +173,7 @@ export const guestSessionMachine = setup({
 
 export type GuestSessionState = StateValueFrom<typeof guestSessionMachine>;
 
-/** Takes a session through one event of its chart. */
+/** Applies one event to a session. */
 export const stepGuestSession = (
   state: GuestSessionState,
   data: GuestSessionData,

@@ -26,7 +26,7 @@ export interface JusticePolicy {
   readonly feeratePerKw: number;
 }
 
-/** A client needs these facts of the `to_local` output of a revoked commitment. */
+/** The details of a revoked commitment's `to_local` output that a watchtower client needs. */
 export interface RevokedToLocal extends Outpoint {
   readonly amountSat: Sat;
   readonly witnessScript: Uint8Array;
@@ -53,23 +53,29 @@ const FRAME_WEIGHT = 4 * (4 + 4 + 1 + 1) + 2;
 /** An input has an outpoint, an empty script and a sequence. */
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
 
-/** lnd estimates witnesses at these sizes, whatever the delay. It keeps an old mistake of one byte for legacy blobs. */
+/**
+ * lnd's fixed estimates of the witness sizes, which ignore the CSV delay. For legacy blobs, lnd preserves a historical
+ * off-by-one error.
+ */
 const WITNESS_WEIGHTS = {
   [BLOB_TYPES.legacy]: { toLocal: 156, toRemote: 109 },
   [BLOB_TYPES.anchors]: { toLocal: 157, toRemote: 113 },
 } as const;
 
-/** lnd's tower knows a payout script only by its length: 22 bytes for P2WPKH, 34 for P2WSH and P2TR. */
+/**
+ * Dust limits by the length of the payout script, which is all that lnd's watchtower checks: 22 bytes for P2WPKH, and
+ * 34 for P2WSH and P2TR.
+ */
 const DUST_LIMITS_SAT = new Map<number, Sat>([
   [22, 294n],
   [34, 330n],
 ]);
 
-/** An input takes an output of the commitment that has `outputScript`. */
+/** An input of the justice transaction, which spends the commitment output with `outputScript`. */
 interface Spend {
   readonly name: 'to_local' | 'to_remote';
   readonly outputScript: Uint8Array;
-  /** BIP 143 has the signature cover this script. */
+  /** The script that the signature covers (BIP 143). */
   readonly scriptCode: Uint8Array;
   readonly sequence: number;
   readonly pubkey: Uint8Array;
@@ -85,8 +91,8 @@ export function justiceFee(policy: JusticePolicy, payoutScript: Uint8Array, with
 }
 
 /**
- * Returns what a justice transaction pays out of inputs of `totalSat`, or undefined if that is dust. Throws
- * `JusticeError` for a payout script that lnd's tower refuses.
+ * Returns the output amount of a justice transaction whose inputs total `totalSat`, or undefined if that is dust.
+ * Throws `JusticeError` for a payout script that lnd's tower refuses.
  */
 export function justicePayout(
   policy: JusticePolicy,
@@ -101,7 +107,7 @@ export function justicePayout(
 }
 
 /**
- * Returns the unsigned justice transaction that takes `to_local` alone, and the hash that the client signs with the
+ * Returns the unsigned justice transaction that spends only `to_local`, and the hash that the client signs with the
  * revocation key. Throws `JusticeError`.
  */
 export function justiceToSign(
@@ -115,17 +121,17 @@ export function justiceToSign(
 }
 
 /**
- * Returns the complete justice transaction for a revoked commitment. The kit comes from a stranger, so its signatures
- * are checked. Throws `JusticeError`.
+ * Returns the complete justice transaction for a revoked commitment. The justice kit comes from an untrusted client, so
+ * its signatures are checked. Throws `JusticeError`.
  */
 export function completeJustice(policy: JusticePolicy, kit: JusticeKit, breach: Transaction): Transaction {
   const spends = [toLocalSpend(kit), ...(kit.toRemote ? [toRemoteSpend(policy.blobType, kit.toRemote)] : [])];
-  // The inputs share their txid, so the order of BIP 69 is that of the outputs that they spend.
+  // All inputs have the same txid, so BIP 69 orders them by output index.
   const inputs = spends.map((spend) => locate(spend, breach)).sort((a, b) => a.outputIndex - b.outputIndex);
   const transaction = unsignedJustice(policy, breach.getHash(), inputs, kit.payoutScript);
   const sighashes = inputSighashes(transaction);
   for (const [index, input] of inputs.entries()) {
-    // lnd's tower takes a signature with a high `s` too, which nodes would not relay as it is.
+    // lnd's watchtower also accepts high-S signatures. Normalize them, since they would not be relayed.
     const signature = Uint8Array.from(input.signature);
     lowerSignatures(signature);
     if (!secp256k1.verify(signature, sighashes(index, input.scriptCode, input.amountSat), input.pubkey)) {

@@ -5,8 +5,8 @@ import { deriveSecret, lookupSecret, secretIndex, secretStoreOf, type SecretStor
 const SECRET_BYTES = 32;
 
 /**
- * A tower keeps a peer's first `count` revocations as the secrets of BOLT 3's store, one after the other ("Efficient
- * Per-commitment Secret Storage"). Their indexes follow from the count. That is 640 bytes for a million revocations.
+ * A peer's first `count` revocations, as the concatenated secrets of BOLT 3's compact store ("Efficient Per-commitment
+ * Secret Storage"). Their indexes can be computed from `count`. A million revocations need 640 bytes.
  */
 export interface Revocations {
   readonly count: number;
@@ -61,8 +61,9 @@ export function addRevocations(
 }
 
 /**
- * Tells whether the newest known secret follows from the new ones, as far as one of them derives it. That finds secrets
- * of another channel. The node has checked each secret as it came, and to repeat that would double a tower's work.
+ * Checks that the newest known secret can be derived from the new secrets, if any of them covers its index. This
+ * catches secrets from a different channel. The node has already verified each secret, and a full check would double
+ * the watchtower's work.
  */
 function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
   if (knownCount === 0) return true;

@@ -1,6 +1,6 @@
 /**
- * A tower of somebody else gets a signed penalty for each revoked commitment. These functions say what a node must keep
- * of a commitment to sign that later, and at which feerate.
+ * A third-party watchtower needs a signed justice transaction for each revoked commitment. These functions extract the
+ * data needed to sign it later, and choose its feerate.
  */
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
@@ -22,24 +22,30 @@ import { justiceFee, justicePayout, justiceToSign, type JusticePolicy } from './
 /** A session fixes the feerate of its penalties, and the tower cannot raise it. These are 100, 30 and 10 sat/vB. */
 export const SESSION_FEERATES_PER_KW = [25_000, 7_500, 2_500] as const;
 
-/** A penalty may cost up to this part of what it saves, unless the cheapest one costs more. */
+/**
+ * A justice transaction's fee may be up to a tenth of the amount that it recovers. If no session feerate is that cheap,
+ * the lowest is used.
+ */
 const FEE_DIVISOR = 10n;
 
 /** The fee depends only on the length of the payout script, and all scripts of a node's wallet are P2WPKH. */
 const ANY_PAYOUT_SCRIPT = new Uint8Array(22);
 
-/** A node keeps this much of a revoked commitment of its peer, until its towers have the penalty. */
+/** The data that we keep about a revoked commitment until our watchtowers have its justice transaction. */
 export interface RevokedState {
   readonly commitmentNumber: number;
   readonly txid: Txid;
-  /** These describe `to_local`, the only output that such a tower takes. */
+  /** The index and amount of `to_local`, the only output that a third-party watchtower sweeps for us. */
   readonly outputIndex: number;
   readonly amountSat: Sat;
   readonly feeratePerKw: number;
 }
 
 export interface StateAtStake extends RevokedState {
-  /** The peer could get at most this much by the commitment: its balance and all HTLCs, less what it has spliced in. */
+  /**
+   * The most that the peer could get from this commitment: its balance plus all HTLCs, minus the amount that it has
+   * spliced in.
+   */
   readonly worthSat: Sat;
 }
 
@@ -55,9 +61,9 @@ export function penaltyFeerate(amountSat: Sat): number | undefined {
 }
 
 /**
- * Returns what the peer's next `revoke_and_ack` revokes, as far as a tower could punish it. A commitment has a txid for
- * each funding, and more if it was signed again after a refused feerate. Must be called before the channel takes that
- * message.
+ * Returns the commitment transactions that the peer's next `revoke_and_ack` revokes and that a watchtower could punish.
+ * There is one per funding output, plus any versions signed at a rejected feerate. Must be called before the channel
+ * processes that message.
  */
 export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake[] {
   if (!isAwaitingRevocation(data)) return [];
@@ -66,7 +72,8 @@ export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake
 
 function statesOn(data: NegotiatedChannel, htlcs: HtlcRows): StateAtStake[] {
   const { parameters, commitmentNumber, keys, spec } = previousRemoteCommitment(data, htlcs);
-  // Once both sides have locked a splice, nobody signs for the other fundings, where a balance may be too small.
+  // After a splice is locked, a balance may be negative on an obsolete funding output. No such commitment was ever
+  // signed.
   if (spec.toLocalMsat < 0n || spec.toRemoteMsat < 0n) return [];
   const replaced = (data.replacedCommitments ?? []).filter((each) => each.commitmentNumber === commitmentNumber);
   const worthSat = data.fundingSatoshis - toSatFloor(spec.toRemoteMsat) - splicedInSat(data);
@@ -79,18 +86,23 @@ function statesOn(data: NegotiatedChannel, htlcs: HtlcRows): StateAtStake[] {
   });
 }
 
-/** Balances on different fundings can be compared without this amount, which is negative if the peer took money out. */
+/**
+ * Returns the net amount that the peer has spliced in. Subtracting it makes balances comparable across funding outputs.
+ */
 const splicedInSat = ({ formerFundings = [] }: ChannelData): Sat =>
   sumOf(formerFundings.map(({ remoteContributionSat }) => remoteContributionSat));
 
-/** Returns the peer's balance in its oldest valid commitment, as `worthSat` counts. It has that without cheating. */
+/**
+ * Returns the amount that the peer can get without cheating: its balance in its oldest unrevoked commitment, adjusted
+ * for splices like `worthSat`.
+ */
 export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
   toSatFloor(commitmentSpec(data, htlcs, 'remote', isAwaitingRevocation(data) ? 'previous' : 'latest').toLocalMsat) -
   splicedInSat(data);
 
 /**
- * Returns the kit by which a tower punishes a revoked state. It leaves out `to_remote`: that output is the node's
- * anyway, and its key would link all states of the channel.
+ * Returns the signed justice kit for a revoked state. It omits `to_remote`, which is ours anyway, and whose static key
+ * would let the watchtower link the channel's states.
  */
 export function signedKit(
   data: ChannelData,

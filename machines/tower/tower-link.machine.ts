@@ -1,35 +1,44 @@
 import { and, assign, setup, stateIn } from 'xstate';
 
-/** A busy channel revokes hundreds of commitments a second. Those of this time share one message. */
+/**
+ * Revocations within this interval are sent in one message, since a busy channel revokes hundreds of commitments a
+ * second.
+ */
 const GATHER_MS = 50;
-/** An idle link sends an empty `cover` at this interval, so that both ends notice a connection that has died. */
+/** When idle, we send an empty `cover` message at this interval, so that both sides notice a dead connection. */
 export const HEARTBEAT_MS = 30_000;
 /** A tower has this long to accept a connection and to answer each message. */
 export const ANSWER_MS = 10_000;
-/** The wait between attempts to connect doubles from the first to the longest. */
+/** The initial and maximum reconnection delays. The delay doubles after each failure. */
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
 
-/** A link wants these things done, in this order. A new timer replaces the one before it. */
+/** The chart's effects, which are performed in order. A new timer replaces the previous one. */
 export type TowerLinkEffect =
   | { readonly type: 'dial' | 'hangUp' | 'sendHello' | 'sendCover' | 'runDrill' }
   | { readonly type: 'setTimer'; readonly delayMs: number };
 
 export type TowerLinkEvent =
   | { readonly type: 'timer' }
-  /** Somebody waits for the tower, so the link does now what it would do later. */
+  /** A caller is waiting for the watchtower, so the current delay is skipped. */
   | { readonly type: 'hurry' }
   | { readonly type: 'connected' }
   | { readonly type: 'lost'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
-  /** The tower has said what it has, and each channel of which it knows more than the disk has been told. */
+  /**
+   * We have compared the watchtower's states with ours, and notified each channel for which the watchtower knows a
+   * later state.
+   */
   | { readonly type: 'compared' }
-  /** A channel has something on disk that the tower lacks. */
+  /** A channel has stored data that the watchtower does not have yet. */
   | { readonly type: 'changed' }
   | { readonly type: 'covered'; readonly hasRevocation: boolean }
   | { readonly type: 'drillDue' }
   | { readonly type: 'drillEnded' }
-  /** The connection was lost during the drill. It has failed, and is repeated on the next connection. */
+  /**
+   * The connection was lost during the drill (a test of the watchtower). The drill fails, and is repeated on the next
+   * connection.
+   */
   | { readonly type: 'drillBroken' }
   | { readonly type: 'stop' };
 
@@ -42,7 +51,7 @@ interface TowerLinkContext extends TowerLinkInput {
   /** Says why the last connection failed. Undefined once the tower has answered again. */
   readonly problem: string | undefined;
   readonly isRefused: boolean;
-  /** The tower has the secret of a commitment, so that there is something to drill. */
+  /** The watchtower has at least one revocation secret, which a drill needs in order to test it. */
   readonly hasRevocation: boolean;
 }
 
@@ -68,7 +77,8 @@ export const towerLinkMachine = setup({
       context.emit({ type: 'setTimer', delayMs: context.retryMs });
       return { retryMs: Math.min(2 * context.retryMs, LONGEST_RETRY_MS) };
     }),
-    // The tower may have lost its data meanwhile, and a drill of no channel would pass.
+    // The watchtower may have lost its data while disconnected. Wait for new coverage, since a drill with no channels
+    // would pass trivially.
     forgetCover: assign({ hasRevocation: false }),
     noteProblem: assign(({ event }) =>
       'problem' in event ? { problem: event.problem, isRefused: event.type === 'refused' } : {},
@@ -82,7 +92,9 @@ export const towerLinkMachine = setup({
   },
 }).createMachine({
   id: 'towerLink',
-  description: 'The link from a node to a tower of its owner: whether the tower has every secret, and can use it.',
+  description:
+    "A node's connection to its owner's watchtower. Does the tower have every revocation secret, and can it use " +
+    'them?',
   context: ({ input }) => ({
     ...input,
     retryMs: FIRST_RETRY_MS,
@@ -93,7 +105,7 @@ export const towerLinkMachine = setup({
   type: 'parallel',
   states: {
     connection: {
-      description: 'Is the tower reached, and does it have all that is on the disk of this node?',
+      description: 'Is the tower connected and up to date?',
       initial: 'dialling',
       on: {
         lost: { target: '.away', actions: 'noteProblem' },
@@ -109,14 +121,16 @@ export const towerLinkMachine = setup({
         },
         comparing: {
           description:
-            'The tower says how far it knows each channel. If it knows more than the disk, the disk is an old copy, ' +
-            'and that channel must not broadcast.',
+            "The tower reports its latest state of each channel. If that is newer than the node's, the node's " +
+            'database is stale, and the channel must not broadcast its commitment.',
           tags: 'waiting',
           entry: emit('sendHello'),
           on: { compared: 'covering', timer: silent },
         },
         covering: {
-          description: 'The node sends what the tower lacks. It reads that off its channels, so it needs no queue.',
+          description:
+            'The node sends the data that the tower lacks. It derives that data from its channels, so it needs no ' +
+            'queue.',
           initial: 'sending',
           states: {
             sending: {
@@ -126,19 +140,19 @@ export const towerLinkMachine = setup({
               on: { covered: { target: 'current', actions: 'noteCovered' }, timer: silent },
             },
             current: {
-              description: 'The tower has everything. The node asks for a sign of life twice a minute.',
+              description: 'The tower is up to date. The node sends a heartbeat every 30 seconds.',
               entry: wait(HEARTBEAT_MS),
               on: { changed: 'gathering', timer: 'sending', hurry: 'sending' },
             },
             gathering: {
-              description: 'A channel has moved on. The node waits 50 ms for more, to send all of it at once.',
+              description: 'A channel has changed. The node waits 50 ms for more changes, to send them as one batch.',
               entry: wait(GATHER_MS),
               on: { timer: 'sending', hurry: 'sending' },
             },
           },
         },
         away: {
-          description: 'The tower is not reached. The node tries again, at growing intervals of up to half a minute.',
+          description: 'The tower is unreachable. The node tries again, at growing intervals of up to half a minute.',
           entry: [emit('hangUp'), 'waitToRetry'],
           on: { timer: 'dialling', hurry: 'dialling' },
         },
@@ -151,7 +165,7 @@ export const towerLinkMachine = setup({
       },
     },
     drill: {
-      description: 'Has the tower shown lately that it can punish?',
+      description: 'Has the tower recently proved that it can punish a breach?',
       initial: 'done',
       states: {
         done: {
@@ -159,11 +173,13 @@ export const towerLinkMachine = setup({
           on: { drillDue: 'due' },
         },
         due: {
-          description: 'The drill waits until the tower is reached and has the secret of a commitment.',
+          description: 'The drill waits until the tower is connected and has a revocation secret.',
           always: { guard: and(['isCovering', 'hasRevocation']), target: 'asked' },
         },
         asked: {
-          description: 'For each channel the tower signs the penalty of a made-up commitment, and the node checks it.',
+          description:
+            'For each channel, the tower signs a penalty transaction for a dummy commitment, and the node ' +
+            'verifies it.',
           entry: emit('runDrill'),
           on: { drillEnded: 'done', drillBroken: 'due' },
         },

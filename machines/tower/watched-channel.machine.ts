@@ -16,7 +16,10 @@ import {
   type WatchedOutput,
 } from './watched-ending.ts';
 
-/** A tower knows this of a channel that it watches for a node of its owner. A spliced channel has one for each funding. */
+/**
+ * The data that a watchtower stores for a channel of its owner's node. A spliced channel has one record per funding
+ * output.
+ */
 export interface WatchedChannelData {
   readonly funding: Outpoint;
   readonly terms: WatchTerms;
@@ -28,10 +31,10 @@ export type WatchedChannelEvent =
   | {
       readonly type: 'blockConnected';
       readonly height: number;
-      /** No reorg reaches the block of this height any more. */
+      /** Blocks up to this height are considered safe from reorgs. */
       readonly irrevocableHeight: number;
       readonly spendOf: SpendFinder;
-      /** Tells whether the tower watches an output of this transaction for the same node. */
+      /** Returns whether the tower watches an output of this transaction for the same node. */
       readonly isFunding: (txid: Txid) => boolean;
     }
   | { readonly type: 'blockDisconnected'; readonly height: number }
@@ -54,7 +57,9 @@ const followBlocks = {
   blockDisconnected: { ...judged, actions: 'forgetBlock' },
 } as const;
 
-/** The revocations of an open channel are no events here, since thousands come a second and each only adds a secret. */
+/**
+ * Revocations of an open channel bypass this chart, since thousands can arrive per second and each only adds a secret.
+ */
 export const watchedChannelMachine = setup({
   types: { context: {} as Context, events: {} as WatchedChannelEvent, input: {} as Context },
   guards: {
@@ -91,12 +96,14 @@ export const watchedChannelMachine = setup({
   },
 }).createMachine({
   id: 'watchedChannel',
-  description: 'A channel as a tower of the same owner sees it: whether the peer cheats, and what is left to take.',
+  description:
+    "A channel as its owner's watchtower sees it: whether the peer has cheated, and which outputs are left to " +
+    'claim.',
   context: ({ input }) => input,
   initial: 'open',
   states: {
     open: {
-      description: 'No block spends the funding output. The tower keeps the secrets that the node sends.',
+      description: 'The funding output is unspent. The tower stores the revocation secrets that the node sends.',
       on: {
         blockConnected: {
           guard: 'spendsFunding',
@@ -106,7 +113,7 @@ export const watchedChannelMachine = setup({
       },
     },
     judging: {
-      description: 'The tower looks for outputs with the script that pays a cheater, and at who has spent them.',
+      description: 'The tower looks for outputs with a revoked to_local script, and checks who has spent them.',
       always: [
         { guard: 'isUnspent', target: 'open' },
         { guard: 'canTake', target: 'punishing' },
@@ -118,39 +125,45 @@ export const watchedChannelMachine = setup({
     },
     spliced: {
       description:
-        'The channel goes on with another funding. A reorg may bring this one back, so the tower keeps it until the ' +
-        'node says otherwise or the channel is over. ' +
+        'The channel continues with a new funding output. A reorg could revive this one, so the tower watches it ' +
+        'until the node releases it or the channel is closed. ' +
         '(BOLT 2, "Channel Splicing")',
       on: followBlocks,
     },
     ended: {
       description:
-        'The channel is closed, and nothing of it can be punished so far. A late secret or an HTLC transaction can ' +
+        'The channel is closed, and there is nothing to punish so far. A late secret or an HTLC transaction can ' +
         'change that.',
       on: { ...followBlocks, covered: { ...judged, actions: 'noteSecret' } },
     },
     punishing: {
       description:
-        'The peer broadcast a commitment that it had revoked. The tower takes each output that would pay the peer. ' +
+        'The peer broadcast a commitment that it had revoked. The tower claims each output that would pay the ' +
+        'peer. ' +
         '(BOLT 5, "Revoked Transaction Close Handling")',
       on: followBlocks,
     },
     punished: {
-      description: 'Blocks hold the penalties. The tower still watches for reorgs, and for HTLCs that the peer moves.',
+      description:
+        'The penalty transactions are confirmed. The tower still watches for reorgs, and for HTLC transactions of ' +
+        'the peer.',
       on: followBlocks,
     },
     missed: {
-      description: 'The delay was over before a block held the penalty, and the peer has taken an output.',
+      description: 'The CSV delay expired before the penalty transaction confirmed, and the peer has spent an output.',
       on: followBlocks,
     },
-    gone: { description: 'All that concerns the tower has 100 confirmations. It forgets the channel.', type: 'final' },
+    gone: {
+      description: 'All relevant transactions have 100 confirmations. The tower forgets the channel.',
+      type: 'final',
+    },
   },
 });
 
-/** `judging` is left within the event that enters it. */
+/** `judging` is a transient state, so it is never stored. */
 export type WatchedChannelState = Exclude<StateValueFrom<typeof watchedChannelMachine>, 'judging'>;
 
-/** Takes a watched channel through one event of its chart. */
+/** Applies one event to a watched channel. */
 export const stepWatchedChannel = (
   state: WatchedChannelState,
   data: WatchedChannelData,

@@ -1,8 +1,8 @@
 /**
- * A tower knows no balance and no HTLC of a channel, and needs none. A cheater gets money out of a revoked commitment
- * only through outputs with that commitment's `to_local` script: its own, and those of its HTLC transactions (BOLT 3,
- * "HTLC-Timeout and HTLC-Success Transactions"). So the tower notes what blocks say about the commitment's outputs, and
- * takes each that has this script.
+ * A watchtower does not need to know a channel's balances or HTLCs. A cheater can collect funds from a revoked
+ * commitment only through its `to_local` script, which is used both in the commitment and in its HTLC transactions
+ * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). So the watchtower follows the commitment's outputs on chain,
+ * and claims every output with that script.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
@@ -31,17 +31,19 @@ export interface WatchedOutput {
   readonly spend?: { readonly txid: Txid; readonly height: number; readonly isPenalty: boolean };
 }
 
-/** A block holds this transaction, which spends the funding output. */
+/** A confirmed transaction that spends the funding output. */
 export interface WatchedEnding {
   readonly txid: Txid;
   readonly height: number;
   /** Undefined for a mutual close or a splice. */
   readonly commitmentNumber: number | undefined;
-  /** The tower watches an output of the transaction as another funding of the node. */
+  /**
+   * The transaction is a splice: the watchtower watches one of its outputs as another funding output of the same node.
+   */
   readonly isSplice?: true | undefined;
   /**
-   * The peer's commitment of this number is revoked. The transaction may still be the node's own commitment of the same
-   * number: then no output has the script.
+   * Set if the peer has revoked this commitment number. The transaction could still be the node's own commitment with
+   * the same number, in which case no output matches the script.
    */
   readonly revoked?: { readonly perCommitmentSecret: Uint8Array; readonly witnessScript: Uint8Array };
   readonly outputs: readonly WatchedOutput[];
@@ -67,7 +69,10 @@ export function withSecret(ending: WatchedEnding, terms: WatchTerms, revocations
   return { ...ending, revoked: { perCommitmentSecret, witnessScript: toLocalScript(keys, terms.toSelfDelay) } };
 }
 
-/** Notes what a block spends. One block may hold an HTLC transaction and the spend of its output. */
+/**
+ * Records a block's spends of the watched outputs. One block may contain both an HTLC transaction and the spend of its
+ * output.
+ */
 export function withBlock(ending: WatchedEnding, height: number, spendOf: SpendFinder): WatchedEnding {
   const follow = (output: WatchedOutput): WatchedOutput[] => {
     const found = output.spend === undefined ? spendOf(output.outpoint) : undefined;
@@ -82,7 +87,10 @@ export function withBlock(ending: WatchedEnding, height: number, spendOf: SpendF
   return { ...ending, outputs: ending.outputs.flatMap(follow) };
 }
 
-/** Forgets what the blocks from this height on held. Returns undefined if they held the ending itself. */
+/**
+ * Undoes the blocks from this height on after a reorg. Returns undefined if they contained the spend of the funding
+ * output itself.
+ */
 export function withoutBlock(ending: WatchedEnding, height: number): WatchedEnding | undefined {
   if (ending.height >= height) return undefined;
   const outputs = ending.outputs
@@ -98,7 +106,9 @@ export function cheatersOutputs({ revoked, outputs }: WatchedEnding): WatchedOut
   return outputs.filter((output) => equals(output.script, script));
 }
 
-/** Returns what the revocation key can take now (BOLT 5, "Revoked Transaction Close Handling"). */
+/**
+ * Returns claims for the outputs that the revocation key can spend now (BOLT 5, "Revoked Transaction Close Handling").
+ */
 export function penaltyClaims(ending: WatchedEnding, { toSelfDelay }: WatchTerms): Claim[] {
   const { revoked } = ending;
   if (revoked === undefined) return [];
@@ -118,8 +128,8 @@ export function penaltyClaims(ending: WatchedEnding, { toSelfDelay }: WatchTerms
 }
 
 /**
- * Tells whether nothing can happen any more that concerns the tower, if no reorg reaches the block at `height`. Any
- * unspent output of a revoked commitment may be an HTLC, which the cheater can still move.
+ * Returns whether the watchtower can forget the channel, assuming that blocks up to `height` are final. Every watched
+ * output of a revoked commitment must be spent, since it could be an HTLC that the cheater can still claim.
  */
 export function isSettledAt(ending: WatchedEnding, height: number): boolean {
   if (ending.height > height) return false;
@@ -130,7 +140,10 @@ export function isSettledAt(ending: WatchedEnding, height: number): boolean {
 
 const isOfCommitment = ({ outpoint }: WatchedOutput, { txid }: WatchedEnding): boolean => equals(outpoint.txid, txid);
 
-/** Returns undefined for an output that can be neither an HTLC nor the cheater's: an anchor, or one that is no P2WSH. */
+/**
+ * Returns the output to watch. Returns undefined for anchors and non-P2WSH outputs, which can be neither HTLCs nor
+ * `to_local`.
+ */
 function outputAt(transaction: Transaction, outputIndex: number, height: number): WatchedOutput | undefined {
   const output = transaction.outs[outputIndex];
   if (output?.script.length !== 34 || output.script[0] !== 0 || output.value === ANCHOR_SAT) return undefined;

@@ -1,11 +1,11 @@
 import { and, not, or, setup, stateIn } from 'xstate';
 
 /**
- * Peers have this long to give back HTLCs that expired while the node was away, or to show that our state of a channel
- * is outdated.
+ * Peers have this long to fail back HTLCs that expired while the node was offline, or to show that our state of a
+ * channel is outdated.
  */
 export const MEETING_MS = 30_000;
-/** A node that has woken keeps its peers away for at most this long, since their HTLCs have deadlines too. */
+/** After waking from sleep, the node refuses peers for at most this long, since their HTLCs have deadlines too. */
 export const READING_MS = 30_000;
 /** A deadline that has passed waits no longer than this while the node runs, whatever its clock and its network do. */
 export const LONGEST_POSTPONEMENT_MS = 120_000;
@@ -78,48 +78,52 @@ export const wakingMachine = setup({
   },
 }).createMachine({
   id: 'waking',
-  description: 'A node that starts or wakes reads the blocks, meets its peers, and only then judges deadlines.',
+  description:
+    'After a start or sleep, the node syncs the chain, reconnects to its peers, and only then enforces HTLC ' +
+    'deadlines.',
   context: ({ input }) => input,
   type: 'parallel',
   states: {
     cause: {
-      description: 'Why was the node away?',
+      description: 'Why was the node offline?',
       initial: 'start',
       states: {
-        start: { description: 'The process has just started, and had no links before.', on: { woke: 'waking' } },
+        start: { description: 'The process has just started, and had no connections before.', on: { woke: 'waking' } },
         waking: { description: 'The machine has slept, its clock has jumped, or its network has changed.' },
       },
     },
     phase: {
-      description: 'How far has the node come back?',
+      description: 'How far has the node caught up?',
       initial: 'loading',
       on: { woke: { target: '.woken', actions: ['holdPayments', 'endLinks'] } },
       states: {
         loading: { description: 'The node loads its channels.', on: { start: 'reading' } },
         reading: {
           description:
-            'The node starts, and reads the blocks that it has missed. It has no link to a peer, sends and accepts no ' +
-            'HTLC, and judges no deadline.',
+            'The node starts, and processes the blocks that it missed. It has no peer connections, sends and ' +
+            'accepts no HTLCs, and enforces no deadlines.',
           on: { caughtUp, woke: { actions: ['holdPayments', 'endLinks'] } },
         },
         woken: {
-          description: 'The node has ended its links, and reads the blocks as at a start, for at most 30 seconds.',
+          description:
+            'The node has closed its connections, and syncs the chain as it does at startup, for at most 30 ' +
+            'seconds.',
           entry: 'beginReading',
           exit: 'endReading',
           on: { caughtUp, readingOver: { target: 'stalled', actions: 'dialPeers' } },
         },
         stalled: {
           description:
-            'The backend is away or slow. Peers may connect and remove HTLCs, but the node sends and accepts none, ' +
-            'and judges no deadline.',
+            'The backend is offline or slow. Peers may connect and remove HTLCs, but the node sends and accepts ' +
+            'none, and enforces no deadlines.',
           entry: 'scheduleLook',
           exit: 'cancelLook',
           on: { caughtUp, look: { actions: 'scheduleLook' } },
         },
         behind: {
           description:
-            'The backend itself lacks blocks, as a bitcoind does that slept too. Until the node has read them, peers ' +
-            'may connect and remove HTLCs, but it sends and accepts none, and judges no deadline.',
+            'The backend itself is behind, for example a bitcoind that was also asleep. Until it catches up, ' +
+            'peers may connect and remove HTLCs, but the node sends and accepts none, and enforces no deadlines.',
           entry: 'scheduleLook',
           exit: 'cancelLook',
           on: {
@@ -131,8 +135,9 @@ export const wakingMachine = setup({
         },
         meeting: {
           description:
-            'Peers have 30 seconds to remove expired HTLCs, or to show that our state is old. After a start, only a ' +
-            'new block makes the node judge deadlines earlier. (BOLT 2, "Message Retransmission")',
+            'Peers have 30 seconds to remove expired HTLCs, or to show that our state is stale. After a start, ' +
+            'only a new block makes the node enforce deadlines earlier. ' +
+            '(BOLT 2, "Message Retransmission")',
           entry: ['beginMeeting', 'scheduleLook'],
           exit: ['endMeeting', 'cancelLook'],
           on: {
@@ -143,11 +148,11 @@ export const wakingMachine = setup({
             ],
           },
         },
-        awake: { description: 'The node judges deadlines with each block.' },
+        awake: { description: 'The node enforces HTLC deadlines at each block.' },
       },
     },
     deadlines: {
-      description: 'Does an HTLC wait that is past its deadline?',
+      description: 'Is an HTLC past its deadline?',
       initial: 'inTime',
       states: {
         inTime: {
@@ -159,8 +164,8 @@ export const wakingMachine = setup({
         },
         postponed: {
           description:
-            'An HTLC is past its deadline. The node judges it after two minutes at the latest, however often it ' +
-            'wakes again, and however old its chain looks.',
+            'An HTLC is past its deadline. The node enforces the deadline within two minutes, even if it sleeps ' +
+            'again or is still not synced.',
           entry: ['beginPostponement', 'dialPeers'],
           exit: 'endPostponement',
           on: {

@@ -12,7 +12,7 @@ import { sipHash } from './siphash.ts';
 const REMAINDER_BITS = 19;
 const RANGE_PER_ELEMENT = 784_931;
 const OP_RETURN = 0x6a;
-/** No block has room for so many scripts. The limit keeps all arithmetic here exact. */
+/** More scripts than any block can contain. The limit keeps all arithmetic in this file exact. */
 const MAX_ELEMENTS = 1_000_000;
 
 /** Thrown when bytes are not a block filter. */
@@ -22,12 +22,15 @@ export class BlockFilterError extends RunnelError {
   }
 }
 
-/** Tells whether the block may pay to or spend from any of these scripts. Throws `BlockFilterError`. */
+/** Returns whether the block may pay to or spend from any of these scripts. Throws `BlockFilterError`. */
 export function filterMatches(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
   return countMatches(filter, blockHash, scripts) > 0;
 }
 
-/** Tells whether the filter has each of these scripts, but for those that filters omit. Throws `BlockFilterError`. */
+/**
+ * Returns whether the filter matches all of these scripts, ignoring those that BIP 158 excludes. Throws
+ * `BlockFilterError`.
+ */
 export function filterHasAll(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
   const elements = scripts.filter(isElement);
   return countMatches(filter, blockHash, elements) === elements.length;
@@ -36,7 +39,7 @@ export function filterHasAll(filter: Uint8Array, blockHash: string, scripts: rea
 /** Returns the filter of a block, given the scripts of its outputs and of the outputs that it spends. */
 export function buildFilter(blockHash: string, scripts: readonly Uint8Array[]): Uint8Array {
   const elements = [...new Map(scripts.filter(isElement).map((script) => [hexOf(script), script])).values()];
-  // The quotients add up to less than two for each element.
+  // The buffer is large enough because the unary quotients average less than two per element.
   const bytes = new Uint8Array(Math.ceil((elements.length * (REMAINDER_BITS + 3)) / 8));
   let position = 0;
   const write = (bit: number): void => {
@@ -54,7 +57,7 @@ export function buildFilter(blockHash: string, scripts: readonly Uint8Array[]): 
   return concat([countBytes(elements.length), bytes.subarray(0, Math.ceil(position / 8))]);
 }
 
-/** Returns a filter's header (BIP 157, "Filter Headers"). All three hashes are in the order of the wire. */
+/** Returns a filter's header (BIP 157, "Filter Headers"). All three hashes are in wire byte order. */
 export const filterHeaderOf = (filterHash: Uint8Array, previous: Uint8Array): Uint8Array =>
   hash256(concat([filterHash, previous]));
 
@@ -87,7 +90,7 @@ function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly U
   return matches;
 }
 
-/** Returns at least 25 bits from this position on, at the top of 32. Bits beyond the end are zero. */
+/** Returns a 32-bit word whose top bits (at least 25) are read from this bit position. Bits beyond the end are zero. */
 function bitsAt(bytes: Uint8Array, position: number): number {
   const at = position >> 3;
   const word =

@@ -4,7 +4,7 @@ import { displayHash, txidOf } from '../hex.ts';
 import type { Reader } from '../wire/reader.ts';
 import type { Writer } from '../wire/writer.ts';
 
-/** Thrown for bytes that are no message of Bitcoin's P2P protocol. */
+/** Thrown for bytes that are not a valid Bitcoin P2P message. */
 export class BitcoinWireError extends RunnelError {
   constructor(message: string) {
     super('bitcoin_wire', message);
@@ -82,7 +82,7 @@ function readCount(reader: Reader, max: number): number {
   return Number(count);
 }
 
-/** Bytes after their length. */
+/** Length-prefixed bytes. */
 export const blob = (max: number): Field<Uint8Array> => ({
   read: (reader) => reader.bytes(readCount(reader, max)),
   write(writer, value) {
@@ -99,7 +99,7 @@ export const list = <T>(item: Field<T>, max: number): Field<readonly T[]> => ({
   },
 });
 
-/** Fields in the order in which they are written here. */
+/** A sequence of fields, serialized in the order of declaration. */
 export function struct<Fields extends Record<string, Field<unknown>>>(
   fields: Fields,
 ): Field<{ readonly [Name in keyof Fields]: ValueOf<Fields[Name]> }> {

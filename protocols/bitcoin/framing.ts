@@ -26,13 +26,13 @@ export function encodeFrame(magic: Uint8Array, message: BitcoinMessage): Uint8Ar
   return frame;
 }
 
-/** Holds a message, unless its command is unknown, and the number of bytes that it took on the wire. */
+/** A decoded message and its size on the wire. The message is undefined if its command is unknown. */
 export interface Frame {
   readonly message: BitcoinMessage | undefined;
   readonly size: number;
 }
 
-/** Cuts a stream of bytes into messages. It holds one frame at most. */
+/** Splits a byte stream into messages, buffering at most one frame. */
 export class FrameReader {
   readonly #magic: Uint8Array;
   readonly #head = new Uint8Array(HEAD_BYTES);
@@ -44,14 +44,14 @@ export class FrameReader {
     this.#magic = magic;
   }
 
-  /** So many bytes of an unfinished payload have come. */
+  /** The number of bytes received of an incomplete payload. */
   get pendingBytes(): number {
     return this.#payload === undefined ? 0 : this.#filled;
   }
 
   /**
-   * Yields the frames that this chunk completes. Throws a `RunnelError` for bytes that are no message, after which the
-   * stream cannot be read on.
+   * Yields the frames that this chunk completes. Throws a `RunnelError` for a malformed message, after which the stream
+   * is unusable.
    */
   *push(chunk: Uint8Array): Generator<Frame> {
     for (let at = 0; ;) {
@@ -73,7 +73,7 @@ export class FrameReader {
 
   #length(): number {
     if (!equals(this.#head.subarray(0, COMMAND_AT), this.#magic))
-      throw new BitcoinWireError('it is no Bitcoin node of this network');
+      throw new BitcoinWireError('it is not a Bitcoin node of this network');
     const length = viewOf(this.#head).getUint32(LENGTH_AT, true);
     if (length > MAX_PAYLOAD_BYTES)
       throw new BitcoinWireError(`expected a message of at most ${MAX_PAYLOAD_BYTES} bytes, got one of ${length}`);

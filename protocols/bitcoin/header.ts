@@ -45,7 +45,7 @@ export function targetOf(bits: number): bigint {
 
 /** Returns the compact form of a target, which rounds it down. */
 export function bitsOf(target: bigint): number {
-  // The length has room for the sign bit.
+  // The extra byte leaves room for the sign bit.
   const length = Math.floor(target.toString(2).length / 8) + 1;
   return length * 2 ** 24 + Number(target >> BigInt(8 * (length - 3)));
 }

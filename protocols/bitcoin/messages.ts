@@ -22,14 +22,14 @@ export const SERVICES = {
   compactFilters: 64n,
   /** BIP 159: the node has at least the newest 288 blocks. */
   networkLimited: 1_024n,
-  /** Bitcoin Knots sets this bit, which stands for its own proof of work. */
+  /** Bitcoin Knots sets this bit to signal its own proof-of-work algorithm. */
   blake2b: 1n << 28n,
 } as const;
 
 /** The values of an inventory's `type`. Those with witnesses (BIP 144) appear only in `getdata` and `notfound`. */
 export const INVENTORY = { tx: 1, block: 2, wtx: 5, witnessTx: 0x4000_0001, witnessBlock: 0x4000_0002 } as const;
 
-/** BIP 155 numbers the networks of `addrv2` so. */
+/** The network ids of `addrv2` (BIP 155). */
 export const ADDRESS_NETWORKS = { ipv4: 1, ipv6: 2, torV3: 4 } as const;
 
 const [uint8, uint32] = [uint(1), uint(4)];

@@ -1,6 +1,6 @@
 /**
- * Finds the parts of a serialized transaction without building it. A stranger's 4 MB of empty witness items take 900 MB
- * once they are parsed, so bytes are judged first.
+ * Locates the parts of a serialized transaction without parsing it into objects. An attacker's 4 MB of empty witness
+ * items would use 900 MB once parsed, so the raw bytes are checked first.
  */
 import { BitcoinWireError } from './fields.ts';
 
@@ -11,12 +11,15 @@ const [OUTPOINT_BYTES, SEQUENCE_BYTES, AMOUNT_BYTES] = [36, 4, 8];
 export interface TransactionLayout {
   /** A view of the whole transaction. */
   readonly bytes: Uint8Array;
-  /** The witnesses begin at this offset of `bytes`. Undefined without the marker. */
+  /** The offset of the witnesses in `bytes`. Undefined if the transaction has no segwit marker. */
   readonly witnessesAt: number | undefined;
   readonly numWitnessItems: number;
 }
 
-/** Walks over transactions. Throws `BitcoinWireError` where the bytes end early, or a number has needless bytes. */
+/**
+ * Scans serialized transactions. Throws `BitcoinWireError` if the data is truncated or a number is not minimally
+ * encoded.
+ */
 export class TransactionScanner {
   readonly #bytes: Uint8Array;
   #at: number;
@@ -30,7 +33,7 @@ export class TransactionScanner {
     return this.#at === this.#bytes.length;
   }
 
-  /** Reads a CompactSize. No count or length in a block needs its form of eight bytes. */
+  /** Reads a CompactSize. The 8-byte form is not supported, since no count or length in a block needs it. */
   count(): number {
     const first = this.#uint(1);
     if (first < 0xfd) return first;

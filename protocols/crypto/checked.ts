@@ -2,11 +2,11 @@ import { CryptoError, type CryptoErrorCode } from './crypto-error.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
 /**
- * `checked` makes a `Secp256k1` from a library with these functions. They are called only with arguments of the right
- * length, and may throw anything at a value out of range.
+ * The functions that `checked` needs from a secp256k1 library. They receive only arguments of the right length, and may
+ * throw any error for an out-of-range value.
  */
 export type Secp256k1Library = Omit<Secp256k1, 'implementation' | 'sign' | 'signRecoverable'> & {
-  /** The signature is 64 bytes r ‖ s with a low S and an RFC 6979 nonce. The recovery id comes beside it. */
+  /** The signature is 64 bytes r ‖ s with a low S and an RFC 6979 nonce. The recovery id is returned separately. */
   signWithRecoveryId(hash: Uint8Array, secretKey: Uint8Array): { signature: Uint8Array; recoveryId: number };
 };
 
@@ -23,8 +23,8 @@ const SCALAR: Kind = { code: 'invalid_scalar', name: 'scalar', length: 32 };
 const RECOVERABLE: Kind = { code: 'invalid_signature', name: 'recoverable signature', length: 65 };
 
 /**
- * Puts a library behind checks that all implementations share, so that the same wrong argument gives the same
- * `CryptoError` with any library. The reason for a refusal is looked for only after the library has refused.
+ * Wraps a library in common argument checks, so that an invalid argument causes the same `CryptoError` with every
+ * library. The exact cause is diagnosed only after the library has rejected the call.
  */
 export function checked(implementation: Secp256k1['implementation'], library: Secp256k1Library): Secp256k1 {
   const isSecretKey = (bytes: Uint8Array) => isBytes(bytes, 32) && library.isSecretKey(bytes);
@@ -131,7 +131,7 @@ export function checked(implementation: Secp256k1['implementation'], library: Se
   };
 }
 
-/** Makes a check of signatures answer false, and not throw, for a malformed signature or key. */
+/** Wraps a signature verifier so that it returns false, instead of throwing, for a malformed signature or key. */
 function verifier(verify: Secp256k1['verify']): Secp256k1['verify'] {
   return (signature, hash, publicKey) => {
     expectBytes(hash, HASH);
@@ -158,10 +158,7 @@ function outOfRange({ code, name, length }: Kind): CryptoError {
   return new CryptoError(code, `the ${length} bytes are not a valid secp256k1 ${name}`);
 }
 
-/**
- * Runs `operation`. If the library refuses, `diagnose` throws what was wrong with the arguments, if that was the
- * reason.
- */
+/** Runs `operation`. If it fails, `diagnose` gets the chance to throw a more specific error about the arguments. */
 function attempt<T>(operation: () => T, diagnose: () => void = () => {}): T {
   try {
     return operation();

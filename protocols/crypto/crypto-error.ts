@@ -8,7 +8,7 @@ export type CryptoErrorCode =
   | 'invalid_scalar'
   | 'invalid_result';
 
-/** Thrown when a cryptographic operation gets bytes that it cannot work on, or has no result. */
+/** Thrown when a cryptographic operation receives invalid input or has no valid result. */
 export class CryptoError extends RunnelError {
   declare readonly code: CryptoErrorCode;
 

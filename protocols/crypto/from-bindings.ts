@@ -2,7 +2,7 @@ import { checked } from './checked.ts';
 import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
-/** Makes a `Secp256k1` of the native half of the `secp256k1` package. */
+/** Builds a `Secp256k1` from the native bindings of the `secp256k1` package. */
 export function fromBindings(bindings: typeof import('secp256k1')): Secp256k1 {
   return checked('libsecp256k1', {
     isSecretKey: (bytes) => bindings.privateKeyVerify(bytes),

@@ -10,7 +10,10 @@ export function sha256(data: Uint8Array): Uint8Array {
   return nodeCrypto === undefined ? nobleSha256(data) : digestOf(nodeCrypto.hash('sha256', data, 'binary'));
 }
 
-/** Texts of up to a third of this size are hashed without a buffer of their own. */
+/**
+ * A reusable buffer for hashing strings without allocation. It fits strings of up to a third of its size, since a
+ * character can need 3 bytes.
+ */
 const textRoom = NodeBuffer?.alloc(32_768);
 
 /** Returns the SHA-256 hash of some bytes followed by a text in UTF-8. */
@@ -21,7 +24,7 @@ export function sha256OfText(before: Uint8Array, text: string): Uint8Array {
   return sha256(new Uint8Array(textRoom.buffer, 0, before.length + textRoom.write(text, before.length)));
 }
 
-/** Returns SHA-256 applied twice, 32 bytes. Bitcoin hashes transactions and blocks so, and BOLT 7 its messages. */
+/** Returns the 32-byte double SHA-256, used for transactions, blocks and BOLT 7 messages. */
 export function hash256(data: Uint8Array): Uint8Array {
   return sha256(sha256(data));
 }
@@ -31,20 +34,20 @@ export function ripemd160(data: Uint8Array): Uint8Array {
   return nobleRipemd160(data);
 }
 
-/** Returns RIPEMD-160 of SHA-256, 20 bytes. Bitcoin hashes public keys so. */
+/** Returns the 20-byte RIPEMD-160 of SHA-256, which Bitcoin uses for public keys. */
 export function hash160(data: Uint8Array): Uint8Array {
   return nobleRipemd160(sha256(data));
 }
 
 const BLOCK_BYTES = 64;
-/** These hold what the two hashes of an HMAC cover. The first has room for an onion. */
+/** Reusable input buffers for the inner and outer hash of an HMAC. The inner buffer is large enough for an onion. */
 const innerRoom = new ArrayBuffer(2_048);
 const inner = new Uint8Array(innerRoom);
 const outer = new Uint8Array(BLOCK_BYTES + 32);
 
 /**
- * Returns HMAC-SHA-256, 32 bytes. BOLT 4 derives keys and authenticates messages with it, some thirty times for a
- * payment. The two hashes of RFC 2104 take a third of the time in which OpenSSL sets up its own HMAC.
+ * Returns the 32-byte HMAC-SHA-256, which BOLT 4 needs about thirty times per payment. We compute the two hashes of RFC
+ * 2104 directly, which is three times as fast as setting up OpenSSL's HMAC.
  */
 export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return hmac(nobleSha256, key, message);
@@ -68,7 +71,10 @@ export function hmacSha512(key: Uint8Array, message: Uint8Array): Uint8Array {
   return digestOf(nodeCrypto.createHmac('sha512', key).update(message).digest('binary'));
 }
 
-/** Takes a digest as a text with one byte a character. Node.js needs longer to allocate a Buffer than to hash. */
+/**
+ * Converts a digest from a binary string to bytes. Digests are requested as strings because Node.js takes longer to
+ * allocate a Buffer than to hash.
+ */
 function digestOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
   for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index);

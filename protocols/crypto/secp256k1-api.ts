@@ -1,10 +1,10 @@
 /**
  * Runnel uses secp256k1 through this interface. It has three implementations (libsecp256k1, the same as WebAssembly,
- * and noble), which are held to the same vectors.
+ * and noble), which are tested against the same vectors.
  *
  * Secret keys and scalars are 32 bytes big-endian, public keys 33 bytes compressed, signatures 64 bytes compact (r ‖ s,
  * low-S, RFC 6979 nonce), message hashes 32 bytes. A malformed argument throws `CryptoError`. Only `verify` and
- * `verifySchnorr` answer false for a malformed signature or key, since those come from peers.
+ * `verifySchnorr` return false for a malformed signature or key, since those come from peers.
  */
 export interface Secp256k1 {
   readonly implementation: 'libsecp256k1' | 'libsecp256k1-wasm' | 'noble';

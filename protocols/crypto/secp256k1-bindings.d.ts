@@ -1,6 +1,6 @@
 /**
- * This module is only the native half of the `secp256k1` package. Unlike the package's main file it does not fall back
- * to elliptic.js.
+ * This module contains only the native bindings of the `secp256k1` package. Unlike the package's main file it does not
+ * fall back to elliptic.js.
  */
 declare module 'secp256k1/bindings.js' {
   import * as secp256k1 from 'secp256k1';

@@ -1,4 +1,7 @@
-/** Chooses the implementation of secp256k1. Nothing is awaited here, since a page may load a library as a plain script. */
+/**
+ * Chooses the secp256k1 implementation. There is no top-level await, since a web page may load the bundle as a plain
+ * script.
+ */
 import { fromBindings } from './from-bindings.ts';
 import { noble } from './noble.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
@@ -7,7 +10,7 @@ import { fromLibrary } from './wasm.ts';
 export type { Secp256k1 } from './secp256k1-api.ts';
 export { CryptoError, type CryptoErrorCode } from './crypto-error.ts';
 
-/** Loads a package in a way that bundlers do not follow, so that a page gets none of it. */
+/** Loads a package in a way that bundlers cannot trace, to keep it out of browser bundles. */
 function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Secp256k1 | undefined {
   try {
     return adapt(process.getBuiltinModule('node:module').createRequire(import.meta.url)(name) as Package);
@@ -17,8 +20,9 @@ function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Sec
 }
 
 /**
- * This is Bitcoin Core's own libsecp256k1, through the native half of the `secp256k1` package. It is undefined outside
- * Node.js, and where no prebuilt library fits the platform. `verify` refuses high-S signatures and `recover` accepts them.
+ * This is Bitcoin Core's own libsecp256k1, through the native bindings of the `secp256k1` package. It is undefined
+ * outside Node.js, and where no prebuilt library fits the platform. `verify` refuses high-S signatures and `recover`
+ * accepts them.
  */
 export const libsecp256k1: Secp256k1 | undefined = load('secp256k1/bindings.js', fromBindings);
 
@@ -32,7 +36,10 @@ export const loadWasm = (): Secp256k1 | undefined => load('tiny-secp256k1', from
  */
 export let secp256k1: Secp256k1 = libsecp256k1 ?? loadWasm() ?? noble;
 
-/** Replaces noble in a page that has bundled `tiny-secp256k1` itself. Few bundlers can include its WebAssembly. */
+/**
+ * Switches from noble to `tiny-secp256k1`, for web apps that bundle it themselves. This is opt-in because few bundlers
+ * can include its WebAssembly.
+ */
 export function useBundledWasm(library: Parameters<typeof fromLibrary>[0]): void {
   if (secp256k1 === noble) secp256k1 = fromLibrary(library);
 }

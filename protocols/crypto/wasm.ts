@@ -28,7 +28,7 @@ export function fromLibrary(library: Library): Secp256k1 {
   });
 }
 
-/** Null stands for infinity, which a sum may pass through. */
+/** Null represents the point at infinity, which is valid as an intermediate sum. */
 function sumOf(points: readonly Uint8Array[], { isPointCompressed, pointAdd }: Library): Uint8Array | null {
   if (!points.every((point) => isPointCompressed(point))) throw new RangeError('a point is not on the curve');
   return points.reduce<Uint8Array | null>((sum, point) => (sum === null ? point : pointAdd(sum, point, true)), null);

@@ -113,7 +113,7 @@ export function channelAnnouncementClaims(gossip: GossipOf<'channel_announcement
   ];
 }
 
-/** Tells whether `node_id_1` is the lesser of the two in byte order, as BOLT 7 wants it. */
+/** Returns whether `node_id_1` is the lesser of the two in byte order, as BOLT 7 wants it. */
 export function areNodesInOrder({ nodeId1, nodeId2 }: Pick<Announcement, 'nodeId1' | 'nodeId2'>): boolean {
   return compare(nodeId1, nodeId2) < 0;
 }

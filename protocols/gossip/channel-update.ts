@@ -89,14 +89,14 @@ export function isDisabled(update: ChannelUpdate): boolean {
   return (update.channelFlags & DISABLE) !== 0;
 }
 
-/** Tells whether only the channel's peer may see the update. */
+/** Returns whether only the channel's peer may see the update. */
 export function isDontForward(update: ChannelUpdate): boolean {
   return (update.messageFlags & DONT_FORWARD) !== 0;
 }
 
 /**
- * Tells whether the update sets the bit that BOLT 7 now requires. In old updates the bit said that there was a maximum,
- * so one without it is read as having none.
+ * Returns whether the update sets the bit that BOLT 7 now requires. In old updates the bit said that there was a
+ * maximum, so one without it is read as having none.
  */
 export function hasRequiredFlag(update: ChannelUpdate): boolean {
   return (update.messageFlags & MUST_BE_ONE) !== 0;

@@ -42,7 +42,7 @@ const SIGNED_FROM_OF_TYPE = new Map(
 const typeOf = (bytes: Uint8Array): number => ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
 
 /**
- * Tells whether the bytes begin with the type of a message that nodes pass on. The rest of the bytes does not matter.
+ * Returns whether the bytes begin with the type of a message that nodes pass on. The rest of the bytes does not matter.
  */
 export function isBroadcast(bytes: Uint8Array): boolean {
   return SIGNED_FROM_OF_TYPE.has(typeOf(bytes));

@@ -23,9 +23,9 @@ const EXTENSIONS = {
 const MAX_AMOUNT_MSAT = 2n ** 63n - 1n;
 
 /**
- * Tells whether every node can read a message. Its origin may have written anything. eclair closes the connection with
- * a node that passes on what it cannot read, and lnd does so for an extension (BOLT 1, "Lightning Message Format", asks
- * for that).
+ * Returns whether every node can read a message. Its origin may have written anything. eclair closes the connection
+ * with a node that passes on what it cannot read, and lnd does so for an extension (BOLT 1, "Lightning Message Format",
+ * asks for that).
  */
 export function isReadable({ message }: Pick<Gossip, 'message'>): boolean {
   try {

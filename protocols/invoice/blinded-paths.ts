@@ -7,8 +7,8 @@ import { encodeFeatures } from '../wire/features.ts';
 import { curvePoint, u8 } from '../wire/types.ts';
 
 /**
- * An invoice with blinded paths sets these features. The compulsory bit keeps off payers that would skip the paths, and
- * look for a node with the key that signed.
+ * The features of an invoice with blinded paths. The compulsory bit stops payers that would ignore the paths and try to
+ * route to the invoice's signing key.
  */
 export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   var_onion_optin: 'required',
@@ -18,7 +18,7 @@ export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   bolt11_blinded_paths: 'required',
 });
 
-/** lnd writes no more hops, since no more of its own fit into a field. */
+/** lnd's limit on hops per path, which is the most that fit into one invoice field with lnd's hop data. */
 export const MAX_INVOICE_PATH_HOPS = 7;
 
 const bigsizeBytes: Codec<Uint8Array> = {
@@ -32,8 +32,8 @@ const bigsizeBytes: Codec<Uint8Array> = {
 const hop = struct<BlindedHop>({ blindedNodeId: curvePoint, encryptedData: bigsizeBytes });
 
 /**
- * The first hop has the introduction node's real id in place of its blinded one. A payer needs only the real one, so
- * that is what a path that was read has in both places.
+ * In an invoice, the first hop carries the introduction node's real id instead of its blinded id. A payer needs only
+ * the real id, so a decoded path uses it for both `firstNode` and the first hop.
  */
 const path: Codec<BlindedPath> = {
   read(reader) {

@@ -31,8 +31,8 @@ interface Draft {
 }
 
 /**
- * Reads an invoice (BOLT 11), in either case, with or without `lightning:` before it. The caller must check whether it
- * has expired and is for the right network. Throws `InvoiceError`, and nothing else, whatever the text is.
+ * Reads an invoice (BOLT 11), in upper or lower case, with or without `lightning:` before it. The caller must check
+ * whether it has expired and is for the right network. Throws `InvoiceError`, and nothing else, whatever the text is.
  */
 export function decodeInvoice(text: string): Invoice {
   const { prefix, amount, timestamp, fields: tagged, signature, signed } = splitInvoice(text);
@@ -60,9 +60,9 @@ function readFields(words: Words, currency: Currency): Draft {
 }
 
 /**
- * Reads a field into the draft. Of a field that may occur more than once, the first counts, as BOLT 11, "Payer / Payee
- * Requirements", says for `p`. A field of fixed length with another length is skipped, as in the vector "including
- * fields which must be ignored". If the invoice needs the field, it is then missing.
+ * Reads a field into the draft. If a single-valued field is repeated, the first occurrence is used, as BOLT 11, "Payer
+ * / Payee Requirements", specifies for `p`. A fixed-length field with the wrong length is skipped, as in the test
+ * vector "including fields which must be ignored". A skipped required field counts as missing.
  */
 function readField(draft: Draft, letter: string | undefined, words: Words, currency: Currency): void {
   switch (letter) {
@@ -109,8 +109,8 @@ function readField(draft: Draft, letter: string | undefined, words: Words, curre
 }
 
 /**
- * Checks the signature (BOLT 11, "Tagged Fields"). If the invoice names its payee, that key must have signed with a low
- * S. Otherwise the payee is the key that has signed, with any S.
+ * Verifies the signature (BOLT 11, "Tagged Fields"). If the invoice has an `n` field, the signature must be a low-S
+ * signature by that key. Otherwise the payee's key is recovered from the signature, which may be high-S.
  */
 function checkSignature(words: Words, hash: Uint8Array, payeeNodeId: Uint8Array | undefined): Uint8Array {
   const signature = wordsToBytes(words) ?? new Uint8Array();

@@ -43,7 +43,7 @@ function fieldWords(invoice: InvoiceFields): number[] {
     fallbackAddresses.flatMap((address) => tagged('f', encodeFallback(address, invoice.currency))),
     routeHints.flatMap((hops) => tagged('r', fields.routeHint.write(hops))),
     blindedPaths.flatMap((path) => tagged(BLINDED_PATH_LETTER, fields.blindedPath.write(path))),
-    // Without a bit the field is left out (BOLT 11, "Tagged Fields").
+    // The field is omitted if no feature bit is set (BOLT 11, "Tagged Fields").
     featureWords.length === 0 ? [] : tagged('9', featureWords),
   );
 }

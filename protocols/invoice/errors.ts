@@ -30,7 +30,7 @@ export type InvoiceErrorCode =
 export class InvoiceError extends RunnelError {
   declare readonly code: InvoiceErrorCode;
 
-  /** `place` is the field's name, if there is one. `expected` and `actual` complete a sentence. */
+  /** `place` is the field's name, if any. The message has the form "expected `expected`, got `actual`". */
   constructor(
     code: InvoiceErrorCode,
     fault: { readonly place?: string; readonly expected: string; readonly actual: string },

@@ -3,7 +3,7 @@ import { InvoiceError } from './errors.ts';
 import type { Currency } from './prefix.ts';
 import { bytesToWords, wordsToBytes, type Words } from './words.ts';
 
-/** `f` has these versions beside those of witness programs (BOLT 11, "Tagged Fields"). */
+/** The versions that the `f` field uses for non-segwit addresses (BOLT 11, "Tagged Fields"). */
 const P2PKH = 17;
 const P2SH = 18;
 
@@ -53,7 +53,7 @@ function parseAddress(text: string, currency: Currency): { version: number; prog
   throw badFallback(text);
 }
 
-/** Tells whether a witness program is valid (BIP 141). */
+/** Returns whether a witness program is valid (BIP 141). */
 function isProgram(version: number, program: Uint8Array): boolean {
   if (version === P2PKH || version === P2SH) return program.length === 20;
   if (version === 0) return program.length === 20 || program.length === 32;

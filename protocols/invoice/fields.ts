@@ -40,7 +40,7 @@ const routeHints = restArray(
   }),
 );
 
-/** A field codec reads and writes one kind of field. Both throw `InvoiceError` for what is not allowed. */
+/** Reads and writes one kind of tagged field. Both directions throw `InvoiceError` for an invalid value. */
 interface FieldCodec<T> {
   read(words: Words): T;
   write(value: T): number[];
@@ -121,7 +121,7 @@ export const paymentHash = bytes32('paymentHash');
 export const paymentSecret = bytes32('paymentSecret');
 export const descriptionHash = bytes32('descriptionHash');
 
-/** `n` holds the payee's key. Runnel only reads it, since the signature of its own invoices shows the key. */
+/** `n` holds the payee's key. Runnel never writes this field, since the key can be recovered from the signature. */
 export function readPayeeNodeId(words: Words): Uint8Array {
   const key = readBytes('payeeNodeId', words);
   if (secp256k1.isPublicKey(key)) return key;
@@ -137,7 +137,10 @@ export function requireOneDescription(found: Pick<InvoiceFields, 'description' |
   }
 }
 
-/** An invoice has a payment secret, or else blinded paths. Route hints beside those would show the payee (bLIP 39). */
+/**
+ * An invoice needs a payment secret or blinded paths. It must not combine blinded paths with route hints, which would
+ * reveal the payee (bLIP 39).
+ */
 export function requireWayToPay(found: Pick<InvoiceFields, 'paymentSecret' | 'routeHints' | 'blindedPaths'>): void {
   const { routeHints: hints = [], blindedPaths = [] } = found;
   if (blindedPaths.length === 0 && found.paymentSecret === undefined) throw missingField('paymentSecret');
@@ -218,7 +221,7 @@ function requireFeatures(bits: Uint8Array): void {
   }
 }
 
-/** Runs a codec of the wire and turns its errors into those of an invoice. */
+/** Runs a wire codec, and converts its errors to `InvoiceError`. */
 function attempt<T>(place: string, run: () => T): T {
   try {
     return run();

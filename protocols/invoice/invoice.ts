@@ -6,9 +6,9 @@ import type { Currency } from './prefix.ts';
 export const DEFAULT_EXPIRY_SECONDS = 3600;
 export const DEFAULT_MIN_FINAL_CLTV_EXPIRY_DELTA = 18;
 
-/** A hint describes a channel on a route to the payee that is not announced, as `channel_update` would. */
+/** One unannounced channel on a route to the payee, with the policy that a `channel_update` would contain. */
 export interface RouteHint {
-  /** This node is at the start of the channel. The id has 33 bytes. */
+  /** The 33-byte id of the node at the start of the channel. */
   readonly nodeId: Uint8Array;
   readonly shortChannelId: bigint;
   readonly feeBaseMsat: number;
@@ -25,22 +25,22 @@ export interface InvoiceFields {
   /** The timestamp is in seconds since 1970 and has at most 35 bits. */
   readonly timestamp: number;
   readonly paymentHash: Uint8Array;
-  /** Only an invoice with blinded paths may lack the secret: each of its paths holds one. */
+  /** Only an invoice with blinded paths may omit the payment secret, since each path contains its own secret. */
   readonly paymentSecret?: Uint8Array;
-  /** Whoever made the invoice wrote this text. It must be escaped before it is shown. */
+  /** Untrusted text from the invoice's creator. It must be escaped before it is shown. */
   readonly description?: string;
-  /** This is the SHA-256 of a description that came by other means. It replaces `description`. */
+  /** The SHA-256 of a description that is sent out of band. It replaces `description`. */
   readonly descriptionHash?: Uint8Array;
   readonly expirySeconds?: number;
   readonly minFinalCltvExpiryDelta?: number;
   /** Each hint is a route to the payee, as a list of channels in the direction of the payment. The best comes first. */
   readonly routeHints?: readonly (readonly RouteHint[])[];
   /**
-   * The payee is paid over these paths alone, and signs with a key that is not its node's. Route hints must not stand
-   * beside them. An invoice that was read has the field only if it has a path.
+   * If present, the payee is paid only over these paths, and signs with a key other than its node key. They cannot be
+   * combined with route hints. A decoded invoice omits this field if it has no paths.
    */
   readonly blindedPaths?: readonly PayablePath[];
-  /** The bitfield is that of BOLT 9, as in messages. */
+  /** A BOLT 9 feature bitfield, encoded as in wire messages. */
   readonly features?: Uint8Array;
   /** The payer sends this back in the payload for the final node. */
   readonly paymentMetadata?: Uint8Array;
@@ -48,7 +48,7 @@ export interface InvoiceFields {
   readonly fallbackAddresses?: readonly string[];
 }
 
-/** An invoice that was read has its defaults filled in, and names the key that signed it. */
+/** A decoded invoice, with defaults filled in and with the key that signed it. */
 export interface Invoice extends InvoiceFields {
   readonly payeeNodeId: Uint8Array;
   readonly expirySeconds: number;

@@ -7,7 +7,7 @@ export const SIGNATURE_WORDS = 104;
 export const HASH_WORDS = 52;
 export const KEY_WORDS = 53;
 
-/** A field's type is written as the Bech32 character of that number. BOLT 11 names the field by it. */
+/** The Bech32 alphabet. BOLT 11 names each tagged field by the character that encodes its type. */
 export const TAG_LETTERS = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
 
 /** bLIP 39 calls the field of a blinded path `b`, a letter that Bech32 lacks. Its type is 20. */

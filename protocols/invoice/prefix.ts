@@ -6,10 +6,7 @@ export const CURRENCIES = ['bc', 'tb', 'tbs', 'bcrt'] as const;
 
 export type Currency = (typeof CURRENCIES)[number];
 
-/**
- * Each multiplier gives one of its unit in tenths of a millisatoshi. The largest comes first (BOLT 11, "Human-Readable
- * Part").
- */
+/** The value of each amount multiplier in tenths of a millisatoshi, largest first (BOLT 11, "Human-Readable Part"). */
 const MULTIPLIERS = [
   ['', 1_000_000_000_000n],
   ['m', 1_000_000_000n],

@@ -8,7 +8,7 @@ import { wordsToNumber, type Words } from './words.ts';
 /** The parts of an invoice (BOLT 11, "Human-Readable Part" and "Data Part"). */
 export interface SplitInvoice {
   readonly prefix: string;
-  /** The prefix says these. */
+  /** The currency and amount from the human-readable prefix. */
   readonly amount: { readonly currency: Currency; readonly amountMsat?: Msat };
   readonly timestamp: number;
   readonly fields: Words;

@@ -6,7 +6,7 @@ import type { Currency } from './prefix.ts';
 import { splitInvoice, taggedFields } from './split.ts';
 import { wordsToBytes, wordsToNumber } from './words.ts';
 
-/** A program must know this of an invoice before it has a node pay it. */
+/** The invoice fields that a program needs before it asks a node to pay. */
 export interface InvoiceTerms {
   readonly currency: Currency;
   readonly amountMsat?: Msat;
@@ -16,14 +16,14 @@ export interface InvoiceTerms {
 }
 
 /**
- * Reads the terms of an invoice without its signature, which the node checks before it pays. So this needs no
- * elliptic curve, and is small in a browser. Throws `InvoiceError`.
+ * Reads an invoice's terms without verifying its signature, which the node does before paying. This keeps elliptic
+ * curve code out of browser bundles. Throws `InvoiceError`.
  */
 export function readInvoiceTerms(text: string): InvoiceTerms {
   const { amount, timestamp, fields } = splitInvoice(text);
   let paymentHash: Uint8Array | undefined;
   let expirySeconds: number | undefined;
-  // Of a field that comes twice, the first counts, as when the node reads the invoice.
+  // If a field is repeated, the first occurrence is used, as in `decodeInvoice`.
   for (const { letter, words } of taggedFields(fields)) {
     if (letter === 'p' && words.length === HASH_WORDS) paymentHash ??= wordsToBytes(words);
     if (letter === 'x') expirySeconds ??= Number(wordsToNumber(words));

@@ -26,10 +26,7 @@ export function bytesToWords(bytes: Uint8Array): number[] {
   return words;
 }
 
-/**
- * Returns the bytes in these words. Returns undefined if the rest of the last word has a bit that is not zero, or is a
- * whole word.
- */
+/** Converts 5-bit words to bytes. Returns undefined if the padding is non-zero or longer than 4 bits. */
 export function wordsToBytes(words: Words): Uint8Array | undefined {
   const restBits = (words.length * 5) % 8;
   if (restBits >= 5 || (words.at(-1) ?? 0) % 2 ** restBits !== 0) return undefined;
@@ -47,7 +44,7 @@ export function signedHash(prefix: string, words: Words): Uint8Array {
   return sha256(packWords(words, signed, before.length));
 }
 
-/** Writes the words' bits into `bytes` from `offset` on. Bits that fill no byte go into a last one, if there is room. */
+/** Packs the words' bits into `bytes`, starting at `offset`. Leftover bits go into one more byte, if there is room. */
 function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
   let held = 0;
   let bits = 0;

@@ -136,7 +136,7 @@ export function payablePaths({ invoicePaths, invoiceBlindedPay }: Bolt12Invoice)
 export const invoiceExpiresAtMs = (invoice: Bolt12Invoice): number =>
   toMs(invoice.invoiceCreatedAt + BigInt(invoice.invoiceRelativeExpiry ?? DEFAULT_RELATIVE_EXPIRY_SECONDS));
 
-/** Tells whether the payment may have several parts (BOLT 12, "Invoice Features"). */
+/** Returns whether the payment may have several parts (BOLT 12, "Invoice Features"). */
 export function multiPart({ invoiceFeatures = new Uint8Array() }: Bolt12Invoice): 'required' | 'allowed' | 'forbidden' {
   if (requiresFeature(invoiceFeatures, 'basic_mpp')) return 'required';
   return hasFeature(invoiceFeatures, 'basic_mpp') ? 'allowed' : 'forbidden';

@@ -1,7 +1,7 @@
 /**
- * Attribution data goes back with the end of an HTLC. Each hop adds how long it held the HTLC, and signs all that it
- * passes on. So the payer learns who was slow, and where a failure was garbled (BOLT 4, "Returning Errors" and "Hold
- * times for successful payments").
+ * Attribution data is returned upstream when an HTLC is fulfilled or failed. Each hop adds its hold time, and HMACs
+ * over everything that it relays. The payer can then identify slow hops, and where a failure message was corrupted
+ * (BOLT 4, "Returning Errors" and "Hold times for successful payments").
  */
 import { equalBytes } from '@noble/ciphers/utils.js';
 import { hmacSha256 } from '../crypto/hash.ts';
@@ -9,13 +9,13 @@ import { wrapErrorPacket } from './error-packet.ts';
 import { deriveKey, xorStream } from './keys.ts';
 
 const MAX_HOPS = 20;
-/** A hold time has this many bytes, and so has a truncated HMAC. */
+/** The size in bytes of a hold time, and of a truncated HMAC. */
 const WORD = 4;
 const HOLD_TIME_UNIT_MS = 100;
 
 /**
- * The hold times come first, and then a row of HMACs for each hop. The hop that had the data last has row 0, with 20
- * HMACs. Each further row has one less.
+ * Returns the byte offset of a row of HMACs. The rows follow the hold times, one per hop. Row 0 belongs to the most
+ * recent hop and has 20 HMACs, and each later row has one fewer.
  */
 const rowAt = (row: number): number => WORD * (MAX_HOPS + row * MAX_HOPS - (row * (row - 1)) / 2);
 
@@ -40,7 +40,7 @@ export function attribute(
     for (let row = 1; row < MAX_HOPS; row++)
       data.set(downstream.subarray(rowAt(row - 1) + WORD, rowAt(row)), rowAt(row));
   }
-  // A hold time of 0 says that the hop does not know it, so a known one is at least 1.
+  // A hold time of 0 means unknown, so a known hold time is reported as at least 1.
   if (heldMs !== undefined) new DataView(data.buffer).setUint32(0, Math.max(1, Math.floor(heldMs / HOLD_TIME_UNIT_MS)));
   const um = deriveKey('um', sharedSecret);
   const covered = coveredBytes(packet);
@@ -51,9 +51,9 @@ export function attribute(
 }
 
 /**
- * Returns how long each hop held the HTLC, in milliseconds and in the order of the route (BOLT 4, "Origin node"). The
- * list ends before the first hop whose HMAC is wrong: that hop lacks the feature, lies behind the one that failed, or
- * the data was changed by it or the hop before it. `packet` is the error packet as it arrived; a success has none.
+ * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). The list stops before the first
+ * hop with an invalid HMAC. That happens if the hop lacks the feature, if it comes after the failing hop, or if it or
+ * its predecessor altered the data. `packet` is the error packet as received, and is absent for a successful payment.
  */
 export function readHoldTimes(
   sharedSecrets: readonly Uint8Array[],
@@ -78,8 +78,8 @@ export function readHoldTimes(
 }
 
 /**
- * Returns a function that gives what the HMAC in a column of row 0 covers: the packet, and the hold times and HMACs of
- * the hops that follow if the route has 20 − column hops from here on. Its results share one buffer.
+ * Returns a function that builds the input for one HMAC of row 0. Column c assumes that 20 − c hops remain, and covers
+ * the error packet and those hops' hold times and HMACs. Each call overwrites the previous result.
  */
 function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) => Uint8Array {
   const buffer = new Uint8Array(packet.length + 2 * MAX_HOPS * WORD);
@@ -96,7 +96,10 @@ function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) =>
   };
 }
 
-/** Undoes the shift of `attribute`. What the shift dropped is zeros, and no HMAC of a route of 20 hops covers it. */
+/**
+ * Reverses the shift that `attribute` applies. The dropped bytes are filled with zeros, which is safe because no HMAC
+ * covers them on a route of up to 20 hops.
+ */
 function withoutFirstHop(data: Uint8Array): Uint8Array<ArrayBuffer> {
   const rest = new Uint8Array(ATTRIBUTION_LENGTH);
   rest.set(data.subarray(WORD, rowAt(0)));

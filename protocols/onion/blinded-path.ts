@@ -1,10 +1,10 @@
-/** A blinded path leads to a node that its user cannot name (BOLT 4, "Route Blinding"). */
+/** A blinded path leads to a recipient whose identity is hidden from the sender (BOLT 4, "Route Blinding"). */
 import type { Msat } from '../units.ts';
 import { array, decode, struct, u16Bytes, type Codec } from '../wire/codec.ts';
 import { WireError } from '../wire/errors.ts';
 import { asMsat, curvePoint, limitMsat, shortChannelId, u16, u32, u8 } from '../wire/types.ts';
 
-/** An end of an announced channel names its node in 9 bytes. Direction 0 is `node_id_1` of the announcement. */
+/** Identifies a node in 9 bytes, as one end of an announced channel. Direction 0 is `node_id_1` of the announcement. */
 export interface ChannelEnd {
   readonly shortChannelId: bigint;
   readonly direction: 0 | 1;
@@ -16,25 +16,25 @@ export interface BlindedHop {
 }
 
 export interface BlindedPath {
-  /** The introduction node is the only one that the path names: by its id, or as the end of a channel. */
+  /** The introduction node, given by its id or as one end of a channel. It is the only unblinded node of the path. */
   readonly firstNode: Uint8Array | ChannelEnd;
   readonly firstPathKey: Uint8Array;
   /** The first hop is the introduction node's, and the last the recipient's. */
   readonly hops: readonly BlindedHop[];
 }
 
-/** The hops of a blinded path together ask for these terms (BOLT 12, "Invoices"). */
+/** The aggregate fees and limits of all hops in a blinded path (BOLT 12, "Invoices"). */
 export interface BlindedPayInfo {
   readonly feeBaseMsat: Msat;
   readonly feeProportionalMillionths: number;
-  /** The sum includes the blocks that the payee needs. */
+  /** The total CLTV delta, including the payee's final delta. */
   readonly cltvExpiryDelta: number;
   readonly htlcMinimumMsat: Msat;
   readonly htlcMaximumMsat: Msat;
   readonly features: Uint8Array;
 }
 
-/** A payer needs both to pay over a blinded path. */
+/** A blinded path with the fees and limits that a payer needs in order to use it. */
 export interface PayablePath {
   readonly path: BlindedPath;
   readonly payInfo: BlindedPayInfo;

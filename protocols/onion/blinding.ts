@@ -7,20 +7,20 @@ import { OnionRouteError } from './errors.ts';
 import { blindingFactor, deriveKey, shareSecrets } from './keys.ts';
 import { decodeRecipientData, type RecipientData } from './recipient-data.ts';
 
-/** The function gives the secret that this node's key shares with a point; only the signer has that key. */
+/** Computes the ECDH secret of our node key and a point. It is a callback because only the signer has that key. */
 export type Ecdh = (publicKey: Uint8Array) => Uint8Array;
 
-/** A hop of a path that is yet to be blinded has its real id, and its `RecipientData` as bytes. */
+/** A hop before blinding: its real node id, and its encoded `RecipientData`. */
 export interface ClearHop {
   readonly nodeId: Uint8Array;
   readonly data: Uint8Array;
 }
 
-/** A path key lets a node do this. */
+/** The operations that a hop can perform once it has its path key. */
 export interface Unblinding {
-  /** Peels an onion that was made for the node's blinded id. */
+  /** The ECDH function for peeling an onion that was encrypted to our blinded node id. */
   readonly onionEcdh: Ecdh;
-  /** Returns undefined if the data was not encrypted for this node and path key, or is no valid `RecipientData`. */
+  /** Returns undefined if the data was not encrypted for this node and path key, or is not valid `RecipientData`. */
   decrypt(encryptedData: Uint8Array): RecipientData | undefined;
   /** Returns the path key of the next hop. */
   nextPathKey(data: RecipientData): Uint8Array;
@@ -47,12 +47,14 @@ export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): Bl
   };
 }
 
-/** Derives what this node needs as a hop of a blinded path. Throws `CryptoError` if the path key is no point. */
+/**
+ * Derives what this node needs as a hop of a blinded path. Throws `CryptoError` if the path key is not a valid point.
+ */
 export function unblind(pathKey: Uint8Array, ecdh: Ecdh): Unblinding {
   const sharedSecret = ecdh(pathKey);
   return {
-    // The product is the same whether the factor goes into the node's secret key or into the onion's point. So the
-    // signer needs no blinded key.
+    // Multiplying the onion's ephemeral key by the blinding factor gives the same secret as blinding our node key, so
+    // the signer needs no blinded key.
     onionEcdh: (publicKey) => ecdh(blindPoint(publicKey, sharedSecret)),
     decrypt(encryptedData) {
       const bytes = decryptWithAd(deriveKey('rho', sharedSecret), 0, undefined, encryptedData);

@@ -10,20 +10,23 @@ import { deriveKey, xorStream } from './keys.ts';
 
 const HMAC_LENGTH = 32;
 
-/** The failure message and its padding have this length together (BOLT 4, "Erring node"). */
+/** The combined length of the failure message and its padding (BOLT 4, "Erring node"). */
 const PADDED_LENGTH = 256;
 
-/** The longest route has this many hops. Each packet is decrypted as many times (BOLT 4, "Origin node"). */
+/**
+ * The maximum route length. Every error packet is decrypted this number of times, to avoid a timing leak
+ * (BOLT 4, "Origin node").
+ */
 const MAX_HOPS = 27;
 
-/** An error packet says this. `hopIndex` counts the route's hops from 0. */
+/** The result of decrypting an error packet. `hopIndex` is the zero-based position in the route. */
 export type ErrorPacketResult =
   | { readonly readable: true; readonly hopIndex: number; readonly failure: FailureMessage }
   | { readonly readable: false };
 
 /**
- * Makes the error packet with which the node that shares this secret fails an HTLC (BOLT 4, "Erring node"). It is yet
- * to be wrapped, like a packet from downstream. Throws `WireError` for a value that its field does not allow.
+ * Creates the error packet with which we fail an HTLC (BOLT 4, "Erring node"). The caller must still pass it to
+ * `wrapErrorPacket`. Throws `WireError` for an invalid field value.
  */
 export function signFailure(sharedSecret: Uint8Array, failure: FailureMessage): Uint8Array {
   const message = encodeFailure(failure);
@@ -51,7 +54,7 @@ export function wrapErrorPacket(sharedSecret: Uint8Array, packet: Uint8Array): U
  * nothing shows which hop was at fault.
  *
  * The packet is decrypted equally often for every route and every failing hop. Otherwise the time until the next
- * attempt would tell the failing hop how near it is.
+ * attempt would tell the failing hop its distance from the payer.
  */
 export function readErrorPacket(sharedSecrets: readonly Uint8Array[], packet: Uint8Array): ErrorPacketResult {
   let result: ErrorPacketResult = { readable: false };
@@ -71,8 +74,8 @@ export function readErrorPacket(sharedSecrets: readonly Uint8Array[], packet: Ui
 }
 
 /**
- * Returns the failure message that a hop has signed for. It is empty, and so an unknown failure, if the hop made it
- * badly.
+ * Extracts the failure message from an authenticated error packet. A malformed packet yields empty bytes, which decode
+ * as an unknown failure.
  */
 function readMessage(content: Uint8Array): Uint8Array {
   try {

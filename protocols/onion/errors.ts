@@ -2,9 +2,9 @@ import { RunnelError } from '../errors.ts';
 import type { BadOnionFailure, FailureMessageOf } from './failures.ts';
 
 /**
- * This node cannot peel a packet. It answers with `update_fail_malformed_htlc`, since an error packet needs the secret
- * shared with the sender. `failure.type` names the failure code, and `failure.sha256OfOnion` is the hash of the packet.
- * The error's code is the failure's name: `invalid_onion_version`, `invalid_onion_hmac` or `invalid_onion_key`.
+ * Thrown when we cannot peel an onion. We respond with `update_fail_malformed_htlc`, since an error packet needs the
+ * secret shared with the sender. `failure.type` names the failure code, and `failure.sha256OfOnion` is the hash of the
+ * packet. The error's code is the failure's name: `invalid_onion_version`, `invalid_onion_hmac` or `invalid_onion_key`.
  */
 export class OnionError extends RunnelError {
   declare readonly code: BadOnionFailure['type'];
@@ -17,8 +17,8 @@ export class OnionError extends RunnelError {
 }
 
 /**
- * This node cannot act on a peeled payload. It answers with `failure`, in an error packet made from the hop's shared
- * secret.
+ * Thrown when a peeled payload is invalid. We respond with `failure`, in an error packet encrypted with the hop's
+ * shared secret.
  */
 export class OnionPayloadError extends RunnelError {
   declare readonly code: 'invalid_onion_payload';

@@ -12,9 +12,9 @@ export const NODE = 0x2000;
 export const UPDATE = 0x1000;
 
 /**
- * Each failure is declared once, in the order of BOLT 4, "Failure Messages". `channelUpdate` holds the bytes as they
- * came. It is empty where the node gave none, as nodes are expected to. A reader may use it only for this payment and
- * must never show it to others.
+ * All failure messages, in the order of BOLT 4, "Failure Messages". `channelUpdate` contains the raw bytes, and is
+ * empty if the node omitted the update, as nodes are now expected to. The payer may use the update only for this
+ * payment, and must never share it.
  */
 const failures = {
   temporary_node_failure: failure(NODE | 2, {}),
@@ -57,7 +57,7 @@ export interface UnknownFailure {
 
 export type FailureMessage = { [N in FailureName]: FailureMessageOf<N> }[FailureName] | UnknownFailure;
 
-/** The packet itself was at fault. `update_fail_malformed_htlc` carries such a failure. */
+/** A failure caused by an unreadable onion, which is sent in `update_fail_malformed_htlc`. */
 export type BadOnionFailure = FailureMessageOf<'invalid_onion_version' | 'invalid_onion_hmac' | 'invalid_onion_key'>;
 
 interface FailureTable<D> {
@@ -115,8 +115,8 @@ export function decodeFailure(bytes: Uint8Array): FailureMessage {
 
 /**
  * Returns the failure that a node reports to the origin when its downstream peer answered with
- * `update_fail_malformed_htlc`. Throws `WireError` if the code lacks BADONION, for which the peer must be refused. See
- * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
+ * `update_fail_malformed_htlc`. Throws `WireError` if the code lacks BADONION, which is a protocol violation by the
+ * peer. See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
 export function failureFromMalformed(code: number, sha256OfOnion: Uint8Array): FailureMessage {
   if ((code & BADONION) === 0) {

@@ -7,10 +7,10 @@ import { blindedPath, type BlindedPath } from './blinded-path.ts';
 const REPLY_PATH = 2n;
 const ENCRYPTED_DATA = 4n;
 
-/** Records of this type and above are content: what the sender has to say to the final node. */
+/** Records of this type and above are the message's content, meant for the final node. */
 export const FIRST_CONTENT_TYPE = 64n;
 
-/** BOLT 4 names these types of content. They are the only even ones that a payload may have. */
+/** The content types that BOLT 4 defines. Any other even content type is rejected. */
 export const CONTENT_TYPES = { invoiceRequest: 64n, invoice: 66n, invoiceError: 68n } as const;
 
 const KNOWN_TYPES: ReadonlySet<bigint> = new Set([REPLY_PATH, ENCRYPTED_DATA, ...Object.values(CONTENT_TYPES)]);
@@ -18,7 +18,7 @@ const KNOWN_TYPES: ReadonlySet<bigint> = new Set([REPLY_PATH, ENCRYPTED_DATA, ..
 export interface MessagePayload {
   readonly encryptedData: Uint8Array;
   readonly replyPath?: BlindedPath | undefined;
-  /** The payload has these other records. */
+  /** All records other than the encrypted data and the reply path. */
   readonly records: readonly RawRecord[];
 }
 
@@ -32,7 +32,9 @@ export function encodeMessagePayload({ encryptedData, replyPath, records }: Mess
   );
 }
 
-/** Throws `WireError` if the bytes are no valid TLV stream, have an unknown even record, or lack the encrypted data. */
+/**
+ * Throws `WireError` if the bytes are not a valid TLV stream, have an unknown even record, or lack the encrypted data.
+ */
 export function decodeMessagePayload(bytes: Uint8Array): MessagePayload {
   const all = decode(rawTlvStream, bytes);
   const unknown = all.find(({ type }) => type % 2n === 0n && !KNOWN_TYPES.has(type));

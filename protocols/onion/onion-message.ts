@@ -11,7 +11,10 @@ import { createOnion, PACKET_LENGTH, PACKET_OVERHEAD, peelOnion } from './sphinx
 
 export type OnionMessage = MessageOf<'onion_message'>;
 
-/** A message that does not fit into a payment's packet takes this size. Any third size would tell messages apart. */
+/**
+ * The packet size for messages that do not fit into a payment-sized onion. Using only two sizes makes messages harder
+ * to tell apart.
+ */
 export const LARGE_PACKET_LENGTH = 32_834;
 
 const NO_ASSOCIATED_DATA = new Uint8Array();
@@ -46,7 +49,7 @@ export function createOnionMessage(options: {
   }
 }
 
-/** A hop is to pass the message on: to the peer with this id, or to the one at the other end of this channel. */
+/** A message that we should forward. The next peer is given by its node id or by a short channel id. */
 export interface Onward {
   readonly kind: 'onward';
   readonly to: Uint8Array | bigint;
@@ -61,7 +64,10 @@ export interface Arrival {
   readonly content: RawRecord | undefined;
 }
 
-/** Returns what a message asks of this node, or undefined if BOLT 4 wants it ignored. Takes a packet of any size. */
+/**
+ * Peels an onion message of any size. Returns the message to forward or deliver, or undefined if BOLT 4 requires us to
+ * ignore it.
+ */
 export function peelOnionMessage(message: OnionMessage, ecdh: Ecdh): Onward | Arrival | undefined {
   if (message.onionMessagePacket.length <= PACKET_OVERHEAD) return undefined;
   try {
@@ -77,12 +83,12 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   const { payload, next } = peelOnion(packet, NO_ASSOCIATED_DATA, unblinding.onionEcdh, packet.length);
   const { encryptedData, replyPath, records } = decodeMessagePayload(payload);
   const data = unblinding.decrypt(encryptedData);
-  // BOLT 9 gives no feature to blinded paths, so every bit of `allowed_features` is an unknown one.
+  // BOLT 9 defines no features for blinded paths, so any bit in `allowed_features` is unknown.
   if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
   const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
-    // Data that names a next hop is from the middle of a path, which the sender has cut short. It has no path id, so the
-    // node would answer as if it had been named, and show who it is (BOLT 4, "Route Blinding").
+    // If the final hop's data names a next hop, the sender has truncated a blinded path. That data has no path id, so
+    // we would respond as if addressed directly, and reveal our identity (BOLT 4, "Route Blinding").
     if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;

@@ -7,14 +7,14 @@ import { rawTlvStream, record, tlvStream, type RawRecord } from '../wire/tlv.ts'
 import { bytes32, curvePoint, shortChannelId } from '../wire/types.ts';
 import { OnionPayloadError, OnionRouteError } from './errors.ts';
 
-/** A forwarding node learns what to send, and over which of its channels. */
+/** The payload of a forwarding node: the amount, expiry and channel of the outgoing HTLC. */
 export interface ForwardPayload {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
   readonly shortChannelId: bigint;
 }
 
-/** The final node learns this about the payment. */
+/** The payload of the final node. */
 export interface FinalPayload {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
@@ -32,7 +32,10 @@ export interface PaymentData {
   readonly totalMsat: Msat;
 }
 
-/** A forwarding node of a blinded path learns nothing from the sender: the payee's encrypted data says what to do. */
+/**
+ * The payload of a forwarding node in a blinded path. Its instructions come from the payee's encrypted data, not from
+ * the sender.
+ */
 export interface BlindedForwardPayload {
   readonly encryptedRecipientData: Uint8Array;
   /** Only the introduction node finds its path key here. Later nodes get theirs in `update_add_htlc`. */
@@ -48,7 +51,7 @@ export interface BlindedFinalPayload extends BlindedForwardPayload {
 
 export type HopPayload = ForwardPayload | FinalPayload | BlindedForwardPayload | BlindedFinalPayload;
 
-/** This is a truncated amount of at most 21 million bitcoin (BOLT 1, "Fundamental Types"). */
+/** A `tu64` amount of at most 21 million bitcoin (BOLT 1, "Fundamental Types"). */
 const tmsat = checked(tu64, (value) => {
   if (value <= MAX_MSAT) return;
   throw new WireError('wire_bad_value', `expected at most ${MAX_MSAT} millisatoshis, got ${value}`);
@@ -65,8 +68,8 @@ const paymentData: Codec<PaymentData> = {
 const KEYSEND_TYPE = 5_482_373_484n;
 
 /**
- * Tells whether a record of this type is for everybody's own use (BOLT 1, "Type-Length-Value Format"). Keysend's
- * preimage has such a type too, but a meaning that all nodes know.
+ * Returns whether a TLV type is in the custom range (BOLT 1, "Type-Length-Value Format"). The keysend preimage is
+ * excluded, since it has a standard meaning.
  */
 export const isCustomType = (type: bigint): boolean => type >= 65_536n && type !== KEYSEND_TYPE;
 
@@ -120,7 +123,8 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
 }
 
 /**
- * Reads the payload of the final node, which must have an amount and an expiry. Throws `OnionPayloadError` as above.
+ * Reads the payload of the final node, which must have an amount and an expiry. Throws `OnionPayloadError` if the
+ * payload is invalid.
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
   const { shortChannelId: _notForUs, ...payload } = unblinded(bytes, decodeMaybeKeysend(bytes));
@@ -134,8 +138,8 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
 }
 
 /**
- * Returns the `current_path_key` of a payload, by which a node knows that a blinded path begins with it. Throws
- * `OnionPayloadError` as above.
+ * Returns the payload's `current_path_key`, which is present if we are the introduction node of a blinded path. Throws
+ * `OnionPayloadError` if the payload is invalid.
  */
 export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodeMaybeKeysend(bytes).currentPathKey;
 
@@ -151,7 +155,7 @@ export function decodeBlindedForwardPayload(bytes: Uint8Array): BlindedForwardPa
   };
 }
 
-/** Reads the payload of the final node of a blinded path. Throws `OnionPayloadError` as above. */
+/** Reads the payload of the final node of a blinded path. Throws `OnionPayloadError` if the payload is invalid. */
 export function decodeBlindedFinalPayload(bytes: Uint8Array): BlindedFinalPayload {
   const payload = decodeOnly(bytes, BLINDED_FINAL_TYPES);
   return {
@@ -169,7 +173,10 @@ function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
   return payload;
 }
 
-/** Checks a payload outside a blinded path, where a path's data or key must not stand and its total means nothing. */
+/**
+ * Checks a payload outside a blinded path. `encrypted_recipient_data` and `current_path_key` are forbidden there, and
+ * `total_amount_msat` is ignored.
+ */
 function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>) {
   const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decoded;
   if (encryptedRecipientData !== undefined || currentPathKey !== undefined)
@@ -177,7 +184,10 @@ function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>)
   return payload;
 }
 
-/** Throws `OnionPayloadError` for the first record that must not stand inside or outside a blinded path. */
+/**
+ * Throws `OnionPayloadError` for the first forbidden record. `place` says whether the payload is inside or outside a
+ * blinded path.
+ */
 function refuseRecords(bytes: Uint8Array, isForbidden: (type: bigint) => boolean, place: 'inside' | 'outside'): void {
   const records = decode(rawTlvStream, bytes);
   for (const [index, { type }] of records.entries()) {
@@ -199,10 +209,12 @@ function decodePayload(bytes: Uint8Array) {
 }
 
 /**
- * Reads a payload that may have even custom records if it is a spontaneous payment. BOLT 1 would refuse these, but
- * wallets send messages (34349334) and account names (112111100) so. lnd takes every custom type
- * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops them (its pull request 5645). No record can set
- * a condition here, since the payer gives the preimage away. With a payment secret, the payload may pay an invoice.
+ * Decodes a payload, allowing unknown even custom records in a keysend payment. BOLT 1 would reject them, but wallets
+ * use them for messages (34349334) and account names (112111100). lnd accepts every custom type
+ * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops them (its pull request 5645).
+ *
+ * Ignoring them is safe, since a payer that reveals the preimage cannot attach conditions. The exception does not apply
+ * to a payload with a payment secret, which may pay an invoice.
  */
 function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload> {
   try {
@@ -214,7 +226,7 @@ function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload>
   }
 }
 
-/** Returns undefined if the payload has a fault besides its custom records. */
+/** Decodes the payload without its custom records. Returns undefined if it is still invalid. */
 function withoutCustomRecords(bytes: Uint8Array): ReturnType<typeof decodePayload> | undefined {
   try {
     const others = decode(rawTlvStream, bytes).filter(({ type }) => !isCustomType(type));

@@ -1,6 +1,6 @@
 /**
- * The maker of a blinded path tells each of its hops what to do (BOLT 4, "Inside `encrypted_recipient_data`:
- * `encrypted_data_tlv`").
+ * The instructions that the creator of a blinded path encrypts for each hop (BOLT 4, "Inside
+ * `encrypted_recipient_data`: `encrypted_data_tlv`").
  */
 import type { Msat } from '../units.ts';
 import { tu32, tu64 } from '../wire/bigsize.ts';
@@ -8,14 +8,14 @@ import { decode, encode, restBytes, struct } from '../wire/codec.ts';
 import { record, tlvStream } from '../wire/tlv.ts';
 import { asMsat, curvePoint, shortChannelId, u16, u32 } from '../wire/types.ts';
 
-/** A hop takes this fee and these blocks, whatever its channel's policy says now. */
+/** The fees and CLTV delta that a blinded hop deducts, even if its channel policy has changed since. */
 export interface PaymentRelay {
   readonly cltvExpiryDelta: number;
   readonly feeProportionalMillionths: number;
   readonly feeBaseMsat: Msat;
 }
 
-/** A hop refuses HTLCs beyond these limits, so that a payer cannot probe who it is. */
+/** A blinded hop rejects HTLCs outside these limits, so that a payer cannot identify it by probing. */
 export interface PaymentConstraints {
   readonly maxCltvExpiry: number;
   readonly htlcMinimumMsat: Msat;
@@ -25,7 +25,7 @@ export interface RecipientData {
   readonly padding?: Uint8Array;
   readonly shortChannelId?: bigint;
   readonly nextNodeId?: Uint8Array;
-  /** The recipient knows by this secret that it made the path, and for what. */
+  /** A secret by which the recipient recognizes its own path and the purpose of that path. */
   readonly pathId?: Uint8Array;
   /** The next hop begins another blinded path, which has this key. */
   readonly nextPathKeyOverride?: Uint8Array;
@@ -48,12 +48,12 @@ const recipientData = tlvStream<Required<RecipientData>>({
 /** Throws `WireError` for a value that its field does not allow. */
 export const encodeRecipientData = (data: RecipientData): Uint8Array => encode(recipientData, data);
 
-/** Throws `WireError` if the bytes are no valid TLV stream, or have an unknown even record. */
+/** Throws `WireError` if the bytes are not a valid TLV stream, or have an unknown even record. */
 export const decodeRecipientData = (bytes: Uint8Array): RecipientData => decode(recipientData, bytes);
 
 /**
- * Encodes the data of a path's hops with padding, so that their lengths do not tell one kind of hop from another. The
- * lengths are equal as long as they differ by less than 253 bytes without it.
+ * Encodes each hop's data and pads all to the same length, so that the length does not reveal a hop's role. This works
+ * if the unpadded lengths differ by less than 253 bytes.
  */
 export function encodePadded(hops: readonly RecipientData[]): Uint8Array[] {
   const lengths = hops.map((data) => encodeRecipientData(data).length);

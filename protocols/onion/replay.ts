@@ -1,18 +1,16 @@
 import { sha256 } from '../crypto/hash.ts';
 
 /**
- * Returns the key by which a node remembers an onion, so that it accepts the onion only once. Its 32 bytes reveal
- * nothing of the shared secret.
+ * Returns the 32-byte key under which the node records an onion to detect replays. The key does not reveal the shared
+ * secret.
  *
- * A node must refuse an onion that it has seen before, or whoever replays it could watch where it goes (BOLT 4, "Onion
- * Decryption"). Two onions are the same if their shared secrets are, since the secret comes from the sender's one-time
- * key.
+ * A node must reject a replayed onion, or an attacker could trace its route (BOLT 4, "Onion Decryption"). The shared
+ * secret identifies the onion, since it is derived from the sender's ephemeral key.
  *
- * The store belongs to the node. It keeps the key with the HTLC that brought the onion (its channel and id), since the
- * same HTLC processed again after a restart is no replay. It writes the key in the turn that accepts the HTLC, and may
- * drop it once the chain is past the HTLC's `cltv_expiry`. A later replay is useless: the payload fixes an
- * `outgoing_cltv_value` no later than the expiry, and an HTLC with so old a value is failed for it. Inside a
- * blinded path the payload fixes no expiry, so there the key is kept until the path's `max_cltv_expiry`.
+ * The caller stores the key in the turn that accepts the HTLC. It also stores the HTLC's channel and id, so that
+ * reprocessing that HTLC after a restart does not count as a replay. The key can be deleted after the HTLC's
+ * `cltv_expiry`, since a later replay fails on its expired `outgoing_cltv_value`. A blinded payload has no such value,
+ * so its key is kept until the path's `max_cltv_expiry`.
  */
 export function onionReplayKey(sharedSecret: Uint8Array): Uint8Array {
   return sha256(sharedSecret);

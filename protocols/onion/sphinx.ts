@@ -16,29 +16,26 @@ export const PACKET_LENGTH = 1366;
 const VERSION = 0;
 const HEADER_LENGTH = 34;
 const HMAC_LENGTH = 32;
-/** The payloads have all bytes of a packet but these. */
+/** The bytes of a packet that are not available for hop payloads. */
 export const PACKET_OVERHEAD = HEADER_LENGTH + HMAC_LENGTH;
 const FINAL_HMAC = new Uint8Array(HMAC_LENGTH);
 
-/**
- * Each hop of a route has the key of the node that peels the packet, and its payload without the length, as
- * `encodePayload` makes it.
- */
+/** One hop of a route: the node's public key, and its payload from `encodePayload`, without the length prefix. */
 export interface OnionHop {
   readonly nodeId: Uint8Array;
   readonly payload: Uint8Array;
 }
 
-/** A node finds this in a packet. */
+/** The result of peeling one layer of an onion. */
 export interface PeeledOnion {
   /**
-   * The hop's payload comes without its length. It is empty where the length makes no sense, so that decoding it
-   * refuses the HTLC.
+   * The hop's payload without its length prefix. It is empty if the length is invalid, so that decoding fails and the
+   * HTLC is rejected.
    */
   readonly payload: Uint8Array;
   /** The next hop gets this packet. The final node has none. */
   readonly next?: Uint8Array;
-  /** Only the sender shares this secret. Error packets are made and wrapped with it. */
+  /** The secret shared with the sender, used to create and wrap error packets. */
   readonly sharedSecret: Uint8Array;
 }
 
@@ -82,12 +79,11 @@ export function createOnion(options: {
 }
 
 /**
- * Returns what a packet holds for this node, and the packet for the next hop (BOLT 4, "Onion Decryption").
+ * Returns our payload and the packet for the next hop (BOLT 4, "Onion Decryption").
  *
- * `ecdh` gives the SHA-256 of the compressed point that the node's secret key shares with the given one; only the
- * signer has that key. Throws `OnionError` for a packet that is not of version 0, has no valid ephemeral key, or whose
- * HMAC does not match. The last happens if a hop altered the packet or if it came with other associated data. The
- * caller must remember packets against replay: see `onionReplayKey`.
+ * `ecdh` computes the shared secret with our node key, since only the signer has that key. Throws `OnionError` for a
+ * packet that is not of version 0, has no valid ephemeral key, or whose HMAC does not match. The HMAC fails if a hop
+ * altered the packet or if it came with other associated data. The caller must detect replays: see `onionReplayKey`.
  */
 export function peelOnion(
   packet: Uint8Array,
@@ -112,7 +108,7 @@ export function peelOnion(
   unwrapped.set(payloads);
   xorStream(deriveKey('rho', sharedSecret), unwrapped);
   const frame = readFrame(unwrapped.subarray(0, payloadsLength));
-  // The HMAC was right, so the sender wrote this. An encrypted error packet can tell the sender.
+  // The HMAC is valid, so the bad length came from the sender. We can report it in a normal encrypted error packet.
   if (frame === undefined) return { payload: new Uint8Array(), sharedSecret };
   if (equalBytes(frame.nextHmac, FINAL_HMAC)) return { payload: frame.payload, sharedSecret };
 
@@ -122,7 +118,7 @@ export function peelOnion(
   return { payload: frame.payload, next, sharedSecret };
 }
 
-/** Runs the ECDH, which also checks the packet's key. A check before it would decompress that key twice. */
+/** Runs the ECDH, which also validates the ephemeral key. A separate check would decompress the key twice. */
 function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
   try {
     return ecdh();
@@ -152,8 +148,8 @@ function frameHops(hops: readonly OnionHop[], payloadsLength: number): Uint8Arra
 }
 
 /**
- * Returns the filler (BOLT 4, "Filler Generation"). The hops before the final one shift these bytes in at the end of
- * the payloads and obfuscate them, before the final one checks its HMAC.
+ * Returns the filler (BOLT 4, "Filler Generation"): the obfuscated padding that the intermediate hops will append. The
+ * sender precomputes it because the final hop's HMAC covers it.
  */
 function makeFiller(
   forwarders: readonly { readonly frame: Uint8Array; readonly rho: Uint8Array }[],
@@ -162,8 +158,7 @@ function makeFiller(
   let filler: Uint8Array = new Uint8Array();
   for (const { frame, rho } of forwarders) {
     const shift = frame.length + HMAC_LENGTH;
-    // The hop sees the payloads with zeros after them. It keeps `shift` of these behind the bytes that were shifted in
-    // before.
+    // Simulate the hop: it appends zeros to the payloads and decrypts them, which extends the filler by `shift` bytes.
     const extended = new Uint8Array(payloadsLength + shift);
     extended.set(filler, payloadsLength - filler.length);
     xorStream(rho, extended);

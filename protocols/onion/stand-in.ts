@@ -1,12 +1,13 @@
 /**
- * Onions, error packets and attribution data prove nothing about money, and are most of a payment's bytes. A journal
- * keeps a stand-in for each: its SHA-256, a mark, and zeros up to its length. So a message with a stand-in is still valid.
+ * Onions, error packets and attribution data make up most of a payment's bytes, but are not needed to audit balances.
+ * The journal replaces each with a stand-in: its SHA-256, a marker, and zero padding. The length is unchanged, so the
+ * message still decodes.
  */
 import { sha256 } from '../crypto/hash.ts';
 
 const DIGEST_BYTES = 32;
 const MARK = 0xd1;
-/** Fewer bytes stay as they are. */
+/** Values shorter than this are not replaced by a stand-in. */
 const SHORTEST_BYTES = 96;
 
 export function isStandIn(bytes: Uint8Array): boolean {
@@ -14,7 +15,7 @@ export function isStandIn(bytes: Uint8Array): boolean {
   return bytes.every((byte, at) => byte === 0 || at <= DIGEST_BYTES);
 }
 
-/** Returns the SHA-256 of these bytes, or of those that they stand in for. */
+/** Returns the SHA-256 of the bytes. For a stand-in, returns the stored hash of the original. */
 export const digestOf = (bytes: Uint8Array): Uint8Array =>
   isStandIn(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
 

@@ -49,7 +49,7 @@ export const CLIENT_FEATURES = encodeFeatureBits([LND_FEATURES.altruistSessions,
 /** A tower sends these features in its `init`. */
 export const TOWER_FEATURES = encodeFeatureBits([LND_FEATURES.altruistSessions + 1, LND_FEATURES.anchors + 1]);
 
-/** Tells whether an `init` makes a feature compulsory that has no name. lnd then ends the connection. */
+/** Returns whether an `init` makes a feature compulsory that has no name. lnd then ends the connection. */
 export function requiresUnknownFeature(features: Uint8Array): boolean {
   const known: readonly number[] = Object.values(LND_FEATURES);
   return featureBits(features).some((bit) => bit % 2 === 0 && !known.includes(bit));

@@ -44,7 +44,7 @@ const closeSignatures = {
   closerAndCloseeOutputs: record(3, signature),
 };
 
-/** The record has no value. The sender wants only inputs that a block holds. */
+/** An empty record by which the sender requires confirmed inputs. */
 const requireConfirmedInputs = record(2, bytes(0));
 
 const replacementRecords = { fundingOutputContribution: record(0, signedSatoshis), requireConfirmedInputs };
@@ -68,7 +68,7 @@ const dualKeys = {
   secondPerCommitmentPoint: curvePoint,
 };
 
-/** BOLT 2 has these messages for the life of a channel. */
+/** The channel messages of BOLT 2. */
 export const bolt2Messages = {
   open_channel: message(
     32,
@@ -94,7 +94,10 @@ export const bolt2Messages = {
     },
     {
       ...openingRecords,
-      /** Only taproot channels have this record. It is read so that such a channel is refused, and the link stays. */
+      /**
+       * Only taproot channels use this even record. We parse it so that we can reject the channel without dropping the
+       * connection.
+       */
       nextLocalNonce: record(4, bytes(66)),
     },
   ),
@@ -129,7 +132,7 @@ export const bolt2Messages = {
     36,
     { channelId: bytes32, secondPerCommitmentPoint: curvePoint },
     {
-      /** The BOLT calls this record `short_channel_id`. It is an alias and not the funding transaction's place. */
+      /** The BOLT calls this record `short_channel_id`, but it contains an alias. */
       shortChannelIdAlias: record(1, shortChannelId),
     },
   ),
@@ -217,7 +220,7 @@ export const bolt2Messages = {
     {
       /** The BOLT calls this record `blinded_path`. */
       pathKey: record(0, curvePoint),
-      /** A liquidity provider has deducted this from the amount that the onion names (bLIP 25). */
+      /** The fee that an LSP has deducted from the amount in the onion (bLIP 25). */
       extraFeeMsat: record(65537, limitMsat),
     },
   ),

@@ -4,6 +4,6 @@ import { point } from './types.ts';
 
 /** BOLT 4 has one message of its own ("The `onion_message` Message"). */
 export const bolt4Messages = {
-  /** Whether the path key lies on the curve shows in the peeling, so that a dropped message costs no arithmetic. */
+  /** The path key is validated later, during peeling, so that a dropped message costs no curve operation. */
   onion_message: message(513, { pathKey: point, onionMessagePacket: u16Bytes }),
 };

@@ -28,7 +28,7 @@ const scids = encoded(shortChannelId);
 
 /**
  * Short channel ids are written in ascending order (BOLT 7, "Query Messages"). They are read in any order, since Core
- * Lightning lists them as they lie in its store.
+ * Lightning sends them unsorted.
  */
 const encodedShortIds: Codec<readonly bigint[]> = {
   read: (reader) => decode(scids, u16Bytes.read(reader)),

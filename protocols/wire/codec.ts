@@ -131,7 +131,7 @@ export function struct<T extends object>(fields: Fields<T>): Codec<Readonly<T>> 
   };
 }
 
-/** Keeps the wire form, and refuses values in both directions for which `check` throws a `WireError`. */
+/** Adds validation to a codec. `check` runs on both reading and writing, and throws `WireError` to reject a value. */
 export function checked<T>(codec: Codec<T>, check: (value: T) => void): Codec<T> {
   return {
     read(reader) {

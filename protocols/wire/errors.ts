@@ -22,7 +22,7 @@ export type WireErrorCode =
   | 'wire_unknown_message'
   | 'wire_bad_value';
 
-/** Bytes do not follow the BOLTs. Encoding and decoding throw only this error. */
+/** Thrown for data that violates the BOLT wire format. Encoding and decoding throw only this error. */
 export class WireError extends RunnelError {
   declare readonly code: WireErrorCode;
 
@@ -51,7 +51,7 @@ export class UnknownMessageError extends WireError {
   }
 }
 
-/** Returns the same error with the place where it happened (`update_add_htlc.paymentHash`) before its message. */
+/** Prefixes the error's message with its location, such as `update_add_htlc.paymentHash`. */
 export function inContext(error: unknown, place: string, details: Readonly<Record<string, unknown>> = {}): unknown {
   if (!(error instanceof WireError)) return error;
   return new WireError(error.code, `${place}: ${error.message}`, { ...error.details, ...details }, { cause: error });

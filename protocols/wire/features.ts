@@ -3,7 +3,10 @@ interface Feature {
   readonly bit: number;
   /** BOLT 9 assumes that every node has the feature, whether or not it says so. */
   readonly assumed?: true;
-  /** The feature says what its sender refuses, and asks nothing of others. So it may be compulsory. */
+  /**
+   * The feature only announces a restriction of its sender, and needs no support from us. So we accept it even as a
+   * compulsory bit.
+   */
   readonly isRestriction?: true;
   readonly dependsOn?: string;
 }
@@ -35,7 +38,7 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
-  // eclair sets this in place of `option_onion_messages`, so it does not depend on that.
+  // eclair sets this bit instead of `option_onion_messages`, so we declare no dependency on that feature.
   option_onion_messages_only_channels: { bit: 66, isRestriction: true },
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
@@ -76,24 +79,24 @@ export function featureBits(features: Uint8Array): number[] {
   return bits;
 }
 
-/** Tells whether a bit is set. Bit 0 is the lowest of the last byte. */
+/** Returns whether a bit is set. Bit 0 is the lowest of the last byte. */
 export function hasFeatureBit(features: Uint8Array, bit: number): boolean {
   return (((features[features.length - 1 - Math.floor(bit / 8)] ?? 0) >> (bit % 8)) & 1) === 1;
 }
 
-/** Tells whether either bit of the feature is set. */
+/** Returns whether either bit of the feature is set. */
 export function hasFeature(features: Uint8Array, name: FeatureName): boolean {
   const { bit } = FEATURES[name];
   return hasFeatureBit(features, bit) || hasFeatureBit(features, bit + 1);
 }
 
-/** Tells whether the feature is compulsory. BOLT 9 reads a pair with both bits set as compulsory. */
+/** Returns whether the feature is compulsory. BOLT 9 reads a pair with both bits set as compulsory. */
 export function requiresFeature(features: Uint8Array, name: FeatureName): boolean {
   return hasFeatureBit(features, FEATURES[name].bit);
 }
 
 /**
- * Tells whether a feature is negotiated: both sides offered it, or we require it, or every node is assumed to have it
+ * Returns whether a feature is negotiated: both sides offered it, or we require it, or every node is assumed to have it
  * (BOLT 1, "The `init` Message").
  */
 export function isNegotiated(ours: Uint8Array, theirs: Uint8Array, name: FeatureName): boolean {

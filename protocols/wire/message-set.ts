@@ -3,12 +3,12 @@ import type { MessageTable, PayloadOf } from './message.ts';
 import { Reader } from './reader.ts';
 import { Writer } from './writer.ts';
 
-/** The transport's two-byte length allows no longer message (BOLT 1, "Lightning Message Format"). */
+/** The maximum message size, set by the transport's two-byte length field (BOLT 1, "Lightning Message Format"). */
 const MAX_MESSAGE_LENGTH = 65535;
 
 type Flatten<T> = { [K in keyof T]: T[K] };
 
-/** A message of a protocol has the name of its table as `type`, and the table's fields. */
+/** A decoded message: its name as `type`, plus the fields that its `MessageTable` declares. */
 export type MessageIn<Tables, N extends keyof Tables = keyof Tables> = N extends keyof Tables
   ? Flatten<{ readonly type: N } & PayloadOf<Tables[N]>>
   : never;

@@ -1,7 +1,7 @@
 import { struct, type Codec, type Fields } from './codec.ts';
 import { tlvStream, type TlvRecords } from './tlv.ts';
 
-/** A message of the BOLTs has a type number, and a payload after the two bytes of the type. */
+/** The definition of a message: its type number, and the codec for the payload that follows the two-byte type. */
 export interface MessageTable<P> extends Codec<P> {
   readonly typeNumber: number;
 }
@@ -30,9 +30,9 @@ export function message<F extends object, R extends object = Record<never, never
 }
 
 /**
- * Declares a gossip message. Its signatures cover everything after them, including bytes after its known fields (BOLT
- * 7, "The `channel_announcement` Message"). So the field `extension` keeps those bytes exactly as they came. They are
- * not checked: the node that passes a message on has not written it, and a node of a later version may understand them.
+ * Declares a gossip message. Its signatures cover everything after them, including bytes after its known fields
+ * (BOLT 7, "The `channel_announcement` Message"). So the field `extension` keeps those bytes exactly as they came. They
+ * are not validated, since the relaying peer did not write them and newer nodes may understand them.
  */
 export function signedMessage<F extends object>(
   typeNumber: number,

@@ -1,5 +1,5 @@
 /**
- * Invariants of reading what others send. The decoders check the first four on all input.
+ * Invariants of decoding untrusted input. The decoders check the first four on all input.
  *
  * 1. No read passes the end of its message or TLV record. Malformed bytes throw `WireError`.
  * 2. A TLV stream of a message has rising types and minimal encodings, and no unknown even type (BOLT 1).

@@ -10,10 +10,10 @@ const text = checked(restBytes, ({ length }) => {
   throw new WireError('wire_bad_value', `expected a text of at most ${MAX_STREAM_TEXT_BYTES} bytes, got ${length}`);
 });
 
-/** The output that holds a stream channel's money names the channel. */
+/** A stream channel is identified by its funding outpoint. */
 const outpoint = struct({ txid, outputIndex: u16 });
 
-/** The payee says by these numbers whether it takes payments: not yet, now, or no more. */
+/** The payee's status codes: not accepting payments yet, accepting them, or no longer accepting them. */
 export const STREAM_STATUS = { waiting: 0, open: 1, closing: 2 } as const;
 
 /**
@@ -21,17 +21,17 @@ export const STREAM_STATUS = { waiting: 0, open: 1, closing: 2 } as const;
  * leaves to experiments, and odd, so that other nodes ignore them ("Lightning Message Format").
  */
 export const streamMessages = {
-  /** The payer asks on which terms the payee takes stream channels. */
+  /** The payer requests the payee's terms for stream channels. */
   ask_stream_terms: message(47901, {}),
   stream_terms: message(47903, {
     payeeKey: curvePoint,
-    /** The payee finds its key again by this salt, so that a question leaves nothing on its disk. */
+    /** The payee re-derives its key from this salt, so it stores nothing when it answers a request for terms. */
     payeeSalt: bytes(16),
     minCapacitySatoshis: satoshis,
     leastBlocks: u32,
     mostBlocks: u32,
   }),
-  /** The payer offers a channel whose funding is in a block, and again after each connection. */
+  /** The payer offers a channel once its funding transaction is confirmed, and again after each reconnection. */
   offer_stream: message(47905, {
     outpoint,
     capacitySatoshis: satoshis,
@@ -39,19 +39,19 @@ export const streamMessages = {
     payerKey: curvePoint,
     refundKey: curvePoint,
     payeeSalt: bytes(16),
-    /** What the payer has signed so far. A payee that has forgotten the channel gets it back by this. */
+    /** The total that the payer has signed so far. It lets a payee recover the channel after data loss. */
     totalMsat: msat,
     signature,
   }),
-  /** The payer allows the payee to take this much in all. */
+  /** The payer signs the new cumulative total that the payee may claim. */
   stream_payment: message(47907, { outpoint, totalMsat: msat, signature }, { text: record(1, text) }),
-  /** The payer asks the payee to take this total and to close. */
+  /** The payer asks the payee to close the channel with this total. */
   close_stream: message(47909, { outpoint, totalMsat: msat, signature }),
   /**
-   * The payee answers offers, payments and the wish to close with the highest total that it has on disk, and with the
-   * payer's own signature over it. A payer that has lost state believes nothing else.
+   * The payee's response to an offer, a payment or a close request: the highest total that it has stored, with the
+   * payer's signature. After data loss, the payer trusts the total only because of that signature.
    */
   stream_total: message(47911, { outpoint, status: u8, totalMsat: msat, signature }),
-  /** The payee refuses a question or a channel. An outpoint of zeros stands for the question. */
+  /** The payee rejects a channel, or rejects `ask_stream_terms` if the outpoint is all zeros. */
   stream_refused: message(47913, { outpoint, data: u16Bytes }),
 };

@@ -10,7 +10,7 @@ export interface TlvRecord<T> {
   readonly value: Codec<T>;
 }
 
-/** Each known record of a stream becomes the field of this name. */
+/** Maps each field of the decoded object to its TLV record. */
 export type TlvRecords<T> = { readonly [K in keyof T]: TlvRecord<T[K]> };
 
 /** Declares a known record. */

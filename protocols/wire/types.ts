@@ -66,8 +66,8 @@ export const signature = bytes(64);
 export const shortChannelId = u64;
 
 /**
- * A compressed point has 33 bytes and begins with 2 or 3. This codec does not check whether it lies on the curve. It is
- * for keys that verify a signature at once, which fails if the point does not.
+ * A 33-byte compressed point that starts with 2 or 3. This codec does not check that the point is on the curve. Use it
+ * for keys that go straight into signature verification, which rejects invalid points anyway.
  */
 export const point = checked(bytes(33), (value) => {
   if (value[0] !== 2 && value[0] !== 3) {

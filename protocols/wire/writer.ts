@@ -1,8 +1,8 @@
 import { WireError } from './errors.ts';
 
-/** V8 keeps up to 64 bytes within the array's object. A larger array takes ten times as long to make. */
+/** V8 stores typed arrays of up to 64 bytes inline. A larger array takes ten times as long to allocate. */
 const INITIAL_CAPACITY = 64;
-/** An unsigned integer of so many bytes is below this. */
+/** The exclusive upper bound of an unsigned integer, indexed by its size in bytes. */
 const LIMITS = [0, 1, 2, 3, 4, 5, 6].map((size) => 256 ** size);
 
 /** Writes big-endian values one after another into a buffer that grows. */

@@ -11,15 +11,16 @@ const answerOnce = {
   actions: ['keepAnnouncement', 'sendAnnouncement'],
 } as const;
 
-/** Signatures for another funding than the locked one are kept for their splice, or ignored. */
+/** Signatures that are not for the current funding output are stored with their pending splice, or else ignored. */
 const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnouncement' } as const;
 
 /** Each splice has a short channel id and an announcement of its own (BOLT 7, "The announcement_signatures Message"). */
 const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as const;
 
 /**
- * Our signatures wait during a splice. Core Lightning fails the channel for any other message while the transaction is
- * built, and LDK for the signatures of a funding that it has replaced, as it may at any time after our lock.
+ * We delay our announcement_signatures during a splice. Core Lightning fails the channel if an unrelated message
+ * arrives during transaction construction. LDK fails it if the signatures are for a funding output that LDK has already
+ * replaced, which can happen at any time after our splice_locked.
  */
 const meetsSplice = or([and(['isPaused', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
@@ -29,10 +30,12 @@ const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'ke
 const confirmed = { guard: not('isUnconfirmed'), target: 'shallow' } as const;
 
 export const announcement = channelSetup.createStateConfig({
-  description: 'Does the chain know the channel, and does the network? (BOLT 7, "The announcement_signatures Message")',
+  description:
+    'Is the funding transaction confirmed, and is the channel announced? ' +
+    '(BOLT 7, "The announcement_signatures Message")',
   initial: 'shallow',
-  // A reorg removed the funding transaction. The signatures name its place in the chain, so they are exchanged anew
-  // (BOLT 7, "The announcement_signatures Message").
+  // A reorg removed the funding transaction. The signatures cover its short channel id, which may change, so they are
+  // exchanged again (BOLT 7, "The announcement_signatures Message").
   on: { fundingDepth: { guard: 'isUnfunded', target: '.shallow', actions: 'forgetAnnouncement' } },
   states: {
     shallow: {
@@ -51,15 +54,16 @@ export const announcement = channelSetup.createStateConfig({
     },
     trusted: {
       description:
-        'No block holds the funding of this zero-conf channel. The channel is used on trust, and goes by its aliases. ' +
+        'The funding transaction of this zero-conf channel is unconfirmed. The channel is used on trust, under ' +
+        'its SCID aliases. ' +
         '(BOLT 2, "The channel_ready Message")',
       always: confirmed,
       on: { ...earlySignatures, fundingMissing: 'missing' },
     },
     missing: {
       description:
-        'The mempool lacks the funding of this zero-conf channel, so it may never confirm. The channel takes no new ' +
-        'HTLCs until the funding is back. ' +
+        'The funding transaction of this zero-conf channel is not in the mempool, so it may never confirm. The ' +
+        'channel accepts no new HTLCs until the transaction reappears. ' +
         '(BOLT 2, "The channel_ready Message")',
       always: confirmed,
       on: { ...earlySignatures, fundingSeen: 'trusted' },

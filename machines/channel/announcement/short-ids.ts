@@ -1,7 +1,7 @@
 /**
- * A channel has up to three short channel ids: the real one, which is its funding's place in the chain, and an alias
- * from each side. A side's alias names the channel in onions that this side is to forward (BOLT 2, "The channel_ready
- * Message"). The functions here say which id serves for what.
+ * A channel has up to three short channel ids: the real one, which locates the funding output in the chain, and an
+ * alias from each side. Each side accepts its own alias in the onions that it forwards (BOLT 2, "The channel_ready
+ * Message"). These functions choose the right id for each purpose.
  */
 import type { ChannelData } from '../data.ts';
 import { hasVariation } from '../opening/channel-type.ts';
@@ -12,8 +12,8 @@ type Ids = Pick<
 >;
 
 /**
- * Returns the real id, if other nodes may use it. A channel of the type `option_scid_alias` hides it. A zero-conf
- * channel outlives a reorg, but the place that its funding had does not.
+ * Returns the real short channel id, if other nodes may use it. A channel of the type `option_scid_alias` hides it. A
+ * zero-conf channel stays usable after a reorg has removed its funding transaction, but its real id is then invalid.
  */
 function openId(data: Ids): bigint | undefined {
   if (hasVariation(data, 'option_scid_alias')) return undefined;
@@ -27,15 +27,15 @@ export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.l
 export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
   formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
 
-/** Tells whether an onion may name the channel by this id. */
+/** Returns whether an onion may name the channel by this id. */
 export const answersTo = (data: Ids, id: bigint): boolean =>
   id === data.localAlias ||
   id === openId(data) ||
   (data.formerFundings !== undefined && openId(data) !== undefined && formerIdsOf(data).includes(id));
 
 /**
- * Returns the id under which the peer knows the channel, if it knows one. Its alias comes first, since the peer may not
- * have seen the funding's block yet. Two peers may give the same alias.
+ * Returns the short channel id by which the peer knows the channel, if any. The peer's alias is preferred, since the
+ * peer may not have seen the funding transaction confirm yet. Two peers may choose the same alias.
  */
 export const peersIdOf = (data: Ids): bigint | undefined => data.remoteAlias ?? openId(data);
 

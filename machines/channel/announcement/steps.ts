@@ -15,8 +15,8 @@ export const announcementActions = {
       : {},
   ),
   /**
-   * The peer's signatures stay until `forgetBadAnnouncement` checks them. A peer that has seen the reorg first may have
-   * signed for the new place already, which may also be the old one, and does not sign again.
+   * The peer's signatures are kept until `forgetBadAnnouncement` checks them. If the peer saw the reorg first, it may
+   * already have signed the new short channel id (which can equal the old one), and it will not sign again.
    */
   forgetAnnouncement: always(({ environment: { policy } }) => ({
     data: { saidAnnouncement: false, ...(isBeforeEdition(4, policy) && { remoteAnnouncement: undefined }) },

@@ -11,9 +11,10 @@ import { htlcUpdates, receiveAdds, refusedFeerate } from '../updates/chart.ts';
 export const repeatedShutdown = { shutdown: [refuse, { actions: 'receiveShutdown' }] } as const;
 
 /**
- * Core Lightning 26.06 proposes a closing fee as soon as this node has revoked for its last update_fee. It refuses the
- * commitment_signed that must come first (BOLT 2, "Legacy Closing Negotiation: closing_signed"). Only the feerate of a
- * commitment that the mutual close replaces is left to sign, so the negotiation may begin.
+ * Core Lightning 26.06 sends closing_signed too early: right after our revoke_and_ack for its last update_fee. It then
+ * rejects our commitment_signed, which should have come first (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ * We let the negotiation begin anyway, since that signature would only change the feerate of a commitment that the
+ * mutual close makes obsolete.
  */
 const earlyClosing = {
   closing_signed: [

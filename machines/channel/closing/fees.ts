@@ -12,23 +12,28 @@ import { clamp, isBetween, isIn, overlapOf } from './fee-range.ts';
 import { firstClosingRules } from './first-edition-fees.ts';
 import { closingDustLimit, closingRequest, remoteScript } from './transaction.ts';
 
-/** This node gives one of these answers to the fee of a `closing_signed`. */
+/** Our possible responses to the fee in the peer's `closing_signed`. */
 export type ClosingAnswer =
-  /** We sign that fee. `reply` is false if it is the fee that we named last, since then the peer has our signature. */
+  /**
+   * We accept the fee. `reply` is false if it equals our last proposal, since the peer then already has our signature.
+   */
   | { readonly kind: 'agree'; readonly feeSatoshis: Sat; readonly reply: boolean }
   | { readonly kind: 'propose'; readonly feeSatoshis: Sat }
-  /** No fee suits both sides yet. The peer is told why, and the connection stays for the sake of its other channels. */
+  /**
+   * No fee is acceptable to both sides yet. We send a warning, but stay connected because the peer may have other
+   * channels with us.
+   */
   | { readonly kind: 'decline'; readonly reason: string }
   | { readonly kind: 'refuse'; readonly violation: ChannelViolation };
 
-/** Each edition of the rules decides these points of a mutual close. */
+/** The fee rules of a mutual close, which differ between rule editions (see `ChannelPolicy.edition`). */
 export interface ClosingRules {
-  /** The opener proposes this fee. */
+  /** Returns the fee that the opener proposes. */
   readonly idealFee: (channel: NegotiatedChannel) => Sat;
-  /** This node would sign any of these fees. */
+  /** Returns the range of fees that we would sign. */
   readonly acceptableFees: (channel: NegotiatedChannel) => FeeRange;
   readonly answer: (channel: NegotiatedChannel, message: MessageOf<'closing_signed'>) => ClosingAnswer;
-  /** `signer` signs this transaction. */
+  /** Returns the closing transaction as `signer` signs it. */
   readonly request: (channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side) => ClosingRequest;
 }
 
@@ -43,8 +48,8 @@ const currentRules: ClosingRules = {
 };
 
 /**
- * Returns the fee of a mutual close at the chosen feerate, or the nearest possible fee. Other Lightning nodes take no
- * feerate below the floor.
+ * Returns the fee of a mutual close at the chosen feerate, or the nearest possible fee. Other Lightning nodes reject
+ * feerates below `FLOOR_FEERATE_PER_KW`.
  */
 export function idealClosingFee(channel: NegotiatedChannel): Sat {
   const feeratePerKw = Math.max(channel.closing.feeratePerKw, FLOOR_FEERATE_PER_KW);
@@ -52,15 +57,15 @@ export function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The opener pays at most this much beyond the fee that it prefers, since no forced close is that cheap. The accepter
- * does not pay and may ask for all of it, as LDK does.
+ * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
+ * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
  */
 const MOST_FOR_AGREEMENT_SAT = 1_000n;
 
 /**
  * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, where that is little (BOLT 2, "Legacy Closing Negotiation:
- * closing_signed").
+ * propagates. The opener pays up to twice its preferred fee, but at most `MOST_FOR_AGREEMENT_SAT` extra
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  */
 export function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const possible = possibleFees(channel);
@@ -73,8 +78,8 @@ export function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the fees between what nodes relay and what the opener has. If the accepter gets no output, the opener must
- * keep one above the dust limit: LDK leaves out an output of exactly the limit.
+ * Returns the range from the minimum relay fee to the opener's balance. If the accepter gets no output, the opener's
+ * output must stay strictly above the dust limit, since LDK omits an output that equals the limit.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { openerSat, accepterSat } = balancesOf(channel);
@@ -104,9 +109,9 @@ function balancesOf({ isOpener, toLocalMsat, toRemoteMsat }: NegotiatedChannel):
 }
 
 /**
- * Answers a closing fee by the receiving node's rules, in their order (BOLT 2, "Legacy Closing Negotiation:
- * closing_signed"). Our proposal is the acceptable fee that is nearest to the peer's. Without a `fee_range` it is a
- * step towards that fee.
+ * Decides how to respond to the peer's closing fee, following the receiver's requirements in order (BOLT 2, "Legacy
+ * Closing Negotiation: closing_signed"). We propose the acceptable fee that is nearest to the peer's. If the peer sent
+ * no `fee_range`, each later proposal moves only one step towards that fee.
  */
 export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_signed'>): ClosingAnswer {
   const { feeSatoshis, feeRange: theirs } = message;
@@ -140,9 +145,9 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
 }
 
 /**
- * Returns how far our next proposal moves. It must lie strictly between the last two, so that each round brings both
- * closer (BOLT 2, "Legacy Closing Negotiation: closing_signed"). A twentieth of the distance leaves the peer enough
- * rounds: lnd moves by a tenth of its last fee, and agrees once 30% are left.
+ * Returns how far our next proposal moves towards the peer's. The new fee must lie strictly between both sides' last
+ * proposals (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We move by only 5% of the distance, to give the
+ * peer enough rounds to converge: lnd changes its fee by 10% per round, and accepts ours once it is within 30%.
  */
 function stepTo(distance: Sat): Sat {
   const step = distance / 20n;

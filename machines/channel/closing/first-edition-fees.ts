@@ -10,8 +10,8 @@ import type { ClosingAnswer, ClosingRules } from './fees.ts';
 import { closingAtLimit, remoteScript } from './transaction.ts';
 
 /**
- * These are the first edition's rules for the fee of a mutual close. No channel is closed by them any more. They stay
- * because older journals hold signed messages that followed from them, and a replay must decide alike.
+ * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). They are used only to replay older journals,
+ * whose signed messages a replay must reproduce exactly.
  */
 export const firstClosingRules: ClosingRules = {
   idealFee: idealClosingFee,
@@ -29,14 +29,14 @@ function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The opener pays at most this much beyond the fee that it prefers, since no forced close is that cheap. The accepter
- * does not pay and may ask for all of it, as LDK does.
+ * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
+ * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
  */
 const MOST_FOR_AGREEMENT_SAT = 1_000n;
 
 /**
  * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, where that is little.
+ * propagates. The opener pays up to twice its preferred fee, but at most `MOST_FOR_AGREEMENT_SAT` extra.
  */
 function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const possible = possibleFees(channel);
@@ -46,8 +46,8 @@ function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the fees between what nodes relay and what the opener has. If the accepter gets no output, the opener must
- * keep one, since a transaction needs an output.
+ * Returns the range from the minimum relay fee to the opener's balance. If the accepter gets no output, the fee must
+ * leave the opener an output, since a transaction needs at least one.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { isOpener, toLocalMsat, toRemoteMsat, local, remote } = channel;
@@ -59,8 +59,8 @@ function possibleFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Answers a closing fee by the receiving node's rules, in their order (BOLT 2, "Legacy Closing Negotiation:
- * closing_signed").
+ * Decides how to respond to the peer's closing fee, following the receiver's requirements in order (BOLT 2, "Legacy
+ * Closing Negotiation: closing_signed").
  */
 function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_signed'>): ClosingAnswer {
   const { feeSatoshis, feeRange: theirs } = message;

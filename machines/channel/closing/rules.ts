@@ -11,7 +11,10 @@ import { ChannelViolation, must, refused, type Verdict } from '../violation.ts';
 import { closingRules } from './fees.ts';
 import { remoteScript, withRemoteScript } from './transaction.ts';
 
-/** The peer may leave this many scripts for others. Each is remembered, so that its close is known on chain. */
+/**
+ * The maximum number of shutdown scripts that the peer may replace. We store each one, to recognize a closing
+ * transaction that pays to it.
+ */
 export const MAX_FORMER_SCRIPTS = 20;
 
 /**
@@ -38,8 +41,9 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
 }
 
 /**
- * Returns the peer's present script, unless the peer may leave it for this one. It may also do so on a later connection
- * without the feature, since the closing_complete that named the new script may have been lost.
+ * Returns the peer's current shutdown script, or undefined if the peer may change it to `script`. Once a simple close
+ * has begun, a change is allowed even on a connection without `option_simple_close`, since the closing_complete with
+ * the new script may have been lost.
  */
 function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array | undefined {
   const { simpleClose, agreedClosing, remoteShutdownScript } = channel;
@@ -53,8 +57,9 @@ function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array
 /** Checks the signature first, then the fee (BOLT 2, "Legacy Closing Negotiation: closing_signed"). */
 function closingViolation({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Verdict {
   const channel = negotiated(data);
-  // The peer may have named an OP_RETURN while `option_simple_close` held. The old transaction would give that output
-  // an amount, and bitcoind broadcasts nothing that burns money (`maxburnamount`).
+  // The peer may have chosen an OP_RETURN script on an earlier connection with `option_simple_close`. The legacy
+  // closing transaction would pay an amount to that output, and bitcoind refuses to broadcast a transaction that burns
+  // funds (`maxburnamount`).
   if (isOpReturnScript(remoteScript(channel)))
     return new ChannelViolation('shutdown_script', 'expected closing_complete, since the script is an OP_RETURN');
   const rules = closingRules(environment.policy);
@@ -65,13 +70,14 @@ function closingViolation({ data, environment }: ChannelContext, message: Messag
   return answer.kind === 'refuse' ? answer.violation : undefined;
 }
 
-/** Tells whether this node names a closing fee: as the opener, or since it asked for a simple close. */
+/** Returns whether we propose the closing fee, either as the opener or because we requested a simple close. */
 export const namesClosingFee = ({ isOpener, simpleClose }: ChannelData): boolean =>
   isOpener || simpleClose?.pays === true;
 
 /**
- * Tells whether this node may change to another feerate. While the peer may still accept an offer, this node may raise
- * it but not take it back. BOLT 2 has the opener fail a channel whose peer answers with a fee outside the last range.
+ * Returns whether we may switch to this closing feerate. While the peer can still accept our last proposal, we may only
+ * raise the feerate. Otherwise the peer's reply could fall outside our new `fee_range`, and BOLT 2 would require us to
+ * fail the channel.
  */
 export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, feeratePerKw: number): boolean {
   const { closing } = data;
@@ -80,14 +86,17 @@ export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, 
   return mayPay && (!isOffered || feeratePerKw > closing.feeratePerKw);
 }
 
-/** Tells whether this node changes to today's estimate, or tries again what the peer refused before. */
+/**
+ * Returns whether we adopt this fee estimate for the close. An unchanged estimate is adopted only to retry a feerate
+ * that the peer rejected.
+ */
 function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean {
   const { feeratePerKw: present, refusedFeeratePerKw, isChosen = false } = context.data.closing;
   if (feeratePerKw === present) return feeratePerKw === refusedFeeratePerKw;
   return !isChosen && mayChangeClosingFeerate(context, feeratePerKw);
 }
 
-/** Tells whether a warning is the peer's answer to the fee that we proposed. */
+/** Returns whether a warning is the peer's answer to the fee that we proposed. */
 const refusesFee = ({ data }: ChannelContext, { channelId }: MessageOf<'warning'>): boolean =>
   namesClosingFee(data) &&
   data.closing.localFeeSatoshis !== undefined &&

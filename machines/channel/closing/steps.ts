@@ -25,9 +25,9 @@ function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'
 }
 
 /**
- * The opener begins with the fee that it prefers and the range that it would accept (BOLT 2, "Legacy Closing
- * Negotiation: closing_signed"). It does not repeat a proposal that the peer refused: some peers then end the
- * connection each time, and with it all other channels.
+ * As the opener, proposes our preferred fee and our `fee_range` (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ * A rejected proposal is not repeated, since some peers would disconnect each time, which disrupts our other channels
+ * with them.
  */
 function openNegotiation({ data, environment }: ChannelContext): Step {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -35,7 +35,7 @@ function openNegotiation({ data, environment }: ChannelContext): Step {
   return proposeFee(data, environment, closingRules(environment.policy).idealFee(negotiated(data)));
 }
 
-/** Notes the feerate that this node uses from now on. */
+/** Stores the closing feerate that we use from now on. */
 const noteClosingFeerate = (
   { data: { closing } }: ChannelContext,
   { feeratePerKw, isChosen = closing.isChosen }: Pick<CloseCommand, 'feeratePerKw' | 'isChosen'>,
@@ -45,7 +45,7 @@ const noteRefusedFee = ({ data: { closing } }: ChannelContext): Step => ({
   data: { closing: { ...closing, refusedFeeratePerKw: closing.feeratePerKw } },
 });
 
-/** Answers with a fee of our own, or says that no fee suits both sides. */
+/** Sends our counterproposal, or a warning that no fee is acceptable to both sides. */
 function counterFee({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Step {
   const noted = { ...data, closing: { ...data.closing, remoteFeeSatoshis: message.feeSatoshis } };
   const answer = closingRules(environment.policy).answer(negotiated(data), message);

@@ -7,7 +7,10 @@ import { fundingOf } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { ChannelViolation } from '../violation.ts';
 
-/** Notes the peer's latest script. A fee that the peer refused with its old script may be proposed again. */
+/**
+ * Stores the peer's latest shutdown script. If the script has changed, we may again propose a fee that the peer
+ * rejected.
+ */
 export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial<ChannelData> {
   const { remoteShutdownScript: old, simpleClose, closing } = data;
   if (old === undefined || equals(old, script)) return { remoteShutdownScript: script };
@@ -20,10 +23,12 @@ export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial
 }
 
 /**
- * Returns the mutual close at a fee, as `signer` signs it. Both shutdown scripts must be known, and no HTLC may be
- * left. A signer leaves out outputs below its own dust limit (BOLT 3, "Legacy Closing Transaction"). We sign the
- * transaction without outputs below either limit: lnd, Core Lightning and eclair check that one, since each knows its
- * own outputs by its own limit.
+ * Returns the closing transaction with this fee, as `signer` signs it. Both shutdown scripts must be known, and no HTLC
+ * may be pending.
+ *
+ * The specification has each signer omit the outputs below its own dust limit (BOLT 3, "Legacy Closing Transaction").
+ * We omit the outputs below the higher of the two limits, because lnd, Core Lightning and eclair apply their own limit
+ * to their own output when they verify our signature.
  */
 export function closingRequest(channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side): ClosingRequest {
   const dustLimitSatoshis = closingDustLimit(channel);

@@ -10,11 +10,11 @@ import { formatOf } from '../opening/channel-type.ts';
 import { onEachFunding } from '../splice/fundings.ts';
 
 /**
- * A side's commitment has these versions:
+ * The versions of one side's commitment:
  * - `previous` is the one before the latest;
- * - `latest` is the latest that is signed;
- * - `next` will have every update that is due to be signed;
- * - `all` has every HTLC that was proposed and no removal, so the commitment can never have to carry more.
+ * - `latest` is the most recently signed one;
+ * - `next` includes every update that the next commitment_signed will cover;
+ * - `all` is the worst case, with every proposed HTLC added and no pending removal applied.
  */
 export type Version = 'previous' | 'latest' | 'next' | 'all';
 
@@ -24,7 +24,10 @@ interface Totals {
   readonly standing: readonly Readonly<StateSums>[];
 }
 
-/** Tells whether an update in `state` is before, in or gone from that version of the commitment. */
+/**
+ * Returns whether an update in `state` is not yet in that version of the commitment, is in it, or has been removed from
+ * it.
+ */
 export function stageIn(state: HtlcState, side: Side, version: Version): 'before' | 'in' | 'gone' {
   if (version === 'latest') return stageOf(state, side);
   if (version === 'previous') return stageOf(stateBefore(state, signingStep(side)), side);
@@ -43,8 +46,8 @@ export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterab
 }
 
 /**
- * Computes the balances from the HTLCs. An HTLC in the commitment belongs to neither side. One that is gone belongs to
- * the receiver if it was fulfilled, otherwise to the offerer.
+ * Computes the balances of a commitment. A pending HTLC counts for neither side. A removed HTLC counts for its receiver
+ * if it was fulfilled, and otherwise for its offerer.
  */
 function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Totals {
   let { toLocalMsat: localMsat, toRemoteMsat: remoteMsat } = data;
@@ -63,7 +66,7 @@ function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version
   return { localMsat, remoteMsat, standing };
 }
 
-/** Returns each side's balance without the pending HTLCs, and the sums of those by who offered them. */
+/** Returns each side's balance excluding pending HTLCs, and the totals of the offered and the received HTLCs. */
 export function balancesBeside(
   data: ChannelData,
   htlcs: HtlcRows,
@@ -88,8 +91,8 @@ export function balancesBeside(
 }
 
 /**
- * Returns the feerate of that version. It is that of the last update in the commitment, or the one that both sides have
- * agreed on.
+ * Returns the feerate of that commitment version: the last update_fee that it includes, or else the channel's current
+ * feerate.
  */
 export function feerateOf(data: ChannelData, side: Side, version: Version): number {
   let { feeratePerKw } = data;
@@ -122,19 +125,19 @@ export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, v
 export interface Affordability {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
-  /** The opener pays this for the fee and both anchors. */
+  /** The commitment fee plus both anchors, which the opener pays. */
   readonly openerCostMsat: Msat;
-  /** The commitment has this many HTLCs from `offerer`, the new one included. */
+  /** The number of HTLCs from `offerer`, including the new one. */
   readonly offeredCount: number;
   readonly offeredMsat: Msat;
-  /** The HTLCs that are too small for an output add up to this. */
+  /** The total of the trimmed (dust) HTLCs. */
   readonly dustMsat: Msat;
 }
 
 export interface AffordabilityOptions {
   /** The default is the feerate of the commitment in question. */
   readonly feeratePerKw?: number;
-  /** The commitment must have room for this many more outputs. */
+  /** The number of additional HTLC outputs to include in the fee. */
   readonly spareHtlcs?: number;
   /** The opener need not pay for the outputs of these HTLCs. */
   readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
@@ -187,7 +190,7 @@ export function affordability(
 export const spendableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
   isFull(channel, htlcs, side) ? 0n : affordableMsat(channel, htlcs, side);
 
-/** Tells whether `side` has offered as many HTLCs as the other's `max_accepted_htlcs` allows. */
+/** Returns whether `side` has offered as many HTLCs as the other's `max_accepted_htlcs` allows. */
 export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): boolean {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const offered = side === 'local' ? 'offered' : 'received';
@@ -202,9 +205,9 @@ export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side):
 }
 
 /**
- * Returns the largest HTLC that `side` can offer if the channel is not full, in msat, or 0. That is its balance less the
- * reserve and, for the opener, the cost with one more output at twice the feerate, as `offerViolation` demands. The
- * limit on the amount in flight applies as well. While a splice is pending, the least of all fundings counts.
+ * Returns the largest HTLC that `side` can afford, or 0, ignoring the limit on the number of HTLCs. The amount is its
+ * balance minus its reserve, capped by the in-flight limit. The opener must also keep the fee spike buffer that
+ * `offerViolation` requires. While a splice is pending, the result is the minimum over all funding outputs.
  */
 export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
   onEachFunding(channel)

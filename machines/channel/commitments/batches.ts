@@ -1,4 +1,6 @@
-/** With a pending splice, each commitment is signed once for each funding (BOLT 2, "Batching channel messages"). */
+/**
+ * With a pending splice, each commitment is signed once for each funding output (BOLT 2, "Batching channel messages").
+ */
 import { equals } from 'uint8arrays/equals';
 import { MESSAGE_TYPE_NUMBERS, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
@@ -13,7 +15,7 @@ type CommitmentSigned = MessageOf<'commitment_signed'>;
 
 export const MAX_BATCH_SIZE = 20;
 
-/** Returns our signatures for the peer's latest commitment on each funding. */
+/** Returns our signatures for the peer's latest commitment on each funding output. */
 export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelEffect[] {
   const signed = onEachFunding(negotiated(data)).map((channel): ChannelEffect => ({
     type: 'sendSigned',
@@ -29,11 +31,11 @@ export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelE
 export const batchViolation = ({ batchSize }: MessageOf<'start_batch'>): Verdict =>
   must(batchSize <= MAX_BATCH_SIZE, 'batch_size', `a batch of at most ${MAX_BATCH_SIZE} messages`, batchSize);
 
-/** Any other start_batch is ignored. */
+/** A start_batch is ignored unless it announces two or more commitment_signed messages. */
 export const startsBatch = ({ batchSize, messageType }: MessageOf<'start_batch'>): boolean =>
   batchSize > 1 && messageType === MESSAGE_TYPE_NUMBERS.commitment_signed;
 
-/** Tells whether more signatures follow the one that comes next. */
+/** Returns whether the batch is still incomplete after the next commitment_signed. */
 export const isBatchIncomplete = ({ commitmentBatch: batch }: ChannelData): boolean =>
   batch !== undefined && batch.received.length + 1 < batch.size;
 
@@ -45,9 +47,9 @@ export function collectCommitment(
 }
 
 /**
- * Returns the peer's signatures for our next commitment on one funding. `last` is the message that completes them. A
- * batch may also have some for fundings that a lock has ended, which are ignored (BOLT 2, "Committing Updates So Far:
- * commitment_signed").
+ * Returns the peer's signatures for our next commitment on one funding output. `last` is the final message of the
+ * batch. Signatures for funding outputs that splice_locked has made obsolete are ignored (BOLT 2, "Committing Updates
+ * So Far: commitment_signed").
  */
 export function signaturesFor(
   { commitmentBatch: batch, splices }: ChannelData,
@@ -61,7 +63,10 @@ export function signaturesFor(
   return message && { signature: message.signature, htlcSignatures: message.htlcSignatures };
 }
 
-/** Returns the change of a row that takes the signatures of each funding. A guard has checked that all are there. */
+/**
+ * Returns the data update that stores the peer's signatures for each funding output. A guard has checked that none is
+ * missing.
+ */
 export const withSignatures = (data: ChannelData, last: CommitmentSigned): Partial<ChannelData> => ({
   localSignatures: signaturesFor(data, last, data.funding),
   ...(data.commitmentBatch && { commitmentBatch: undefined }),

@@ -46,8 +46,9 @@ export const remoteCommitment = channelSetup.createStateConfig({
 });
 
 /**
- * While a splice is signed or aborted, a commitment_signed belongs to the region `funding`. But a peer that has named an
- * unknown splice may have left it by our lock, and may sign updates before it has our tx_abort.
+ * While a splice is being signed or aborted, the `funding` region handles commitment_signed. The exception is our
+ * tx_abort for an unknown splice in the peer's channel_reestablish. The peer may already have dropped that splice
+ * because we locked another, so it may sign ordinary updates before our tx_abort arrives.
  */
 const takesSignatures = and([
   'takesUpdates',
@@ -86,7 +87,8 @@ export const localCommitment = channelSetup.createStateConfig({
     },
     collecting: {
       description:
-        'The peer sends one commitment_signed for each funding. This node revokes nothing until it has them all. ' +
+        'The peer sends one commitment_signed for each funding output. This node revokes nothing until it has ' +
+        'them all. ' +
         '(BOLT 2, "Batching channel messages")',
       always: { guard: not(and([online, 'takesUpdates'])), target: 'current', actions: 'dropBatch' },
       on: {

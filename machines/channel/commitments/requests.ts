@@ -12,8 +12,8 @@ import { ChannelViolation } from '../violation.ts';
 import { commitmentSpec, type Version } from './balances.ts';
 
 /**
- * A request holds all that building one commitment transaction needs, as plain data. The machine verifies the peer's
- * signatures with it, and the signer signs it.
+ * The plain data needed to build one commitment transaction. The state machine uses it to verify the peer's signatures,
+ * and the signer uses it to create ours.
  */
 export interface CommitmentRequest {
   readonly parameters: CommitmentParameters;
@@ -57,7 +57,7 @@ export function localCommitment(
   return request(channel, htlcs, 'local', number, localPoint(number), version);
 }
 
-/** Derives the keys of the next commitment of each side, so that signing and verifying it need not wait for that. */
+/** Precomputes the keys of both sides' next commitments, so that signing and verifying them later is faster. */
 export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint): void {
   const { local, remote } = channel;
   if (remote === undefined) return;
@@ -67,12 +67,13 @@ export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint
   if (channel.remoteNextPoint !== undefined) keysAt(channel, channel.remoteNextPoint, remote, local);
 }
 
-/** The keys of a commitment are kept for as long as its point is. */
+/** Caches the derived keys of a commitment until its per-commitment point is garbage collected. */
 const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basepoints; keys: CommitmentKeys }>();
 
 function keysAt(channel: ChannelData, point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
-  // The fundings of a channel have parameters of their own, and share the basepoints in them.
+  // Compare the basepoints rather than the parameter objects, since each pending splice has its own copy of those
+  // objects.
   if (
     known?.owner.htlcBasepoint === owner.htlcBasepoint &&
     known.counterparty.htlcBasepoint === counterparty.htlcBasepoint

@@ -23,29 +23,34 @@ function commitmentViolation(
 ): Verdict {
   const attempt = attemptsOf(data).at(-1);
   const isFirst = attempt !== undefined && attempt.localSignatures === undefined;
-  // After an update, this node would have no commitment on the other transactions that may open the channel.
+  // An update before channel_ready would leave us without a valid commitment on the other RBF attempts of the funding
+  // transaction.
   if (isOpeningTogether(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  // A splice that both have locked stays incomplete only while our tx_abort awaits its answer. A signature for it alone
-  // would leave the other fundings in the row without valid ones. The end of the connection completes the splice.
+  // Both sides have locked a splice, but it cannot complete until the peer answers our tx_abort. Accepting a signature
+  // for that splice alone would leave the other stored funding outputs without valid signatures. The warning
+  // disconnects the peer, which completes the splice.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   if (isFirst) {
-    // The first signature on an attempt is for our present commitment (BOLT 2, "The commitment_signed Message").
+    // The first commitment_signed for a splice or dual-funding attempt uses our current commitment number (BOLT 2, "The
+    // commitment_signed Message").
     const request = localCommitment(onAttempt(data, attempt), htlcs, environment.localPoint, 'latest');
     return signatureViolation(request, message.signature, message.htlcSignatures, 'warning');
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
     return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
-  // The row and the journal take a message of a batch unchecked, and one for an ended funding is never checked.
+  // Limit the size of batched messages. They are stored before their signatures are verified, and a message for an
+  // obsolete funding output is never verified.
   const { length } = message.htlcSignatures;
   if (data.commitmentBatch !== undefined && length > htlcs.size)
     return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
-    // The peer rightly signs for the locked splice only. It repeats its signature on a later connection.
+    // The peer is right to sign only for the locked splice, so we merely warn. It retransmits its signature after
+    // reconnecting.
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',
@@ -115,20 +120,20 @@ function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'
   );
 }
 
-/** Tells whether an update waits for our next commitment_signed. */
+/** Returns whether an update waits for our next commitment_signed. */
 const hasUpdatesToSign = ({ data, htlcs }: ChannelContext): boolean =>
   htlcs.hasUnsigned || data.feeUpdates.some(({ state }) => isUnsigned(state));
 
-/** Tells whether an update waits for the peer's next commitment_signed. */
+/** Returns whether an update waits for the peer's next commitment_signed. */
 const hasUpdatesToReceive = ({ data, htlcs }: ChannelContext): boolean =>
   htlcs.hasUncommitted || data.feeUpdates.some(({ state }) => isUncommitted(state));
 
-/** Tells whether no HTLC and no feerate update is left, so that neither commitment can change any more. */
+/** Returns whether no HTLC and no feerate update is left, so that neither commitment can change any more. */
 const isDrained = ({ data, htlcs }: ChannelContext): boolean => htlcs.size === 0 && data.feeUpdates.length === 0;
 
 /**
- * Tells whether nothing is left to settle but a feerate that the peer proposed. Both sides have committed to it, and
- * only the peer's revocation is missing.
+ * Returns whether the only pending update is the peer's update_fee. Both sides have committed to it, and only the
+ * peer's revocation is missing.
  */
 const lacksOnlyFeerate = (context: ChannelContext): boolean =>
   !context.data.isOpener &&

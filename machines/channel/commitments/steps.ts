@@ -20,8 +20,8 @@ function signCommitment({ data, htlcs }: ChannelContext): Step {
 }
 
 /**
- * Takes the peer's signatures for our next commitment, which a guard has checked, and revokes the one before it (BOLT
- * 2, "Committing Updates So Far: commitment_signed").
+ * Stores the peer's signatures for our next commitment, which a guard has verified, and revokes our previous commitment
+ * (BOLT 2, "Committing Updates So Far: commitment_signed").
  */
 function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'commitment_signed'>): Step {
   htlcs.dance('commitReceived');
@@ -38,7 +38,7 @@ function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'
 }
 
 /**
- * Takes the revocation of the peer's old commitment, which a guard has checked (BOLT 2, "Completing the Transition to
+ * Applies the revocation of the peer's old commitment, which a guard has checked (BOLT 2, "Completing the Transition to
  * the Updated State: revoke_and_ack").
  */
 function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'revoke_and_ack'>): Step {
@@ -61,8 +61,8 @@ function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'
 }
 
 /**
- * Takes the pending feerate updates through one step of the dance. One that is irrevocably committed
- * becomes the channel's feerate.
+ * Advances the pending fee updates by one commitment_signed or revoke_and_ack. An update that becomes irrevocably
+ * committed sets the channel's feerate.
  */
 function danceFees(data: ChannelData, step: DanceStep): ChannelData {
   if (data.feeUpdates.length === 0) return data;
@@ -73,9 +73,7 @@ function danceFees(data: ChannelData, step: DanceStep): ChannelData {
   return { ...data, feeratePerKw: moved[done]?.feeratePerKw ?? data.feeratePerKw, feeUpdates: moved.slice(done + 1) };
 }
 
-/**
- * Adds the amounts of HTLCs to the balances now that their removal is irrevocable, and sends the notices about them.
- */
+/** Applies irrevocably removed HTLCs to the balances, and emits the notices that report their outcome. */
 function settle(data: ChannelData, ended: readonly HtlcRow[]): { data: ChannelData; effects: ChannelEffect[] } {
   let { toLocalMsat, toRemoteMsat } = data;
   const effects: ChannelEffect[] = [];

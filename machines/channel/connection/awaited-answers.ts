@@ -6,8 +6,8 @@ import { lifecycleOf, takesUpdates } from '../lifecycle.ts';
 import { closesOf } from '../simple-close/closes.ts';
 
 /**
- * Returns the messages that a channel waits for on its connection. The number tells one from the next message of the
- * same kind.
+ * Returns the messages that the channel is waiting for from the peer. Each maps to a counter that distinguishes
+ * successive messages of the same type.
  */
 export function awaitedAnswers(
   { connection, lifecycle, remoteCommitment, localCommitment, funding }: ChannelStateValue,

@@ -3,7 +3,7 @@ import { refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * After these events the peer gets only the error, and its updates are ignored. An answer to them could revoke our own
+ * After these events we send the peer only the error, and ignore its updates. Responding to an update could revoke our
  * commitment, which may already be on chain (BOLT 5).
  */
 const refusals = {
@@ -13,9 +13,9 @@ const refusals = {
 } as const;
 
 /**
- * This node hangs up on a peer that owes a message for too long, since a peer repeats on the next connection what it
- * failed to send (BOLT 2, "Message Retransmission"). So its HTLCs are settled long before a deadline at which the
- * channel would have to be closed for them.
+ * We disconnect a peer whose response is overdue, since reconnecting makes it retransmit the missing message
+ * (BOLT 2, "Message Retransmission"). Pending HTLCs are then resolved long before their deadline would force close the
+ * channel.
  */
 const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['hangUp', 'dropConnection'] } } as const;
 
@@ -46,8 +46,7 @@ export const connection = channelSetup.createStateConfig({
       },
     },
     offline: {
-      description:
-        'The peer is not connected. Updates that nobody signed are undone. (BOLT 2, "Message Retransmission")',
+      description: 'The peer is not connected. Unsigned updates are rolled back. (BOLT 2, "Message Retransmission")',
       on: {
         connected: [
           { guard: 'isSettledTogether', target: 'silent', actions: 'noteFeatures' },
@@ -63,12 +62,12 @@ export const connection = channelSetup.createStateConfig({
     },
     silent: {
       description:
-        'A block holds the cooperative close, so this node is silent about the channel. It answers only a ' +
-        'channel_reestablish, which a peer whose chain is behind may send. ' +
+        'The cooperative close is confirmed, so this node sends nothing for the channel. It only answers ' +
+        'channel_reestablish, which a peer may send if it has not seen the confirmation yet. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
-        // Core Lightning answers a channel_reestablish for such a channel with an error, and hangs up on any other
-        // message.
+        // Once the close is confirmed, Core Lightning answers channel_reestablish with an error, and disconnects on any
+        // other message.
         message: [
           { guard: 'isAskedWhereItStands', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] },
           {},
@@ -94,8 +93,7 @@ export const connection = channelSetup.createStateConfig({
           { guard: 'revokedLast', actions: ['resumeSplice', 'resumeCommitmentFirst', 'tellReestablished'] },
           { actions: ['resumeSplice', 'resumeRevocationFirst', 'tellReestablished'] },
         ],
-        // The state changes only now: messages that wait for the connection must not overtake those that are sent
-        // again.
+        // Enter `online` only after the retransmissions, so that new messages cannot overtake them.
         reestablished: 'online',
         ...overdue,
         disconnected: { target: 'offline', actions: 'rollBackUnsigned' },
@@ -106,25 +104,25 @@ export const connection = channelSetup.createStateConfig({
     },
     refusing: {
       description:
-        'The channel failed or ended on chain. The peer gets only the error: on each connection until a block holds ' +
-        'the end, later only when it asks. ' +
+        'The channel failed or was force closed. This node only repeats its error: on each connection until the ' +
+        'close is confirmed, and afterwards only in response to channel_reestablish. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          // A block holds the end, so there is nothing left to fail. Some nodes hang up on any error, so only a peer
-          // that asks gets it.
+          // The close is confirmed, so the peer needs no error. Some nodes disconnect on any error, so we send it only
+          // in response to channel_reestablish.
           { guard: 'isClosing' },
           { guard: and(['isFirstEdition', 'hasChannelId']), actions: ['sendReestablish', 'repeatError'] },
           { guard: and(['hasChannelId', stateIn({ lifecycle: 'fallenBehind' })]), actions: 'askToClose' },
-          // A peer that lost state must learn it from our channel_reestablish. Otherwise it takes the error for a
-          // reason to broadcast its old commitment.
+          // A peer with data loss must detect the loss from our channel_reestablish. Otherwise our error would make it
+          // broadcast its revoked commitment.
           { guard: 'hasChannelId', actions: 'sendReestablish' },
           { actions: 'repeatError' },
         ],
         restored: { actions: 'repeatNotices' },
-        // The error follows the peer's channel_reestablish and is never sent together with ours, since Core Lightning
-        // may read no further than ours. This node does not answer with a channel_reestablish, or two nodes that both
-        // see the end would answer each other without end.
+        // We send the error in response to the peer's channel_reestablish, since Core Lightning may not read an error
+        // that directly follows ours. We do not respond with another channel_reestablish, or two nodes in this state
+        // would loop forever.
         message: [{ guard: 'isAskedWhereItStands', actions: 'repeatError' }, {}],
       },
     },

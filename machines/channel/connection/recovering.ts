@@ -8,9 +8,9 @@ import { isOpeningTogether } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 
 /**
- * These facts about a funded channel never change and are no secret. With the seed they are enough to find the peer's
- * commitment in the chain and to take its `to_remote`, whatever the state of the channel was. With `seeksFunding`, the
- * funding and its amounts are those of one attempt, and another may confirm.
+ * The static backup of a funded channel, which never changes and contains no secrets. Together with the seed, it is
+ * enough to find any commitment of the peer on chain and sweep its `to_remote` output. If `seeksFunding` is set, the
+ * outpoint and amounts are those of one RBF attempt, and a different attempt may confirm.
  */
 export interface StaticChannel extends Pick<
   ChannelData,
@@ -31,11 +31,13 @@ export interface StaticChannel extends Pick<
   readonly remote: SideParameters;
 }
 
-/** Tells whether the channel has a funding outpoint that this node has agreed to. Until then it may be forgotten. */
+/** Returns whether the channel has a funding outpoint that this node has agreed to. Until then it may be forgotten. */
 export const isStatic = (data: ChannelData): boolean =>
   isOpeningTogether(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 
-/** Returns undefined unless the channel `isStatic`. A splice changes nothing here. */
+/**
+ * Returns the channel's static backup, or undefined unless the channel `isStatic`. Splices do not change the backup.
+ */
 export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
   const data = onFirstFunding(channel);
   const { funding, remote } = data;
@@ -46,7 +48,8 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
-    // Only the format matters for a restore, and earlier versions refuse a backup with a field that they do not know.
+    // Only the commitment format matters for a restore, and earlier versions refuse a backup with a field that they do
+    // not know.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
     ...((isOpeningTogether(data) || data.seeksFunding === true) && { seeksFunding: true }),

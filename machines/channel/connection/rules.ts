@@ -15,8 +15,8 @@ import { ChannelViolation, type Verdict } from '../violation.ts';
 type Reestablish = MessageOf<'channel_reestablish'>;
 
 /**
- * Makes our channel_reestablish (BOLT 2, "Message Retransmission"). A node that lost the channel's state expects
- * commitment 0, which makes the peer fail the channel and broadcast its commitment.
+ * Builds our channel_reestablish (BOLT 2, "Message Retransmission"). A channel restored from a backup sends a
+ * `next_commitment_number` of 0, which makes the peer fail the channel and broadcast its commitment.
  */
 export function reestablishMessage(
   data: ChannelData,
@@ -35,17 +35,17 @@ export function reestablishMessage(
   };
 }
 
-/** Tells whether the peer never got our last commitment_signed. */
+/** Returns whether the peer never got our last commitment_signed. */
 export const missesCommitment = (data: ChannelData, message: Reestablish): boolean =>
   isAwaitingRevocation(data) && message.nextCommitmentNumber === data.remoteCommitmentNumber;
 
-/** Tells whether the peer never got our last revoke_and_ack. */
+/** Returns whether the peer never got our last revoke_and_ack. */
 export const missesRevocation = (data: ChannelData, message: Reestablish): boolean =>
   data.localCommitmentNumber > 0 && message.nextRevocationNumber === data.localCommitmentNumber - 1;
 
 /**
- * Tells whether the peer proves that we lost state. It does so with a secret that we have not revealed yet, as far as
- * we remember. Our commitment is then revoked and must not be broadcast (BOLT 2, "Message Retransmission").
+ * Returns whether the peer proves that we have lost data, by sending a per-commitment secret that our stored state has
+ * not yet revealed. Our stored commitment is then revoked and must not be broadcast (BOLT 2, "Message Retransmission").
  */
 export function hasFallenBehind(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): boolean {
   return (
@@ -94,16 +94,16 @@ function opensPoint(secret: Uint8Array, point: Uint8Array): boolean {
 }
 
 /**
- * Tells whether a message may come before the peer's channel_reestablish. Those of BOLT 7 do not depend on it (BOLT 2,
- * "Message Retransmission"). lnd also sends a redundant `channel_ready` first.
+ * Returns whether a message may come before the peer's channel_reestablish. BOLT 7 messages may arrive at any time
+ * (BOLT 2, "Message Retransmission"). lnd also sends a redundant `channel_ready` first.
  */
 const mayPrecedeReestablish = (type: Message['type'], policy: ChannelPolicy): boolean =>
   ['channel_reestablish', 'announcement_signatures', 'error', 'warning'].includes(type) ||
   (type === 'channel_ready' && !isFirstEdition(policy));
 
 /**
- * Tells whether the event is an `error` with exactly this text. A peer that sends it keeps the channel, if that has a
- * commitment.
+ * Returns whether the event is an `error` with exactly this text, on a channel that has a signed commitment. lnd sends
+ * such errors without closing the channel.
  */
 const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent, text: string): boolean =>
   event.type === 'error' &&
@@ -112,7 +112,7 @@ const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent
   !isFirstEdition(environment.policy);
 
 /**
- * Tells whether lnd refuses our `shutdown` because its graph lacks the channel, as in the first second after
+ * Returns whether lnd refuses our `shutdown` because its graph lacks the channel, as in the first second after
  * `channel_ready`. It keeps the channel and waits for another `shutdown` (`sendShutdownEvents` in
  * lnwallet/chancloser/rbf_coop_transitions.go).
  */

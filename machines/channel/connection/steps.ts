@@ -26,8 +26,9 @@ function sendReestablish({ data, environment }: ChannelContext): Step {
 }
 
 /**
- * Asks the peer to close the channel. A node that should expect commitment 0 must fail the channel and broadcast its
- * own commitment (BOLT 2, "Message Retransmission"). lnd closes for nothing else, since an `error` only makes it pause.
+ * Asks the peer to force close, by sending a `next_commitment_number` of 0. The receiver must then fail the channel and
+ * broadcast its commitment (BOLT 2, "Message Retransmission"). This is the only way to make lnd close, since an `error`
+ * merely makes it stop using the channel.
  */
 function askToClose({ data, environment }: ChannelContext): Step {
   const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
@@ -35,10 +36,12 @@ function askToClose({ data, environment }: ChannelContext): Step {
 }
 
 /**
- * Sends again what the peer missed. All of it follows from the channel's state. channel_ready comes first, since the
- * others need it. Our last revocation and our last commitment follow in their first order (BOLT 2, "Message
- * Retransmission"), then the removals that are not signed yet. A peer that began to negotiate a mutual close before it
- * had our last commitment_signed does not want that message any more: see `earlyClosing`.
+ * Retransmits the messages that the peer missed, rebuilding them from the channel's state. channel_ready comes first.
+ * Our last revoke_and_ack and commitment_signed follow in their original order (BOLT 2, "Message Retransmission"), and
+ * then the unsigned HTLC removals.
+ *
+ * `revocationOnly` skips commitment_signed, which a peer rejects once it has begun to negotiate the closing fee (see
+ * `earlyClosing`).
  */
 function resume(
   { data: before, htlcs, environment }: ChannelContext,
@@ -63,7 +66,7 @@ function resume(
 }
 
 /**
- * Tells whether neither side has a second commitment or a splice yet. Until then channel_ready is sent again (BOLT 2,
+ * Returns whether neither side has a second commitment or a splice yet. Until then channel_ready is sent again (BOLT 2,
  * "Message Retransmission").
  */
 const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
@@ -74,9 +77,9 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
   (isOpeningTogether(data) || !namesUnknownSplice(data, message));
 
 /**
- * Repeats notices after a restart, since the actors that forward and get paid may not have heard them. To hear one
- * twice does no harm. An HTLC whose removal a quiescence held back is decided, though: reported again, it might be
- * forwarded or taken as a payment while the channel fails it.
+ * Repeats the HTLC notices after a restart, since the forwarding, payment and invoice actors may have missed them.
+ * Duplicates are harmless, with one exception: an HTLC whose removal was deferred by quiescence is not reported again,
+ * because it could then be forwarded or accepted as a payment while the channel fails it.
  */
 function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
   const received = htlcs

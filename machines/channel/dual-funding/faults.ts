@@ -1,4 +1,7 @@
-/** A fault is a sentence for `tx_abort`. These hold for a dual funding in place of the rules on a splice's balances. */
+/**
+ * Checks for dual funding, which replace the balance checks of a splice. A failed check returns a `Fault`: the reason
+ * to send in `tx_abort`.
+ */
 import { Transaction } from 'bitcoinjs-lib';
 import { openerCost } from '../../commitment/fees.ts';
 import { isSameOutpoint, type Construction } from '../../interactive/construction.ts';
@@ -11,12 +14,13 @@ import { attemptsOf } from '../splice/attempts.ts';
 import { reserveFor } from '../splice/fundings.ts';
 import type { Amounts } from '../splice/rules.ts';
 
-/** Returns what speaks against these contributions to the funding. */
+/** Returns why these contributions to the funding transaction are unacceptable, or undefined. */
 export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSatoshis }: ChannelPolicy): Fault {
   const [first] = attemptsOf(data);
   const openerSat = data.isOpener ? amounts.local : amounts.remote;
   if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
-  // This node has decided on its own amount by the opener's. A replacement may still take its fee from that.
+  // We based our contribution on the opener's, so an RBF attempt may lower the opener's by at most 10%, to pay its
+  // higher fee.
   if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
@@ -28,9 +32,13 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
   return `expected the opener to bring more than ${leastSat} sat for its reserve and the commitment, got ${openerSat}`;
 }
 
-/** At most one of the attempts may confirm (BOLT 2, "The tx_complete Message", in "Funding Composition"). */
+/**
+ * Checks that a new RBF attempt double-spends all earlier ones, so that at most one can confirm (BOLT 2, "The
+ * tx_complete Message", in "Funding Composition").
+ */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
-  // Only later blocks are searched for the coins of a new attempt, so this node would never learn that it is void.
+  // We search only future blocks for double spends of a new attempt, so we would never notice that one of its inputs is
+  // already spent.
   if (attemptsOf(data).some(({ rival }) => rival !== undefined))
     return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>

@@ -1,9 +1,9 @@
 /**
- * A backup or an old database may lack the attempt that has opened a dual-funded channel. All attempts pay to the same
- * script, so the chain shows it. This node has no commitment on that funding, and only the peer can close.
+ * A backup or a stale database may lack the RBF attempt that opened a dual-funded channel. All attempts pay to the same
+ * script, so we can find the funding output on chain. We have no commitment that spends it, so only the peer can close.
  *
- * Anybody may pay to that script, although nobody can spend such an output. So the largest one counts, and a decoy has
- * to burn more than the funding has.
+ * Anybody can pay to that script as a decoy, but can never spend the output. We pick the largest output, so a decoy has
+ * to burn more than the channel's capacity.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -23,13 +23,16 @@ export const FUNDED_UNSEEN: ChannelFailure = {
   by: 'local',
 };
 
-/** Tells whether a transaction that the row does not name may turn out to be the channel's funding. */
+/** Returns whether the real funding transaction could be one that we have not stored. */
 export function mayFindFunding(data: ChannelData): boolean {
   if (data.funding === undefined || (data.fundingSpend ?? data.foundSplices) !== undefined) return false;
   return data.seeksFunding === true || (isOpeningTogether(data) && data.confirmation === undefined);
 }
 
-/** A replacement may take its fee from our contribution, and may lack the peer's. */
+/**
+ * Returns whether an output is large enough to be the funding output. An RBF attempt may pay its fee from our
+ * contribution, and may omit the peer's.
+ */
 export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: ChannelData, amountSat: Sat): boolean {
   if (confirmation !== undefined) return amountSat > fundingSatoshis;
   const ownSat = dualFunding?.localContributionSat ?? 0n;
@@ -37,9 +40,9 @@ export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: Ch
 }
 
 /**
- * Tells whether a transaction that pays to the funding script may have opened the channel. A splice pays to it too. A
- * node that has its state gives that up only for the replacement of an attempt. If it has coins in the funding, the
- * spend of one proves that it has signed the transaction.
+ * Returns whether a transaction that pays to the funding script may be an RBF attempt that we have lost. Splices pay to
+ * that script too, and are excluded. Unless data loss is already known, the transaction must double-spend a stored
+ * attempt. If we contributed inputs, it must spend one of ours, which proves that we signed it.
  */
 export function isLostAttempt(data: ChannelData, transaction: Transaction): boolean {
   if (transaction.ins.some(({ witness }) => peerKeyIn(witness, data.local.fundingPubkey) !== undefined)) return false;
@@ -51,7 +54,7 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
     const isSigned = signedOpenings(data).some(({ funding }) => equals(funding.txid, txid));
     return !isSigned && ownCoins.some((outpoint) => inputSpending({ outpoint }, transaction) !== undefined);
   }
-  // Without coins of ours, the peer can broadcast an attempt that it has never completed.
+  // If we contributed no inputs, the peer can broadcast an attempt without finishing the signature exchange.
   const known = [...attempts.map(({ funding }) => funding), ...(data.abortedSplices ?? [])];
   if (known.some((each) => equals(each.txid, txid))) return false;
   const spent = transaction.ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }));
@@ -61,8 +64,8 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
 }
 
 /**
- * Makes the row that of a channel from a backup, on this funding. A channel that did not know of its loss hangs up, since
- * only a new connection asks for the close.
+ * Switches the channel to the funding output that was found, and treats it as restored from a backup. If the data loss
+ * was unknown until now, we disconnect, since we can ask the peer to close only on a new connection.
  */
 export function takeUpFoundFunding({ data }: ChannelContext, { funding, amountSat }: FundingFound): Step {
   const found = { funding, fundingSatoshis: amountSat };

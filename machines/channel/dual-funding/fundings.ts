@@ -1,6 +1,7 @@
 /**
- * Until a dual-funded channel is ready, any of its signed attempts may confirm. The row describes one of them: the one
- * that a block holds, or else the last that this node has signed. So all else works as it does with one funding.
+ * Until a dual-funded channel is ready, any of its signed RBF attempts may confirm. The main fields of `ChannelData`
+ * describe the confirmed attempt, or else the last one that we signed. Other code can therefore assume a single funding
+ * transaction.
  */
 import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
@@ -11,18 +12,19 @@ import { attemptsOf, hasSigned, isOpeningTogether } from '../splice/attempts.ts'
 import { capacityAfter, feeOf, onSplice, reserveFor } from '../splice/fundings.ts';
 import type { Splice } from '../splice/splice-data.ts';
 
-/** Returns the channel as it would be on a splice, or on one of the transactions that may open it. */
+/** Returns the channel as it would be if this splice or dual-funding attempt were its funding transaction. */
 export const onAttempt = (data: ChannelData, attempt: Splice): NegotiatedChannel =>
   isOpeningTogether(data) ? { ...negotiated(data), ...fundedBy(data, attempt) } : onSplice(data, attempt);
 
-/** Returns the change of a row that describes this attempt to open the channel. */
+/** Returns the data update that makes this dual-funding attempt the channel's funding transaction. */
 export function fundedBy(data: ChannelData, attempt: Splice) {
   const channel = negotiated(data);
   const { local, remote } = channel;
   const { funding, contribution, remoteContributionSat, localSignatures } = attempt;
   const fundingSatoshis = capacityAfter(data, attempt);
-  // The reserve is 1% of the capacity or "the dust limit" (BOLT 2, "The open_channel2 Message"), which does not say
-  // whose. So this node demands the lower one, and keeps the higher.
+  // The reserve is at least 1% of the capacity and at least "the dust limit" (BOLT 2, "The open_channel2 Message"). The
+  // specification does not say whose dust limit, so we use the lower limit for the peer's reserve and the higher limit
+  // for ours.
   const demandedSat = maxOf(fundingSatoshis / 100n, minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
   return {
     funding,
@@ -36,11 +38,16 @@ export function fundedBy(data: ChannelData, attempt: Splice) {
   } satisfies Partial<ChannelData>;
 }
 
-/** The peer can spend its coins otherwise, so the opener too waits for as many blocks as its own policy asks. */
+/**
+ * The peer can double-spend its inputs, so even as the opener we wait for the confirmations that our policy requires.
+ */
 export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy: ChannelPolicy): number =>
   Math.max(minimumDepth, minimumDepthFor(capacitySat, policy));
 
-/** Returns the transactions that may open the channel. Without our signatures, none that has coins of ours can. */
+/**
+ * Returns the dual-funding attempts that we have signed. An attempt that spends our inputs cannot confirm without our
+ * signatures.
+ */
 export const signedOpenings = (data: ChannelData): Splice[] =>
   isOpeningTogether(data) ? attemptsOf(data).filter(hasSigned) : [];
 
@@ -48,17 +55,17 @@ export const signedOpenings = (data: ChannelData): Splice[] =>
 export const fundingScriptOf = ({ local, remote }: Pick<NegotiatedChannel, 'local' | 'remote'>): Uint8Array =>
   fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey;
 
-/** Returns the channel on each transaction that may open it, signed or not. */
+/** Returns one view of the channel for each dual-funding attempt, signed or not. */
 export const onEachOpening = (data: ChannelData): NegotiatedChannel[] =>
   (data.openingAttempts ?? []).map((attempt) => onAttempt(data, attempt));
 
-/** Returns what each side has put into the transaction that opened the channel. A push does not count. */
+/** Returns each side's contribution to the original funding transaction, ignoring `push_msat`. */
 export function firstContributions(data: ChannelData): { readonly localSat: Sat; readonly remoteSat: Sat } {
   const capacitySat = data.formerFundings?.[0]?.fundingSatoshis ?? data.fundingSatoshis;
   const localSat = data.dualFunding?.localContributionSat ?? (data.isOpener ? capacitySat : 0n);
   return { localSat, remoteSat: capacitySat - localSat };
 }
 
-/** Tells whether this node has put money into the transaction that opens the channel. */
+/** Returns whether this node has put money into the transaction that opens the channel. */
 export const hasOwnFunds = ({ isOpener, dualFunding }: Pick<ChannelData, 'isOpener' | 'dualFunding'>): boolean =>
   isOpener || (dualFunding?.localContributionSat ?? 0n) > 0n;

@@ -1,6 +1,6 @@
 /**
- * The second protocol has the requirements of the first, with few additions (BOLT 2, "The open_channel2 Message"). So
- * its messages are read as those of the first, which push nothing and ask for the fixed reserve.
+ * Channel establishment v2 has nearly the same requirements as v1 (BOLT 2, "The open_channel2 Message"). To reuse the
+ * v1 checks, these functions convert v2 messages into v1 messages with no `push_msat` and with the fixed v2 reserve.
  */
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';

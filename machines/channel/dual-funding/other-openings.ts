@@ -1,7 +1,7 @@
 /**
- * A reorg of `minimum_depth` blocks can confirm another attempt than the one on which a dual-funded channel has settled.
- * Both sides have signed only the first commitment on that attempt, so the channel cannot go on. This node force closes
- * with that commitment unless it has revoked it. Otherwise only the peer can close.
+ * A reorg of `minimum_depth` blocks can replace the locked funding transaction of a dual-funded channel with another
+ * RBF attempt. Only the first commitment was signed for that attempt, so the channel cannot continue. We force close
+ * with that commitment if we have not revoked it. Otherwise only the peer can close.
  */
 import { equals } from 'uint8arrays/equals';
 import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -11,11 +11,11 @@ import { isBeforeEdition } from '../policy.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 import { firstContributions, onAttempt, signedOpenings } from './fundings.ts';
 
-/** This node has signed this attempt to open the channel, and the row describes another one. */
+/** An RBF attempt that we signed, other than the channel's current funding transaction. */
 export interface OtherOpening extends DualFunding {
   readonly funding: Funding;
   readonly remoteContributionSat: Sat;
-  /** The peer has signed our commitment of this number on the attempt. */
+  /** The number of our commitment that the peer signed for this attempt. */
   readonly localCommitmentNumber: number;
   readonly localSignatures: CommitmentSignatures | undefined;
 }
@@ -38,7 +38,10 @@ function asOtherOpening(data: ChannelData): OtherOpening {
   };
 }
 
-/** Ends the opening on the attempt that the row describes, and keeps what a close of the others would need. */
+/**
+ * Locks in the current funding transaction. Of the other RBF attempts, keeps only the data needed to force close after
+ * a reorg.
+ */
 export function settleOnFunding({ data, environment }: ChannelContext): Step {
   if (data.openingAttempts === undefined) return {};
   const others = signedOpenings(data).filter(({ funding }) => !equals(funding.txid, fundingOf(negotiated(data)).txid));
@@ -49,7 +52,10 @@ export function settleOnFunding({ data, environment }: ChannelContext): Step {
   return { data: { openingAttempts: undefined, abortedSplices: undefined, ...kept } };
 }
 
-/** Returns the other attempts while one of them can confirm, which is while the channel's own funding is unconfirmed. */
+/**
+ * Returns the other RBF attempts that could still confirm. There are none while the current funding transaction is
+ * confirmed.
+ */
 export const possibleOpenings = ({ confirmation, otherOpenings = [] }: ChannelData): readonly OtherOpening[] =>
   confirmation === undefined ? otherOpenings : [];
 
@@ -57,8 +63,9 @@ export const otherOpeningNamed = (data: ChannelData, txid: Txid): OtherOpening |
   possibleOpenings(data).find(({ funding }) => equals(funding.txid, txid));
 
 /**
- * Lets the row describe the attempt that has confirmed. The present funding takes its place in the list, since another
- * reorg may bring it back. The balances keep the payments, as they do when a reorg undoes a splice.
+ * Switches the channel to the RBF attempt that has confirmed. The previous funding transaction moves to
+ * `otherOpenings`, since another reorg may bring it back. The balances change only by the difference in contributions,
+ * so they still reflect past payments.
  */
 export function takeUpOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
   const other = otherOpeningNamed(data, txid);
@@ -75,7 +82,7 @@ export function takeUpOtherOpening({ data }: ChannelContext, { txid }: { readonl
       dualFunding: { localContributionSat, localFeeSat },
       toLocalMsat: first.toLocalMsat + toMsat(localContributionSat - left.localContributionSat),
       toRemoteMsat: first.toRemoteMsat + toMsat(remoteContributionSat - left.remoteContributionSat),
-      // All attempts share the secrets, so a commitment that is revoked on one is revoked on all.
+      // All attempts use the same per-commitment secrets, so revoking a commitment number revokes it for every attempt.
       localSignatures: other.localCommitmentNumber === data.localCommitmentNumber ? other.localSignatures : undefined,
       splices: undefined,
       otherOpenings: possibleOpenings(data).map((each) => (each === other ? left : each)),

@@ -1,4 +1,4 @@
-/** These are the rules of BOLT 2, "Channel Establishment v2", beyond those of the first protocol and of a splice. */
+/** The rules of BOLT 2, "Channel Establishment v2", that the v1 rules and the splice rules do not already cover. */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -25,8 +25,9 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * After the second channel_ready the channel cannot go on with another attempt, although one may confirm after
- * a reorg. The peer repeats the message on each connection (BOLT 2, "Message Retransmission").
+ * Rejects the peer's channel_ready if a reorg has undone the confirmations since we sent ours. Accepting it would lock
+ * in this funding transaction while another RBF attempt can still confirm. The peer retransmits the message on each
+ * connection (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
   isOpeningTogether(data) && data.localReady && !isFundingDeep(data)

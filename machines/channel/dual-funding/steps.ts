@@ -16,9 +16,9 @@ import { asAcceptChannel, asOpenChannel } from './messages.ts';
 import { FUNDING_REPLACED, settleOnFunding, takeUpOtherOpening } from './other-openings.ts';
 
 /**
- * accept_channel2 names this depth, and this node still sends channel_ready only at the depth of its policy. Core
- * Lightning fails a channel whose accepter names more than it waits for itself (`handle_funding_depth` in
- * openingd/dualopend.c).
+ * The `minimum_depth` in our accept_channel2. We still wait for our policy's depth before we send channel_ready. We
+ * advertise less because Core Lightning fails the channel if the accepter's depth exceeds its own
+ * (`handle_funding_depth` in openingd/dualopend.c).
  */
 const NAMED_DEPTH = 1;
 
@@ -51,7 +51,7 @@ function sendOpenChannel2(context: ChannelContext): Step {
   return { effects: [send(message)] };
 }
 
-/** Notes the opener's terms. The answer waits until the node has decided what it contributes. */
+/** Stores the opener's parameters. accept_channel2 is sent later, once the node has chosen its contribution. */
 function noteOpenChannel2({ data }: ChannelContext, message: MessageOf<'open_channel2'>): Step {
   const opening = asOpenChannel(message, data.local);
   const next = {
@@ -66,7 +66,7 @@ function noteOpenChannel2({ data }: ChannelContext, message: MessageOf<'open_cha
   return { data: { ...next, spliceConstruction: agreedOn(next, own, peer) } };
 }
 
-/** Notes the accepter's terms. The construction waits until the wallet has chosen our coins. */
+/** Stores the accepter's parameters. Transaction construction starts later, once the wallet has selected our UTXOs. */
 function noteAcceptChannel2({ data }: ChannelContext, message: MessageOf<'accept_channel2'>): Step {
   const next = withChannelId({
     ...data,
@@ -85,8 +85,8 @@ const withChannelId = (data: ChannelData): ChannelData => ({
 });
 
 /**
- * Takes our part of the funding, answers the peer with its amount, and begins to build the transaction (BOLT 2, "The
- * accept_channel2 Message" and "The tx_ack_rbf Message").
+ * Stores our contribution, sends its amount to the peer if the peer is the initiator, and starts transaction
+ * construction (BOLT 2, "The accept_channel2 Message" and "The tx_ack_rbf Message").
  */
 function contribute(
   context: ChannelContext,
@@ -106,7 +106,7 @@ function contribute(
   return { data: { ...next, ...begun }, effects: terms.isInitiator ? effects : [answer, ...effects] };
 }
 
-/** Lets the row describe the attempt that a block holds. */
+/** Makes the confirmed RBF attempt the channel's funding transaction. */
 function takeUpAttempt({ data, environment }: ChannelContext, { txid }: EventOf<'attemptConfirmed'>): Step {
   const attempt = attemptWithTxid(data, txid);
   if (attempt?.localSignatures === undefined) return {};
@@ -114,7 +114,7 @@ function takeUpAttempt({ data, environment }: ChannelContext, { txid }: EventOf<
   return { data: { ...funded, minimumDepth: depthFor(data, funded.fundingSatoshis, environment.policy) } };
 }
 
-/** Ends a channel for which this node has signed no funding transaction. */
+/** Abandons a channel for which this node has signed no funding transaction. */
 function abandonAborted(context: ChannelContext): Step {
   const { code, reason = 'the opening was aborted', by = 'local' } = context.data.failure ?? {};
   return abandon(context, { code: ABORTED, reason: code === 'peer_error' ? `the peer says: “${reason}”` : reason, by });

@@ -7,26 +7,27 @@ import { simple } from '../simple-close/chart.ts';
 /** This node broadcasts its commitment. Later failures change nothing. */
 export const failed = channelSetup.createStateConfig({
   description:
-    'After a failure, or on command, this node broadcasts its latest commitment, if it has one, and raises the fee ' +
-    'until a block holds it. ' +
+    'After a failure, or on command, this node broadcasts its latest commitment, if it has one, and fee-bumps it ' +
+    'until it confirms. ' +
     '(BOLT 5, "Failing a Channel")',
   on: {
     fail: {},
     fallBehind: {},
-    // The commitment may be revoked, and may have reached no miner yet. So it is neither repeated nor paid for.
+    // Our commitment may be revoked, and may not have reached a miner yet. So we stop rebroadcasting and fee-bumping
+    // it.
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     fundingChanged: { actions: 'broadcastCommitment' },
-    // The channel is not forgotten at once. An opener that lost its state sends the same error, and if the funding
-    // confirms, only our commitment brings its money back.
+    // A failed, unconfirmed channel is forgotten only when its slot is needed. The opener may have sent its error
+    // because of data loss, and if the funding transaction then confirms, only our commitment can return its funds.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
   },
 });
 
-/** Our commitment must not be broadcast: this node lost state, and the peer may punish an old one. */
+/** After data loss we must not broadcast our commitment, since it may be revoked and the peer could claim a penalty. */
 export const fallenBehind = channelSetup.createStateConfig({
   description:
-    'This node lost state, so it must not broadcast its old commitment. The peer has to broadcast its own. ' +
+    'After data loss, this node must not broadcast its outdated commitment. The peer has to force close. ' +
     '(BOLT 2, "Message Retransmission")',
   on: { fail: {}, fallBehind: {} },
 });
@@ -43,14 +44,14 @@ const resolution = {
 /** The funding output is spent, or both sides have signed the mutual close that will spend it. */
 export const closing = channelSetup.createStateConfig({
   description:
-    'The transaction that ends the channel is known. Each of its outputs is followed until no reorg can change its ' +
-    'fate. ' +
+    'The transaction that closes the channel is known. Each of its outputs is watched until it is irrevocably ' +
+    'resolved. ' +
     '(BOLT 5, "General Nomenclature")',
   initial: 'mutual',
   on: {
     ...resolution,
-    // The fee of a mutual close may be too low for any block. Then our commitment may take its place, since its fee can
-    // be raised.
+    // The fee of a mutual close may be too low to confirm. A force close is then still allowed, since our commitment
+    // can be fee-bumped.
     fail: [
       {
         guard: and(['isMutual', 'replacesMutualClose']),
@@ -59,7 +60,7 @@ export const closing = channelSetup.createStateConfig({
       },
       {},
     ],
-    // The commitment that a reorg removed spends the other funding, so it may never come back.
+    // The commitment that a reorg removed spends a different funding output, so it may never confirm again.
     fundingChanged: {
       guard: 'hasLatestCommitment',
       target: 'failed',
@@ -91,7 +92,8 @@ export const closing = channelSetup.createStateConfig({
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
-          // This node forgets the transaction with its block, so it needs the peer's signature or a forced close.
+          // A reorg removed a closing transaction for which we never received closing_sig. We do not keep that
+          // transaction, so we need a new signature from the peer, or a force close.
           {
             guard: 'undoesUnsignedClose',
             target: '#channel.lifecycle.signingClose',
@@ -104,14 +106,14 @@ export const closing = channelSetup.createStateConfig({
     simple,
     local: {
       description:
-        'A block holds the commitment of this node. This node gets its balance after a delay, and settles HTLCs with ' +
+        "This node's commitment is confirmed. This node gets its balance after a delay, and settles HTLCs with " +
         'HTLC transactions. ' +
         '(BOLT 5, "Unilateral Close Handling: Local Commitment Transaction")',
     },
     remote: {
       description:
-        'A block holds a commitment that the peer had not revoked. This node gets its balance after one block, or ' +
-        'at once from a zero-fee commitment, and claims HTLCs directly. ' +
+        'An unrevoked commitment of the peer is confirmed. This node gets its balance after one block, or at once ' +
+        'from a zero-fee commitment, and claims HTLCs directly. ' +
         '(BOLT 5, "Unilateral Close Handling: Remote Commitment Transaction")',
       initial: 'current',
       states: {
@@ -126,20 +128,20 @@ export const closing = channelSetup.createStateConfig({
     },
     revoked: {
       description:
-        'The peer broadcast a commitment that it had revoked. This node may take every output with the revocation ' +
-        'key. ' +
+        'The peer broadcast a commitment that it had revoked. This node can claim every output with the ' +
+        'revocation key. ' +
         '(BOLT 5, "Revoked Transaction Close Handling")',
     },
     ahead: {
       description:
-        'The peer broadcast a commitment that this node does not know, because it lost state. This node gets its ' +
-        'balance, but no HTLC. ' +
+        'The peer broadcast a commitment that this node does not know because of data loss. This node recovers ' +
+        'its balance, but no HTLCs. ' +
         '(BOLT 2, "Message Retransmission")',
     },
     unknown: {
       description:
-        'This node cannot explain the transaction that spends the funding output, and can claim nothing of it. Money ' +
-        'may be lost. ' +
+        'An unrecognized transaction spent the funding output, and this node cannot claim any of its outputs. ' +
+        'Funds may be lost. ' +
         '(BOLT 5, "General Requirements")',
     },
   },
@@ -154,6 +156,7 @@ export const closed = channelSetup.createStateConfig({
 
 export const abandoned = channelSetup.createStateConfig({
   description:
-    'No block holds a funding of the channel, and this node has given it up. (BOLT 2, "Channel Establishment v1")',
+    'This node has abandoned the channel, which has no confirmed funding transaction. ' +
+    '(BOLT 2, "Channel Establishment v1")',
   on: { fail: {}, fallBehind: {}, fundingSpent: {}, openingAborted: {} },
 });

@@ -9,26 +9,26 @@ import type { ChannelData, ChannelFailure } from '../data.ts';
  * 2 blocks of grace, and our transaction confirms within S = 12 blocks.
  */
 export const GRACE_BLOCKS = 2;
-/** A received HTLC that is not ours yet must have at least 2R + G + S blocks left. */
+/** The fulfillment deadline of a received HTLC: 2R + G + S blocks before it expires. */
 export const FULFILMENT_BLOCKS = 18;
 
 /**
- * An opening may take this long from `open_channel` to the signatures. A silent peer must not keep a user waiting, nor
- * occupy a place among the channels that wait for their funding.
+ * The time allowed from `open_channel` to the first signatures. An unresponsive peer must not keep a user waiting, or
+ * occupy one of the slots for pending channels.
  */
 export const OPENING_TIMEOUT_MS = 300_000;
 /**
- * BOLT 2, "The `channel_ready` Message": after so many blocks the accepter of a channel forgets a funding that never
- * confirmed.
+ * BOLT 2, "The `channel_ready` Message": the accepter forgets a channel whose funding transaction has not confirmed
+ * within this number of blocks.
  */
 export const FUNDING_TIMEOUT_BLOCKS = 2_016;
 
 type Channel = Pick<ChannelContext, 'data' | 'htlcs'>;
 
 /**
- * Returns why the channel must go to the chain at that height, or undefined. Either an HTLC that we offered has expired
- * and the peer has not removed it, or one that we fulfilled is about to expire while the peer still holds it. The
- * second reason does not count for an HTLC without an output, since the chain would not pay it.
+ * Returns why the channel must be force closed at this height, or undefined. Either an HTLC that we offered has
+ * expired, or an HTLC that we fulfilled is about to expire, and the peer has not removed it. Fulfilled dust HTLCs are
+ * ignored, since they cannot be claimed on chain.
  */
 export function deadlineFailure({ data, htlcs }: Channel, height: number): ChannelFailure | undefined {
   const hasOutput = ({ details }: HtlcRow): boolean => toSatFloor(details.amountMsat) >= data.local.dustLimitSatoshis;
@@ -50,7 +50,7 @@ export function deadlineFailure({ data, htlcs }: Channel, height: number): Chann
   return undefined;
 }
 
-/** Returns the first height at which the channel must go to the chain, if its HTLCs stay as they are. */
+/** Returns the first height at which the channel must be force closed, if its HTLCs stay as they are. */
 export function deadlineHeight(channel: Channel): number | undefined {
   const heights = [...channel.htlcs.rows()].map(({ details: { direction, cltvExpiry } }) =>
     direction === 'offered' ? cltvExpiry + GRACE_BLOCKS : cltvExpiry - FULFILMENT_BLOCKS,
@@ -59,17 +59,17 @@ export function deadlineHeight(channel: Channel): number | undefined {
 }
 
 /**
- * Tells whether the peer may have the HTLC in a commitment and has not given the preimage. With the preimage nothing
- * can be lost.
+ * Returns whether an offered HTLC may be in a commitment of the peer and is not fulfilled. Once we know the preimage,
+ * its expiry cannot cost us anything.
  */
 const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
   state !== 'SENT_ADD_HTLC' && removal?.kind !== 'fulfilled';
 
-/** Tells whether we gave the preimage while our commitment still has the HTLC. */
+/** Returns whether we have fulfilled a received HTLC that is still in our commitment. */
 const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
   details.direction === 'received' && removal?.kind === 'fulfilled' && stageOf(state, 'local') === 'in';
 
-/** Tells whether this node has fulfilled the HTLC, but a quiescence holds the preimage back. */
+/** Returns whether we have decided to fulfill the HTLC, but cannot send the preimage during quiescence. */
 export const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
   details.direction === 'received' &&
   heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');

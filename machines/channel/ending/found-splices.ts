@@ -1,7 +1,7 @@
 /**
- * A node that has lost state may find its funding spent by a splice that it does not know. The peer may have changed
- * its funding key, so any P2WSH output may be the new funding. This node never changes its own, and so the witness of a
- * later spend shows which one it was.
+ * After data loss, we may find the funding output spent by an unknown splice. The peer may have changed its funding
+ * key, so any P2WSH output of the splice could be the new funding output. Our funding key never changes, so we
+ * recognize the right output by its witness script when it is spent.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -14,7 +14,7 @@ import type { ChannelData, ChannelFailure, FoundSplice, Funding } from '../data.
 import type { FundingSpent, OutputRuledOut, SpliceFound } from '../events.ts';
 
 const KEY_BYTES = 33;
-/** The two keys begin at these bytes of the script (BOLT 3, "Funding Transaction Output"). */
+/** The byte offsets of the two keys in the funding script (BOLT 3, "Funding Transaction Output"). */
 const KEY_OFFSETS = [2, 3 + KEY_BYTES];
 
 /** Returns the peer's key if the witness spends a funding output with this key of ours. */
@@ -24,7 +24,7 @@ export function peerKeyIn(witness: readonly Uint8Array[], ownKey: Uint8Array): U
   return keys.find((key) => key.length === KEY_BYTES && equals(script, fundingScript(ownKey, key)));
 }
 
-/** Returns the outputs of the last splice that was found, one of which is the channel's funding. */
+/** Returns the outputs of the latest unknown splice that could be the channel's funding output. */
 export function possibleFundings({ foundSplices }: ChannelData): (Funding & Output)[] {
   const last = foundSplices?.at(-1);
   const transaction = last && readTransaction(last.transaction);
@@ -35,7 +35,7 @@ export function possibleFundings({ foundSplices }: ChannelData): (Funding & Outp
   );
 }
 
-/** A spend has shown that this output of a splice was the channel's funding. */
+/** An output of an unknown splice whose spending witness has identified it as the channel's funding output. */
 export interface FoundFunding {
   readonly funding: Funding;
   readonly fundingSatoshis: Sat;
@@ -53,8 +53,8 @@ export function foundFundingIn(data: ChannelData, transaction: Transaction): Fou
 }
 
 /**
- * Returns the channel with the funding that its ending spends. That differs from the row only after splices that the
- * node did not know, and no commitment in the row is one of that funding.
+ * Returns a view of the channel with the funding output that its closing transaction spends. The view differs from
+ * `data` only after unknown splices, and then has no commitment signatures.
  */
 export function onSpentFunding(data: ChannelData): ChannelData {
   const { foundSplices, fundingSpend, remote } = data;
@@ -74,7 +74,10 @@ export const SPLICED_UNSEEN: ChannelFailure = {
   by: 'local',
 };
 
-/** Notes the splice. A channel that did not know of its loss hangs up, since only a new connection asks for the close. */
+/**
+ * Records an unknown splice. If it is the first sign of data loss, we disconnect, since we can ask the peer to close
+ * only on a new connection.
+ */
 export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): Step {
   const { transaction, blockHeight, outputIndexes } = event;
   const earlier = (data.foundSplices ?? []).filter((each) => !equals(each.transaction, transaction));
@@ -87,12 +90,15 @@ export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): S
   };
 }
 
-/** Forgets the last splice that was found. A reorg has removed it, or it was no splice. */
+/** Forgets the latest unknown splice, because a reorg removed it or it turned out not to be a splice. */
 export function forgetFoundSplice({ data: { foundSplices = [] } }: ChannelContext): Step {
   return { data: { foundSplices: foundSplices.length > 1 ? foundSplices.slice(0, -1) : undefined } };
 }
 
-/** A witness has shown the output's script, so no reorg can make it the funding again. */
+/**
+ * Removes a candidate for the funding output. Its witness revealed a different script, so a reorg cannot change this
+ * result.
+ */
 export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: OutputRuledOut): Step {
   const foundSplices = data.foundSplices?.map((each) =>
     hasTxid(each, txid)
@@ -102,13 +108,18 @@ export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: O
   return { data: { foundSplices } };
 }
 
-/** Tells whether no other output can be the funding. The transaction then was no splice, and has ended the channel. */
+/**
+ * Returns whether the event rules out the last candidate for the funding output. The transaction was then a close and
+ * not a splice.
+ */
 export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputIndex }: OutputRuledOut): boolean {
   const last = foundSplices?.at(-1);
   return last !== undefined && hasTxid(last, txid) && last.outputIndexes.every((index) => index === outputIndex);
 }
 
-/** Returns the event by which the channel judges the last splice that was found as its ending. */
+/**
+ * Returns a `fundingSpent` event that makes the channel treat the latest suspected splice as its closing transaction.
+ */
 export function asEnding({ foundSplices }: ChannelData): FundingSpent {
   const last = foundSplices?.at(-1);
   if (last === undefined) throw new RangeError('expected a splice that was found');
@@ -118,7 +129,7 @@ export function asEnding({ foundSplices }: ChannelData): FundingSpent {
 const hasTxid = ({ transaction }: FoundSplice, txid: Uint8Array): boolean =>
   equals(readTransaction(transaction)?.getHash() ?? new Uint8Array(), txid);
 
-/** Returns undefined for bytes that are no transaction, which an audit file may have. */
+/** Returns undefined if the bytes are not a valid transaction, which can happen with an audit file. */
 export function readTransaction(bytes: Uint8Array): Transaction | undefined {
   try {
     return Transaction.fromBuffer(bytes);

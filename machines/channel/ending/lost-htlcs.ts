@@ -1,13 +1,13 @@
 import { maxOf, toSatFloor } from '../../../protocols/units.ts';
 import type { ChannelContext } from '../context.ts';
 
-/** A loss is `confirmed` once a block holds the commitment that causes it. */
+/** A loss is `confirmed` once the commitment that causes it is confirmed. */
 export type HtlcLoss = 'confirmed' | 'unconfirmed';
 
 /**
- * Tells whether the preimage of a received HTLC would no longer bring this node its amount. Once a channel has failed, an
- * HTLC can only be claimed by its output, and the miners get one that is too small for an output (BOLT 5, "HTLC Output
- * Handling"). A revoked commitment pays this node everything.
+ * Returns whether a received HTLC can no longer be claimed, even with its preimage. After a channel has failed, an HTLC
+ * can be claimed only on chain, and a dust HTLC goes to the miners (BOLT 5, "HTLC Output Handling"). Nothing counts as
+ * lost on a revoked commitment, since we claim all of its outputs.
  */
 export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, id: bigint): HtlcLoss | undefined {
   if (data.failure === undefined) return undefined;
@@ -16,8 +16,8 @@ export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, 
     return row?.kind === 'no_output' && data.ending.perCommitmentSecret === undefined ? 'confirmed' : undefined;
   }
   const amountMsat = htlcs.get('received', id)?.details.amountMsat ?? 0n;
-  // A block may take either side's commitment.
+  // Either side's commitment may confirm, so use the higher dust limit.
   const isDust = toSatFloor(amountMsat) < maxOf(data.local.dustLimitSatoshis, data.remote?.dustLimitSatoshis ?? 0n);
-  // A node that has lost state cannot rebuild the commitment with which its peer closes.
+  // After data loss, we cannot rebuild the peer's commitment in order to claim its HTLC outputs.
   return isDust || data.failure.code === 'fallen_behind' ? 'unconfirmed' : undefined;
 }

@@ -17,8 +17,8 @@ import { formatOf } from '../opening/channel-type.ts';
 import { endingOf } from './spending.ts';
 
 /**
- * Begins to watch the outputs of the transaction that ended the channel. If a reorg had removed that transaction, its
- * outputs go on from their old states.
+ * Starts watching the outputs of the transaction that closed the channel. If the same transaction confirms again after
+ * a reorg, its outputs resume from their previous states.
  */
 export function watchOutputs(context: ChannelContext, event: FundingSpent): Step {
   const found = endingOf(context, event);
@@ -29,13 +29,13 @@ export function watchOutputs(context: ChannelContext, event: FundingSpent): Step
   return takeAll(context, outputs, (row) => (isOf(row, ending) ? confirmed : undefined));
 }
 
-/** Tells whether a block, or its removal, changes any watched output. If not, the journal gets no entry. */
+/** Returns whether a block, or its removal, changes any watched output. If not, the journal gets no entry. */
 export const concernsOutputs = (
   context: ChannelContext,
   event: BlockConnected | { type: 'blockDisconnected'; height: number },
 ): boolean => stepOutputs(context, event).data !== undefined;
 
-/** Takes each watched output through a block: first through the transactions that spend it, then to the new height. */
+/** Applies a block to each watched output: first the transactions that spend the output, and then the new height. */
 export function stepOutputs(
   context: ChannelContext,
   event: BlockConnected | { type: 'blockDisconnected'; height: number },
@@ -55,7 +55,7 @@ export function stepOutputs(
   return { data: { outputs: after }, effects: [...effects, ...(last.effects ?? [])] };
 }
 
-/** Lets a received HTLC's output be claimed, since its preimage came after the channel had ended. */
+/** Makes the output of a received HTLC claimable when its preimage arrives after the channel has closed. */
 export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimage: Uint8Array): Step {
   const isIt = ({ kind, htlc }: OutputRow): boolean =>
     kind === 'htlc' && htlc?.direction === 'received' && htlc.id === id;
@@ -65,8 +65,8 @@ export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimag
 }
 
 /**
- * Takes a preimage from a transaction that no block holds yet. A peer can keep its claim out of blocks until the HTLC
- * upstream has expired (BOLT 5, "HTLC Output Handling").
+ * Learns a preimage from an unconfirmed transaction. We cannot wait for a confirmation, since the peer could keep its
+ * claim unconfirmed until the upstream HTLC has expired (BOLT 5, "HTLC Output Handling").
  */
 export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Array): Step {
   const isIt = (row: OutputRow): boolean =>
@@ -76,7 +76,7 @@ export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Arr
   );
 }
 
-/** Tells whether every output is irrevocably resolved (BOLT 5, "General Nomenclature"). */
+/** Returns whether every output is irrevocably resolved (BOLT 5, "General Nomenclature"). */
 export function isIrrevocablyResolved(context: ChannelContext, event: BlockConnected): boolean {
   const { data, environment } = context;
   const depth = data.fundingSpend === undefined ? 0 : event.height - data.fundingSpend.blockHeight + 1;
@@ -86,8 +86,8 @@ export function isIrrevocablyResolved(context: ChannelContext, event: BlockConne
 }
 
 /**
- * Repeats after a restart what the chain decided, since some actors may not have heard it. To hear it twice does no
- * harm.
+ * Repeats the notices about on-chain HTLC outcomes after a restart, since some actors may have missed them. Duplicates
+ * are harmless.
  */
 export function repeatOutcomes(context: ChannelContext): Step {
   const effects = context.data.outputs.flatMap((row): ChannelEffect[] => {
@@ -102,7 +102,7 @@ export function repeatOutcomes(context: ChannelContext): Step {
   return { effects };
 }
 
-/** Tells whether the fate of the output's HTLC is buried. */
+/** Returns whether the on-chain outcome of the output's HTLC has enough confirmations to act on. */
 const isOver = ({ state }: OutputRow): boolean =>
   state === 'claimBuried' || state === 'takeBuried' || state === 'buried';
 
@@ -127,8 +127,8 @@ function takeTransaction(
       { type: 'spent', spend: { txid, blockHeight, by }, paymentPreimage: preimageIn(row, witness) },
       context.environment.policy,
     );
-    // An output of an HTLC transaction that a reorg removed is no longer watched, since another transaction has taken
-    // its place.
+    // If this spend replaces an HTLC transaction that a reorg removed, stop watching the output of the removed
+    // transaction.
     after = after
       .map((other) => (other === row ? step.row : other))
       .filter(({ parent, outpoint }) => !isSame(parent, row.outpoint) || equals(outpoint?.txid ?? txid, txid));
@@ -184,7 +184,7 @@ function takeAll(
   return isSameAsBefore ? {} : { data: { outputs: after }, effects };
 }
 
-/** Turns what an output's chart reports into notices for the actors that pay, get paid and forward. */
+/** Converts an effect of an output's chart into notices for the payment, invoice and forwarding actors. */
 function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: OutputEffect): ChannelEffect[] {
   const found = row.htlc && htlcs.get(row.htlc.direction, row.htlc.id);
   if (found === undefined) return [];
@@ -196,7 +196,7 @@ function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: Outp
   }
   if (effect.type === 'fulfilled') return [];
   const isPaid = row.kind === 'no_output' ? isPaidWithoutOutput(data, found) : effect.to === 'us';
-  // Our decision to fulfill the HTLC is not enough: the chain may have given it back to the peer.
+  // Knowing the preimage does not mean that we were paid: the peer may have timed out the HTLC on chain.
   const end: HtlcRemoval =
     isPaid && row.paymentPreimage !== undefined
       ? { kind: 'fulfilled', paymentPreimage: row.paymentPreimage }
@@ -205,9 +205,9 @@ function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: Outp
 }
 
 /**
- * Tells whether we got the amount of a fulfilled HTLC that has no output. If it was too small for one, the amount is
- * lost. If the commitment no longer had it, the commitment's balance has paid us (BOLT 5, "HTLC Output Handling"). A
- * revoked commitment pays us everything. For one that we cannot rebuild, we assume that it paid.
+ * Returns whether we were paid for a fulfilled HTLC that has no output in the confirmed commitment. If the HTLC was
+ * trimmed as dust, its amount is lost. If it was already removed, our balance includes its amount (BOLT 5, "HTLC Output
+ * Handling"). It also counts as paid if the commitment is revoked, or if we cannot rebuild the commitment.
  */
 function isPaidWithoutOutput({ ending, remoteCommitmentNumber }: ChannelData, { state }: HtlcRow): boolean {
   if (ending?.perCommitmentPoint === undefined || ending.perCommitmentSecret !== undefined) return true;

@@ -1,4 +1,6 @@
-/** Judges what the chain reports: a spend of the funding, a deadline, and the outputs of the channel's end. */
+/**
+ * Guards for chain events: spends of the funding output, HTLC deadlines, and the resolution of outputs after a close.
+ */
 import type { ChannelContext } from '../context.ts';
 import type { ChannelFailure } from '../data.ts';
 import { FUNDING_REPLACED } from '../dual-funding/other-openings.ts';
@@ -23,8 +25,8 @@ export const deadlineIn = (context: ChannelContext, event: ChannelEvent): Channe
 const isUnspent = (event: ChannelEvent): boolean => event.type === 'fundingSpent' && event.depth === 0;
 
 /**
- * Tells whether the peer named somebody else's output as the funding: no block ever held the funding, and neither side
- * signed the transaction that spends it.
+ * Returns whether the funding outpoint that the peer sent belongs to somebody else: we never saw it confirm as our
+ * funding output, and an unrecognized transaction spends it.
  */
 function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean {
   const { isRecovered, shortChannelId } = context.data;
@@ -32,7 +34,7 @@ function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean
   return ['unknown', 'ahead'].includes(kindOfSpend(context, event) ?? '');
 }
 
-/** Tells whether a reorg removes the mutual close from the chain. */
+/** Returns whether a reorg removes the mutual close from the chain. */
 const undoesClose = (context: ChannelContext, event: ChannelEvent): boolean =>
   isUnspent(event) && kindOfSpend(context, event) === 'mutual';
 

@@ -30,27 +30,30 @@ import { foundFundingIn, readTransaction } from './found-splices.ts';
 
 /**
  * These kinds of transactions can spend the funding output (BOLT 5, "General Nomenclature"). `ahead` is a commitment of
- * the peer that this node cannot rebuild, since it lost state.
+ * the peer that we cannot rebuild because of data loss.
  */
 export type SpendKind = 'mutual' | 'local' | 'remoteCurrent' | 'remoteNext' | 'revoked' | 'ahead' | 'unknown';
 
 interface Spend {
   readonly kind: SpendKind;
   readonly transaction: Transaction;
-  /** Only `local`, `remoteCurrent` and `remoteNext` have this. */
+  /** Set only for `local`, `remoteCurrent` and `remoteNext`. */
   readonly built?: BuiltCommitment;
-  /** All commitments have this. */
+  /** Set for every kind of commitment. */
   readonly commitmentNumber?: number;
   readonly perCommitmentPoint?: Uint8Array;
 }
 
 /**
- * The chart's guards ask one after the other about the same event, and each answer needs commitments to be built. So
- * the answer is kept.
+ * Caches the classification of a spend, since several guards ask about the same event and classifying it requires
+ * building commitments.
  */
 const answers = new WeakMap<FundingSpent, { readonly data: ChannelData; readonly kind: SpendKind | undefined }>();
 
-/** Returns undefined if the bytes are no transaction, or one that does not spend the funding output. */
+/**
+ * Classifies a spend of the funding output. Returns undefined if the transaction is invalid or does not spend that
+ * output.
+ */
 export function kindOfSpend(context: ChannelContext, event: FundingSpent): SpendKind | undefined {
   const known = answers.get(event);
   if (known?.data === context.data) return known.kind;
@@ -60,7 +63,8 @@ export function kindOfSpend(context: ChannelContext, event: FundingSpent): Spend
 }
 
 /**
- * Returns the commitment that a block holds, with the outputs to watch. Returns undefined for any other transaction.
+ * Identifies a confirmed commitment, and returns it with the outputs to watch. Returns undefined for any other
+ * transaction.
  */
 export function endingOf(
   context: ChannelContext,
@@ -92,8 +96,8 @@ export function endingOf(
 }
 
 /**
- * Returns the number of a commitment that the peer has revoked, or undefined for another transaction. Its past HTLCs
- * must be looked up.
+ * Returns the commitment number if the transaction is a revoked commitment of the peer. The caller needs the number to
+ * look up the HTLCs of that commitment.
  */
 export function revokedNumberOf(data: ChannelData, transaction: Transaction): number | undefined {
   if (data.remote === undefined) return undefined;
@@ -101,10 +105,10 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
   return number !== undefined && number < data.remoteRevocations ? number : undefined;
 }
 
-/** Returns the txids of the commitments that the peer may broadcast without cheating, on any funding. */
+/** Returns the txids of the peer's unrevoked commitments, on the current funding output and on each pending splice. */
 export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
   const channels = [negotiated(data), ...splicesOf(data).map((splice) => onSplice(data, splice))];
-  // The present balances need not fit a funding on which the peer has not signed them.
+  // Skip funding outputs without the peer's signature, since the current balances may not be valid for them.
   const signed = channels.filter(({ localSignatures }) => localSignatures !== undefined);
   const known = signed.flatMap((channel) => knownCommitments(channel, htlcs, environment));
   return known.flatMap(([kind, number, request]) => {
@@ -129,7 +133,7 @@ function spendOf({ data, htlcs, environment }: ChannelContext, bytes: Uint8Array
     if (equals(txid, built.txid)) return { kind, transaction, built, commitmentNumber, perCommitmentPoint };
   }
   if (commitmentNumber < data.remoteRevocations) return { kind: 'revoked', transaction, commitmentNumber };
-  // This node may have closed the channel itself, and lost that state afterwards.
+  // This may be our own commitment, if we force closed and then lost data.
   const perCommitmentPoint = environment.localPoint(commitmentNumber);
   if (isLostOwn(channel, transaction, perCommitmentPoint))
     return { kind: 'local', transaction, commitmentNumber, perCommitmentPoint };
@@ -138,7 +142,10 @@ function spendOf({ data, htlcs, environment }: ChannelContext, bytes: Uint8Array
 
 type KnownCommitment = readonly [SpendKind, number, () => CommitmentRequest];
 
-/** Returns the commitments that may be on chain although nobody cheated or lost state, with their numbers. */
+/**
+ * Returns both sides' unrevoked commitments with their numbers. Any other commitment on chain means a breach or data
+ * loss.
+ */
 function knownCommitments(
   channel: NegotiatedChannel,
   htlcs: ChannelContext['htlcs'],
@@ -147,7 +154,8 @@ function knownCommitments(
   const { localCommitmentNumber, remoteCommitmentNumber, remoteRevocations } = channel;
   // A channel that was rebuilt from a backup has only its keys.
   if (channel.localSignatures === undefined && (channel.isRecovered || !channel.localReady)) return [];
-  // After a reorg has removed a locked splice, only the peer may still have a commitment on the former funding.
+  // After a reorg has removed a locked splice, only the peer may still have a commitment on the previous funding
+  // output.
   const local: readonly KnownCommitment[] =
     channel.localSignatures === undefined
       ? []
@@ -163,8 +171,9 @@ function knownCommitments(
 }
 
 /**
- * Returns the first version of a commitment that we signed twice. The peer refused its update_fee, and we sent it again
- * with the old feerate. It may broadcast either version until it revokes them (BOLT 2, "Message Retransmission").
+ * Returns the first version of a commitment that we signed twice. That happens when the peer rejects our update_fee,
+ * and we sign again at the old feerate. The peer can broadcast either version until it revokes that commitment number
+ * (BOLT 2, "Message Retransmission").
  */
 function asSignedFirst(
   { replacedCommitments = [] }: ChannelData,
@@ -200,29 +209,29 @@ function spendingOf(data: ChannelData, bytes: Uint8Array): Transaction | undefin
 }
 
 /**
- * Returns the outputs that may be the new funding, if this spend of the funding is a splice that the node does not know.
- * Returns none for a transaction that ends the channel. A mutual close that pays to P2WSH may look like a splice.
+ * Returns the candidates for the new funding output, if this spend could be an unknown splice. Returns none if the
+ * transaction is recognized as a close. A mutual close that pays to P2WSH may look like a splice.
  */
 export function outputsToFollow(data: ChannelData, transaction: Transaction): number[] {
   const { isRecovered, shortChannelId, fundingSpend, localShutdownScript } = data;
-  // A peer may have named anybody's output as a funding that no block has shown.
+  // If we never saw the funding output confirm, the outpoint that the peer sent could belong to anybody.
   if (!isRecovered && (shortChannelId === undefined || isMutualClose(data, transaction))) return [];
   if (fundingSpend !== undefined || readCommitmentNumber(basepointsOf(negotiated(data)), transaction) !== undefined)
     return [];
-  // The inputs of a splice signal that it can be replaced (BOLT 2, "The tx_add_input Message").
+  // All inputs of a splice signal RBF (BOLT 2, "The tx_add_input Message").
   if (transaction.ins.some(({ sequence }) => sequence > REPLACEABLE)) return [];
   return transaction.outs.flatMap(({ script }, index) =>
     isP2wsh(script) && !equals(script, localShutdownScript) ? index : [],
   );
 }
 
-/** Tells whether a transaction is a mutual close. It pays only to scripts that the two sides have named. */
+/** Returns whether a transaction is a mutual close. It pays only to scripts that the two sides have named. */
 export function isMutualClose(
   { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,
 ): boolean {
-  // The agreed scripts are lost with the channel's state. But both sides signed this transaction, and it is no
-  // commitment, so it is the mutual close. What may be a splice comes as `spliceFound` instead.
+  // A restored channel does not know the shutdown scripts. But both sides signed this transaction and it is not a
+  // commitment, so it must be the mutual close. Possible splices do not get here, since they arrive as `spliceFound`.
   if (isRecovered) return true;
   if (remoteShutdownScript === undefined) return false;
   const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];

@@ -12,9 +12,11 @@ import { deadlineIn } from './rules.ts';
 import { kindOfSpend } from './spending.ts';
 
 /**
- * Broadcasts our latest commitment, if the peer ever signed one (BOLT 5, "Failing a Channel"). If a block holds a splice,
- * the region `funding` has to make it the channel's funding first. A dual funding has to confirm first: another attempt
- * may win, and a child would make it dearer to take our coins back.
+ * Broadcasts our latest commitment, if the peer has signed one (BOLT 5, "Failing a Channel"). The broadcast is
+ * postponed in two cases:
+ * - A splice is confirmed, and the `funding` region has not switched to it yet.
+ * - A dual-funding transaction is unconfirmed. Another RBF attempt may still win, and a commitment in the mempool would
+ *   make it more expensive to reclaim our inputs with a double spend.
  */
 function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step {
   if (data.localSignatures === undefined || confirmedSplice(data) !== undefined) return {};
@@ -24,8 +26,8 @@ function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step
 }
 
 /**
- * Notes that the channel ends on chain without an agreement. The peer gets an error, and its further messages are
- * ignored (BOLT 5, "General Nomenclature").
+ * Records a unilateral close. We send the peer an error and ignore its further messages (BOLT 5, "General
+ * Nomenclature").
  */
 function noteUnilateralClose(context: ChannelContext, event: FundingSpent): Step {
   if (context.data.failure !== undefined) return {};

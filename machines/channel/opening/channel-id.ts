@@ -15,8 +15,8 @@ export function channelIdOfFunding(txid: Txid, outputIndex: number): Uint8Array 
 }
 
 /**
- * Returns the id of a dual-funded channel, from the revocation basepoints of its sides. Without the accepter's it is the
- * temporary id (BOLT 2, "channel_id, v2").
+ * Returns the id of a dual-funded channel, derived from both revocation basepoints. If the accepter's basepoint is
+ * omitted, returns the temporary id (BOLT 2, "channel_id, v2").
  */
 export const channelIdOfBasepoints = (one: Uint8Array, other: Uint8Array = new Uint8Array(33)): Uint8Array =>
   sha256(concat([one, other].sort(compare)));

@@ -13,7 +13,10 @@ export const lateReady = {
   channel_ready: [{ guard: 'knowsSecondPoint' }, refuse, { actions: 'receiveReady' }],
 } as const;
 
-/** A channel of an earlier version gets its alias while the peer can hear of it (BOLT 2, "Message Retransmission"). */
+/**
+ * A channel stored without an alias is assigned one only while the peer is connected, so that we can send it in
+ * channel_ready (BOLT 2, "Message Retransmission").
+ */
 export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
 
 /**
@@ -29,13 +32,16 @@ export const wrongFunding = {
 const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } as const;
 const abandonWithError = { target: '#channel.lifecycle.abandoned', actions: ['sendError', 'abandon'] } as const;
 
-/** These messages belong to the region `funding`, and come only in their turn. */
+/** The `funding` region handles the interactive-tx messages, which are allowed only during transaction construction. */
 const constructing = { guard: stateIn({ funding: { negotiating: 'constructing' } }) } as const;
 
-/** The opening ends when a funding transaction may come to exist. Until then nothing of the channel is on disk. */
+/**
+ * This state lasts until the first signatures make it possible to fund the channel. Nothing is written to disk before
+ * then.
+ */
 export const opening = channelSetup.createStateConfig({
   description:
-    'Both sides agree on a new channel. No money is at stake yet, so any fault ends the attempt. ' +
+    'Both sides negotiate a new channel. No funds are at stake yet, so any error aborts the attempt. ' +
     '(BOLT 2, "Channel Establishment v1")',
   initial: 'idle',
   on: {
@@ -78,7 +84,8 @@ export const opening = channelSetup.createStateConfig({
     },
     fundingTogether: {
       description:
-        'Both sides build the funding transaction together. The channel is stored with the first signature. ' +
+        'Both sides build the funding transaction of a dual-funded channel. The channel is stored with the first ' +
+        'signature. ' +
         '(BOLT 2, "Channel Establishment v2")',
       always: { guard: 'hasAttempt', target: '#channel.lifecycle.confirming' },
       on: {
@@ -105,8 +112,9 @@ export const opening = channelSetup.createStateConfig({
         '(BOLT 2, "The funding_signed Message")',
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
-        // The node holds a funding_signed back until those of the whole batch are there, so the channel_ready of a peer
-        // that trusts us may overtake it. Only the first counts, since an opening keeps its journal in memory.
+        // In a batch open, the node delays each funding_signed until all have arrived, so a zero-conf peer's
+        // channel_ready may overtake it. Repeats are ignored, since they would grow the journal, which is still in
+        // memory.
         channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
@@ -119,7 +127,7 @@ export const opening = channelSetup.createStateConfig({
   },
 });
 
-/** Both sides wait until the funding is deep enough for each of them. */
+/** Each side waits until the funding transaction has the confirmations that it requires. */
 export const confirming = channelSetup.createStateConfig({
   description:
     'The funding transaction waits for confirmations. Each side sends channel_ready when it has seen enough. ' +
@@ -134,7 +142,8 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    // Only channel_ready tells the peer to stop replacing a dual funding, and a channel that shuts down never sends it.
+    // A dual-funded channel cannot be closed yet. Only channel_ready stops the peer's RBF attempts, and we would not
+    // send it after shutdown.
     close: { guard: not('isOpeningTogether'), target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
   },
   states: {
@@ -161,7 +170,8 @@ export const confirming = channelSetup.createStateConfig({
         },
         waived: {
           description:
-            'This node trusts the opener, or is the opener, and sent channel_ready without waiting for a block. ' +
+            'This node trusts the opener, or is the opener, and sent channel_ready without waiting for a ' +
+            'confirmation. ' +
             '(BOLT 2, "The channel_ready Message")',
           type: 'final',
         },

@@ -1,4 +1,4 @@
-/** Follows the funding into the chain, until both sides have sent channel_ready. */
+/** Tracks the confirmations of the funding transaction until both sides have sent channel_ready. */
 import { equals } from 'uint8arrays';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
@@ -11,20 +11,20 @@ import { always, step, type EventOf, type Guards } from '../stepping.ts';
 import { isImmature } from './maturity.ts';
 
 /**
- * Tells whether the peer opened the channel, no block ever held its funding, and no balance in it is ours. Without
- * HTLCs it may then be forgotten (BOLT 5, "Failing a Channel").
+ * Returns whether the peer opened the channel, the funding transaction never confirmed, and our balance is zero. Such a
+ * channel may be forgotten if it has no HTLCs (BOLT 5, "Failing a Channel").
  */
 const isWorthless = ({ isOpener, shortChannelId, toLocalMsat }: ChannelData): boolean =>
   !isOpener && shortChannelId === undefined && toLocalMsat === 0n;
 
-/** Tells whether the output at the funding outpoint is the one that both agreed on. */
+/** Returns whether the output at the funding outpoint is the one that both agreed on. */
 function paysFunding({ data }: ChannelContext, event: EventOf<'fundingDepth'>): boolean {
   const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);
   return event.amountSat === data.fundingSatoshis && equals(event.script, scriptPubkey);
 }
 
 /**
- * Returns the short channel id, which is the funding output's place in the chain (BOLT 7, "Definition of
+ * Returns the short channel id, which is the funding output's position in the chain (BOLT 7, "Definition of
  * short_channel_id").
  */
 function placeOf(
@@ -35,7 +35,7 @@ function placeOf(
 }
 
 /**
- * Notes the funding output's place in the chain. The short channel id follows from it (BOLT 7, "Definition of
+ * Stores the confirmations of the funding transaction, and the resulting short channel id (BOLT 7, "Definition of
  * short_channel_id").
  */
 function noteDepth(_context: ChannelContext, event: FundingDepth, shortChannelId: bigint | undefined): Step {
@@ -45,13 +45,17 @@ function noteDepth(_context: ChannelContext, event: FundingDepth, shortChannelId
 }
 
 /**
- * Notes the peer's second point, and its alias for the channel if it gave one (BOLT 2, "The channel_ready Message").
+ * Stores the peer's second per-commitment point, and its alias for the channel if it gave one (BOLT 2, "The
+ * channel_ready Message").
  */
 function receiveReady(_context: ChannelContext, message: MessageOf<'channel_ready'>): Step {
   return { data: { remoteNextPoint: message.secondPerCommitmentPoint, remoteAlias: message.shortChannelIdAlias } };
 }
 
-/** Gives a channel of an earlier version its alias. A channel_ready that was sent already is sent again with it. */
+/**
+ * Assigns an alias to a channel that was stored without one. If we have already sent channel_ready, we send it again
+ * with the alias.
+ */
 function giveAlias({ data }: ChannelContext, { alias }: { readonly alias: bigint }): Step {
   return { data: { localAlias: alias }, effects: data.localReady ? [{ type: 'sendReady' }] : [] };
 }

@@ -1,17 +1,17 @@
 import type { ChannelData, Confirmation } from '../data.ts';
 
-/** Consensus: an output of a coinbase can be spent from the 100th block after its own. */
+/** The consensus rule that a coinbase output needs 100 confirmations before it can be spent. */
 export const COINBASE_MATURITY = 100;
 
 type Place = Pick<Confirmation, 'depth' | 'transactionIndex'>;
 
 /**
- * Tells whether the funding is a coinbase that no commitment can spend yet, so that no HTLC can be enforced (BOLT 2,
- * "The channel_ready Message").
+ * Returns whether the funding transaction is an immature coinbase. No commitment can spend it yet, so HTLCs cannot be
+ * enforced on chain (BOLT 2, "The channel_ready Message").
  */
 export const isImmature = (place: Place | undefined): boolean =>
   place?.transactionIndex === 0 && place.depth < COINBASE_MATURITY;
 
-/** Returns the confirmations that the funding needs, as far as is known. */
+/** Returns the confirmations that the funding transaction needs. The number rises if it turns out to be a coinbase. */
 export const depthNeeded = ({ minimumDepth, confirmation }: ChannelData): number =>
   confirmation?.transactionIndex === 0 ? Math.max(minimumDepth, COINBASE_MATURITY) : minimumDepth;

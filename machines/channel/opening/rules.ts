@@ -24,12 +24,12 @@ type AcceptChannel = MessageOf<'accept_channel'>;
 const MIN_DUST_LIMIT_SATOSHIS = 354n;
 
 /**
- * Checks what the accepter must or may refuse. Every broken rule ends the opening with an `error` (BOLT 2, "The
- * open_channel Message").
+ * Validates the peer's open_channel. Any violation aborts the opening with an `error` (BOLT 2, "The open_channel
+ * Message").
  */
 function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
-  // BOLT 2 wants no reserve below a dust limit, so that each commitment has an output. A provider may ask none of its
-  // client, as LDK, eclair and Core Lightning allow. The opener's own reserve then ensures that output.
+  // BOLT 2 forbids a reserve below the dust limit, so that every commitment has an output. Like LDK, eclair and Core
+  // Lightning, we still let an LSP grant its client a zero reserve. The opener's own reserve then guarantees an output.
   const asksNoReserve = message.channelReserveSatoshis === 0n;
   return firstViolation(
     () =>
@@ -41,7 +41,8 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
         'error',
       ),
     () => channelTypeViolation(data, message.channelType),
-    // A provider may make a just-in-time channel little larger than its first payment.
+    // Our minimum channel size does not apply, since an LSP may make a just-in-time channel barely larger than its
+    // first payment.
     () => fundsViolation(data.isJit ? { ...policy, minFundingSatoshis: 0n } : policy, message, 'the accepter'),
     () =>
       must(
@@ -76,7 +77,7 @@ function openersReserveViolation(
   );
 }
 
-/** Checks what the opener must not send, before it sends it (BOLT 2, "The open_channel Message"). */
+/** Validates our own open_channel before we send it (BOLT 2, "The open_channel Message"). */
 export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pushMsat: Msat): Verdict {
   const { fundingSatoshis, feeratePerKw, local } = data;
   const terms = { fundingSatoshis, pushMsat, feeratePerKw, channelReserveSatoshis: local.channelReserveSatoshis };
@@ -109,7 +110,7 @@ function featureViolation(data: ChannelData): Verdict {
 
 type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
 
-/** Checks the amounts on their own. `whose` names this node to the reader of the refusal. */
+/** Checks the funding and push amounts. `whose` is how the error message refers to this node. */
 function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
   const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
   return firstViolation(
@@ -173,7 +174,7 @@ function reserveViolation(data: ChannelData, message: OpenChannel | AcceptChanne
   );
 }
 
-/** Checks what the opener must or may refuse (BOLT 2, "The accept_channel Message"). */
+/** Validates the peer's accept_channel (BOLT 2, "The accept_channel Message"). */
 function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, message: AcceptChannel): Verdict {
   const maxDepth = hasVariation(data, 'option_zeroconf') ? 0 : policy.maxMinimumDepth;
   return firstViolation(
@@ -199,7 +200,10 @@ function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, messag
   );
 }
 
-/** The type is decided when the channel is made, as one that this node has (BOLT 2, "Defined Channel Types"). */
+/**
+ * The peer's `channel_type` must equal the supported type that we chose when the channel was created (BOLT 2, "Defined
+ * Channel Types").
+ */
 function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undefined): Verdict {
   return must(
     channelType !== undefined && equals(channelType, channelTypeOf(data)),
@@ -318,8 +322,8 @@ function sideViolation(
 }
 
 /**
- * A peer may ask for a fifth of the channel as the reserve, or for as much as its own dust limit needs. It may not lock
- * the whole channel.
+ * Returns the largest reserve that a peer may require of us: 20% of the capacity, or the highest allowed dust limit if
+ * that is more. This stops a peer from locking up our whole balance.
  */
 function maxReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat {
   const fifth = fundingSatoshis / 5n;

@@ -19,7 +19,7 @@ export const ANNOUNCE_CHANNEL = 1;
 export const wantsAnnouncement = ({ channelFlags }: MessageOf<'open_channel'>): boolean =>
   (channelFlags & ANNOUNCE_CHANNEL) !== 0;
 
-/** Takes the sender's parameters from either opening message, without a change. */
+/** Extracts the sender's parameters from open_channel or accept_channel. */
 export function sideOf(message: MessageOf<'open_channel'> | MessageOf<'accept_channel'>): SideParameters {
   return {
     dustLimitSatoshis: message.dustLimitSatoshis,
@@ -152,7 +152,10 @@ function broadcastFunding({ data }: ChannelContext, message: MessageOf<'funding_
   };
 }
 
-/** Ends a channel whose funding no block holds or will hold. Only a zero-conf channel can have HTLCs by then. */
+/**
+ * Abandons a channel whose funding transaction will never confirm. Only a zero-conf channel can have HTLCs at this
+ * point.
+ */
 export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
   const notices = [...htlcs.rows()].flatMap(voidedNotice);
   return {
@@ -161,7 +164,10 @@ export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Ste
   };
 }
 
-/** An HTLC without a funding pays nobody. A preimage that the peer gave for one has been passed on, and stays good. */
+/**
+ * Reports an HTLC of an abandoned channel as failed. An offered HTLC that the peer has fulfilled is skipped, since its
+ * preimage was already passed upstream.
+ */
 function voidedNotice({ details: htlc, removal }: HtlcRow): ChannelEffect[] {
   if (htlc.direction === 'received')
     return [{ type: 'htlcEnded', htlc, removal: { kind: 'failed', reason: new Uint8Array() } }];

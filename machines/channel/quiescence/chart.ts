@@ -6,11 +6,11 @@ const hangUp = ['hangUpOnQuiescence', 'dropConnection'] as const;
 const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**
- * No state takes a second stfu, or an answer to one that was never sent, so the chart's root refuses them. Rows and
- * checkpoints leave this region out while it is `active`: see `storedValue`.
+ * No state here handles a duplicate stfu or an unsolicited stfu reply, so the chart's root rejects both as unexpected.
+ * Stored states omit this region while it is `active` (see `storedValue`).
  */
 export const quiescence = channelSetup.createStateConfig({
-  description: 'May both sides send updates, or do they hold still? (BOLT 2, "Channel Quiescence")',
+  description: 'May both sides send updates, or is the channel quiescent? (BOLT 2, "Channel Quiescence")',
   initial: 'active',
   states: {
     active: {
@@ -25,8 +25,8 @@ export const quiescence = channelSetup.createStateConfig({
     },
     paused: {
       description:
-        'This node sends no update: it offers no HTLC, and holds back those that it would fulfill or fail. A splice ' +
-        'ends this when it is signed or aborted. Otherwise the connection ends, after a minute at the latest. ' +
+        'This node sends no updates: it offers no HTLCs, and defers fulfills and fails. Quiescence ends when a ' +
+        'splice is signed or aborted. Otherwise this node disconnects, after a minute at the latest. ' +
         '(BOLT 2, "Channel Quiescence")',
       initial: 'requested',
       exit: 'releaseRemovals',
@@ -37,7 +37,8 @@ export const quiescence = channelSetup.createStateConfig({
       on: {
         removeHtlc: { actions: 'holdRemoval' },
         quiescenceTimedOut: { guard: online, actions: hangUp },
-        // The held preimages must be with their HTLCs before the outputs of the commitment are followed.
+        // Leaving this state applies the deferred preimages to their HTLCs, which must happen before on-chain
+        // resolution starts.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },
       },
       states: {
@@ -78,13 +79,14 @@ export const quiescence = channelSetup.createStateConfig({
         initiator: {
           on: resumed,
           description:
-            'The channel is quiescent: both commitments have the same updates. This node may begin what needs that. ' +
+            'The channel is quiescent: both commitments have the same updates. This node may now propose a ' +
+            'splice. ' +
             '(BOLT 2, "Channel Quiescence")',
         },
         responder: {
           on: resumed,
           description:
-            'The channel is quiescent: both commitments have the same updates. The peer may begin what needs that. ' +
+            'The channel is quiescent: both commitments have the same updates. The peer may now propose a splice. ' +
             '(BOLT 2, "Channel Quiescence")',
         },
       },

@@ -25,25 +25,29 @@ const pendingStates = {
   ],
 } as const satisfies Record<string, readonly HtlcState[]>;
 
-/** Counts the additions, removals and feerates of one side that are pending. That side must not send stfu meanwhile. */
+/**
+ * Counts one side's pending HTLC additions, HTLC removals and fee updates. That side may send stfu only if there are
+ * none.
+ */
 function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pendingStates): number {
   const feerates = data.isOpener === (sender === 'local') ? data.feeUpdates.length : 0;
   return pendingStates[sender].reduce((sum, state) => sum + htlcs.inState(state).length, feerates);
 }
 
-/** Core Lightning offers at most so many HTLCs at a time on mainnet, by default. */
+/** Core Lightning's default limit on concurrent HTLCs on mainnet. */
 const MAX_HELD_FOR_GAP = 30;
 
 /**
- * Tells whether our stfu for a splice waits for the peer's updates too. Core Lightning hangs up if one of its own is
- * pending (`handle_stfu` in channeld/channeld.c). The wait ends anyway once a steady stream has left many HTLCs held.
+ * Returns whether we delay our stfu for a splice until the peer has no pending updates either. Core Lightning
+ * disconnects if it receives stfu while its own update is pending (`handle_stfu` in channeld/channeld.c). Under
+ * constant traffic, we stop waiting once `MAX_HELD_FOR_GAP` removals are deferred.
  */
 const awaitsGap = (context: ChannelContext): boolean =>
   context.data.spliceRequest !== undefined &&
   pendingUpdates(context, 'remote') > 0 &&
   (context.data.heldRemovals?.length ?? 0) < MAX_HELD_FOR_GAP;
 
-/** Checks the peer's stfu (BOLT 2, "Channel Quiescence"). A breach costs the connection, which ends the quiescence. */
+/** Checks the peer's stfu (BOLT 2, "Channel Quiescence"). On a violation we disconnect, which ends quiescence. */
 function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>): Verdict {
   const pending = pendingUpdates(context, 'remote');
   return (
@@ -53,7 +57,7 @@ function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>
   );
 }
 
-/** Tells whether a message is an update, which must not follow its sender's stfu. */
+/** Returns whether a message is an update, which must not follow its sender's stfu. */
 export const isUpdate = ({ type }: Message): boolean => type.startsWith('update_');
 
 export const quiescenceRules = {

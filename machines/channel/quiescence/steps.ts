@@ -8,8 +8,8 @@ const sendStfu = ({ data }: ChannelContext, initiator: 0 | 1): Step => ({
 });
 
 /**
- * Keeps the decision about a received HTLC until the quiescence ends. The HTLC's own chart must not have it yet: our
- * next commitment_signed, which the peer's last updates may still need, would cover a removal that was never sent.
+ * Defers the removal of a received HTLC until quiescence ends. The HTLC's state must not change yet: we may still have
+ * to sign the peer's last updates, and that commitment_signed would then cover a removal that we never sent.
  */
 function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemoval): Step {
   const held = data.heldRemovals ?? [];
@@ -18,7 +18,10 @@ function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemov
   return isDecided ? {} : { data: { heldRemovals: [...held, { id, removal }] } };
 }
 
-/** Gives the held decisions to their HTLCs. The next connection sends them, or the chain settles them. */
+/**
+ * Applies the deferred removals to their HTLCs without sending them. They are sent when updates resume, or resolved on
+ * chain.
+ */
 function releaseRemovals(context: ChannelContext): Step {
   for (const { id, removal } of context.data.heldRemovals ?? []) decideRemoval(context, id, removal, false);
   return { data: { heldRemovals: undefined } };

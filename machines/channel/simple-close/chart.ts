@@ -8,8 +8,8 @@ const SIGNED = '#channel.lifecycle.closing.simple';
 const isLegacy = { guard: not('closesSimply') } as const;
 
 /**
- * Our own `closing_complete` goes through these states, before and after the first close is signed. The peer's closes are
- * signed in each of them, and do not change what this node waits for.
+ * Builds the states that track our own `closing_complete`. They are used both before and after the first closing
+ * transaction is signed. In each state we also sign the peer's proposals, independently of ours.
  */
 function proposing(isSigned: boolean) {
   const onceSigned = <Transition>(transition: Transition): Transition[] => (isSigned ? [transition] : []);
@@ -21,7 +21,7 @@ function proposing(isSigned: boolean) {
     ] as const;
   return {
     ready: channelSetup.createStateConfig({
-      description: `No closing_complete of this node waits for an answer. It sends one if it is to pay a fee. ${SECTION}`,
+      description: `This node has no unanswered closing_complete. It sends one if it pays the closing fee. ${SECTION}`,
       always: { guard: and([online, 'owesClose']), target: 'proposed', actions: 'proposeClose' },
       on: { closing_complete: signTheirs('ready') },
     }),
@@ -47,7 +47,7 @@ const resume = { target: '.resuming', actions: ['restartSigning', 'sendShutdown'
 
 const meanwhile = {
   ...redundantReady,
-  // Between two connections only closing_complete changes the peer's script.
+  // A repeated shutdown is ignored. Within one connection, only closing_complete can change the peer's script.
   shutdown: [refuse, {}],
   close: { guard: 'mayChangeFee', actions: ['noteClosingFeerate', 'volunteer'] },
 } as const;
@@ -66,14 +66,15 @@ export const signingClose = channelSetup.createStateConfig({
 
 export const simple = channelSetup.createStateConfig({
   description:
-    'Both sides signed a closing transaction, and no block holds one yet. Each side may replace it with one whose ' +
-    `higher fee it pays itself. ${SECTION}`,
+    'Both sides signed a closing transaction, which is still unconfirmed. Each side may fee-bump it by RBF at its ' +
+    `own expense. ${SECTION}`,
   initial: 'ready',
   on: {
     ...meanwhile,
-    // A peer that no longer has the feature learns of the close from the chain.
+    // Ignored: a peer that no longer offers `option_simple_close` will see the close on chain.
     closing_signed: {},
-    // The answer to a proposal may still come after a block, and a reorg, have ended the wait for it.
+    // Ignore a late closing_sig. It can arrive if a close confirmed while our proposal was pending, and was then
+    // removed by a reorg.
     closing_sig: {},
     restored: { actions: ['rebroadcastFunding', 'rebroadcastCloses'] },
     reestablished: resume,

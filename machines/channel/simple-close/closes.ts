@@ -1,4 +1,4 @@
-/** Reads the closing transactions of `option_simple_close` off a channel's data. */
+/** Derives the closing transactions of `option_simple_close` from a channel's data. */
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { minOf, toSatFloor, type DisplayTxid } from '../../../protocols/units.ts';
@@ -19,8 +19,8 @@ import { negotiated } from '../context.ts';
 import type { ChannelData, SignedClose } from '../data.ts';
 
 /**
- * Each side may have this many closing transactions signed, so that a channel's row stays small. eclair signs ten for
- * its peer.
+ * The maximum number of signed closing transactions per side, which keeps the stored channel small. eclair allows its
+ * peer ten.
  */
 export const MAX_CLOSES = 20;
 
@@ -37,15 +37,21 @@ export const closesOf = ({ simpleClose }: ChannelData, closer: Side): readonly S
 export const simpleCloseTxids = (data: ChannelData): DisplayTxid[] =>
   data.simpleClose?.signed?.map((close) => displayTxid(simpleClosing(data, close).txid)) ?? [];
 
-/** Tells whether a mempool takes one closing transaction in the place of another (BIP 125, rules 3 and 4). */
+/** Returns whether mempools would accept `next` as a replacement for `old` (BIP 125, rules 3 and 4). */
 export const replaces = (next: BuiltClosing, old: BuiltClosing): boolean =>
   isRelayed(next) && (!isRelayed(old) || next.feeSatoshis >= old.feeSatoshis + relayFeeOf(next));
 
-/** Tells whether no mempool takes a close at this height. This node must sign such a close if its peer pays for it. */
+/**
+ * Returns whether mempools would reject this closing transaction at this height. We must still sign such a transaction
+ * if the peer pays its fee.
+ */
 export const isStuck = (data: ChannelData, close: SignedClose, height: number): boolean =>
   close.terms.locktime > height || !isRelayed(simpleClosing(data, close));
 
-/** Returns the close that a mempool keeps if it gets the signed ones in their order. Any other may confirm as well. */
+/**
+ * Returns the closing transaction that a mempool would keep after receiving all signed ones in order. Any of the others
+ * could still confirm.
+ */
 export function leadingClose(data: ChannelData): SignedClose | undefined {
   const [first, ...later] = data.simpleClose?.signed ?? [];
   return (
@@ -55,13 +61,13 @@ export function leadingClose(data: ChannelData): SignedClose | undefined {
 }
 
 /**
- * Returns the terms of a close that one side pays for at this feerate, or undefined if its balance is too small. The
- * opener then gives what it has, since it would also pay for a commitment. The side with the greater balance must keep
- * its output (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
+ * Returns the terms of a close that `closer` pays for at this feerate, or undefined if it cannot afford the fee. An
+ * opener that cannot afford the full fee pays as much as it can, since it would also pay for a force close. The side
+ * with the greater balance must keep its output (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): CloseTerms | undefined {
   const local = { msat: data.toLocalMsat, script: data.localShutdownScript };
-  // Before the peer has named its script, ours stands for it in an estimate.
+  // Until the peer's script is known, estimate the fee with ours in its place.
   const remote = { msat: data.toRemoteMsat, script: data.remoteShutdownScript ?? local.script };
   const [payer, other] = closer === 'local' ? [local, remote] : [remote, local];
   const paid = [payer, other].filter(({ msat, script }) => toSatFloor(msat) >= dustThreshold(script));
@@ -77,14 +83,14 @@ export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): 
     closerScriptpubkey: payer.script,
     closeeScriptpubkey: other.script,
     feeSatoshis: minOf(feeSat, mostSat),
-    // A locktime of 0 holds whatever height the peer's chain has, and through every reorg.
+    // A locktime of 0 is valid at any height, even if the peer lags behind or a reorg happens.
     locktime: 0,
   };
 }
 
 /**
- * Returns the variants that our `closing_complete` signs, the one that the peer is expected to choose first (BOLT 2,
- * "Closing Negotiation: closing_complete and closing_sig").
+ * Returns the variants that our `closing_complete` signs. The first is the one that we expect the peer to choose
+ * (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export function offeredVariants(data: ChannelData, terms: CloseTerms): readonly [ClosingVariant, ...ClosingVariant[]] {
   const { closer, closee } = simpleOutputs({ localMsat: data.toLocalMsat, remoteMsat: data.toRemoteMsat }, terms);
@@ -92,7 +98,7 @@ export function offeredVariants(data: ChannelData, terms: CloseTerms): readonly 
   return isDust(closee) ? ['closerOutputOnly'] : ['closerAndCloseeOutputs', 'closerOutputOnly'];
 }
 
-/** Builds the transaction that our `closing_complete` with these terms is expected to bring. */
+/** Builds the transaction that we expect the peer to sign in response to our `closing_complete` with these terms. */
 export const expectedClosing = (data: ChannelData, terms: CloseTerms): BuiltClosing =>
   simpleClosing(data, { terms, variant: offeredVariants(data, terms)[0] });
 

@@ -33,7 +33,7 @@ export const areSameTerms = (a: CloseTerms, b: CloseTerms): boolean =>
   equals(a.closerScriptpubkey, b.closerScriptpubkey) &&
   equals(a.closeeScriptpubkey, b.closeeScriptpubkey);
 
-/** Returns the close that the peer's message signs, or undefined if the message lacks the signature that is due. */
+/** Returns the close that the peer's message signs, or undefined if the message lacks the required signature. */
 export function closeIn(data: ChannelData, message: CloseMessage): SignedClose | undefined {
   const variant = message.type === 'closing_complete' ? chosenVariant(data, message) : variantsIn(message)[0];
   const remoteSignature = variant && message[variant];
@@ -43,7 +43,7 @@ export function closeIn(data: ChannelData, message: CloseMessage): SignedClose |
 const variantsIn = (message: CloseMessage): ClosingVariant[] =>
   closingVariants.filter((variant) => message[variant] !== undefined);
 
-/** The closee gives up its output only if that is dust. */
+/** As the closee, we accept a transaction without our output only if that output would be dust. */
 function chosenVariant({ toLocalMsat, localShutdownScript }: ChannelData, message: CloseMessage): ClosingVariant {
   if (toSatFloor(toLocalMsat) < dustThreshold(localShutdownScript)) return 'closerOutputOnly';
   return message.closerAndCloseeOutputs === undefined ? 'closeeOutputOnly' : 'closerAndCloseeOutputs';
@@ -101,13 +101,14 @@ function signatureViolation(channel: NegotiatedChannel, message: CloseMessage): 
     : new ChannelViolation('invalid_closing_signature', `the signature for ${close.variant} is not valid`);
 }
 
-/** A signature with a high S does not count, since nodes would not relay the transaction. */
+/** A signature with a high S is rejected, since nodes would not relay the transaction. */
 export const isSignedByPeer = (channel: NegotiatedChannel, close: SignedClose): boolean =>
   secp256k1.verify(close.remoteSignature, closingSighash(simpleClosing(channel, close)), channel.remote.fundingPubkey);
 
 /**
- * Returns the terms of the `closing_complete` that is due, if one is. BOLT 2 suggests that both sides send one, and then
- * chance decides who pays. Here only the side that asked for the close does, and the opener if its peer cannot pay.
+ * Returns the terms of the `closing_complete` that we should send now, or undefined. BOLT 2 suggests that both sides
+ * send one, which leaves it to chance who pays. We send one only if we requested the close, or if we are the opener and
+ * the peer cannot pay.
  */
 export function dueTerms(data: ChannelData): CloseTerms | undefined {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -118,8 +119,9 @@ export function dueTerms(data: ChannelData): CloseTerms | undefined {
 }
 
 /**
- * Tells whether the peer asks for more signatures than it gets: for `MAX_CLOSES` transactions, and once more on each
- * connection for one whose `closing_sig` may have been lost. The rest is ignored and leaves nothing on disk.
+ * Returns whether this closing_complete exceeds our limits, in which case it is ignored and not stored. We sign at most
+ * `MAX_CLOSES` transactions for the peer. We also repeat one signature per connection, in case our `closing_sig` was
+ * lost.
  */
 function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>): boolean {
   const theirs = closesOf(data, 'remote');
@@ -128,8 +130,8 @@ function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>)
 }
 
 /**
- * Tells whether this node was to pay for a close and holds none that the peer signed. The peer may have broadcast one
- * all the same. A channel that failed does not count, since it signs nothing more.
+ * Returns whether we pay for the close but have no closing transaction signed by the peer. The peer may have broadcast
+ * ours without sending closing_sig. False for a failed channel, which signs nothing more.
  */
 export const lacksClosingSig = ({ simpleClose, agreedClosing, failure }: ChannelData): boolean =>
   simpleClose?.pays === true &&

@@ -1,4 +1,4 @@
-/** Decides the steps of BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
+/** The actions for BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { withRemoteScript } from '../closing/transaction.ts';
 import type { ChannelContext, Step } from '../context.ts';
@@ -12,7 +12,10 @@ const changed = ({ simpleClose }: ChannelData, changes: SimpleClose): Pick<Chann
   simpleClose: { ...simpleClose, ...changes },
 });
 
-/** From now on this node pays for a close of its own. Without the feature the opener pays, whoever asks. */
+/**
+ * Records that we will propose and pay for a closing transaction. Without `option_simple_close` this does nothing,
+ * since the opener always pays.
+ */
 const volunteer = ({ data }: ChannelContext): Step =>
   hasNegotiated(data, 'option_simple_close') ? { data: changed(data, { pays: true }) } : {};
 
@@ -28,7 +31,7 @@ function proposeClose({ data }: ChannelContext): Step {
   };
 }
 
-/** Signs the peer's close and broadcasts it. Our later proposals pay to the script that it names. */
+/** Signs and broadcasts the peer's closing transaction. Our later proposals use the peer's script from this message. */
 function signClose({ data: before }: ChannelContext, message: MessageOf<'closing_complete'>): Step {
   const data = { ...before, ...withRemoteScript(before, message.closerScriptpubkey) };
   const close = checkedClose(data, message);
@@ -42,7 +45,10 @@ function signClose({ data: before }: ChannelContext, message: MessageOf<'closing
   };
 }
 
-/** The peer signed our close, so it can be broadcast. A warning before that was about something else. */
+/**
+ * Broadcasts our closing transaction, which the peer has now signed. Any earlier warning was evidently not a rejection
+ * of our fee.
+ */
 function completeClose({ data }: ChannelContext, message: MessageOf<'closing_sig'>): Step {
   const close = checkedClose(data, message);
   return {
@@ -54,12 +60,18 @@ function completeClose({ data }: ChannelContext, message: MessageOf<'closing_sig
   };
 }
 
-/** Neither message is sent again on a new connection: the signing starts anew (BOLT 2, "Message Retransmission"). */
+/**
+ * closing_complete and closing_sig are not retransmitted. Signing starts again after each reconnection
+ * (BOLT 2, "Message Retransmission").
+ */
 const restartSigning = ({ data }: ChannelContext): Step => ({
   data: changed(data, { proposal: undefined, hasRepeated: undefined }),
 });
 
-/** Offers each signed close to the chain again after a restart. Only the chain knows which of them it takes. */
+/**
+ * Rebroadcasts every signed closing transaction after a restart, since we cannot know which one the mempool will
+ * accept.
+ */
 const rebroadcastCloses = ({ data }: ChannelContext): Step => ({
   effects: (data.simpleClose?.signed ?? []).map((close) => ({ type: 'broadcastSimpleClose', close })),
 });

@@ -1,4 +1,4 @@
-/** Ends an attempt to splice, and says why. */
+/** Aborts a splice or dual-funding attempt, and determines the reason to report. */
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelEffect } from '../effects.ts';
@@ -11,9 +11,9 @@ import { constructionFault, proposalFault } from './rules.ts';
 import { abortMessage, acceptance, dropNegotiation, dropUnsigned } from './steps.ts';
 
 const tooLate = ({ data }: ChannelContext): string =>
-  isOpeningTogether(data) ? 'the funding can no longer be replaced' : 'a block holds the pending splice already';
+  isOpeningTogether(data) ? 'the funding can no longer be replaced' : 'the pending splice is already confirmed';
 
-/** Returns why this node ends an attempt at this event. */
+/** Returns the reason for the tx_abort that we send in response to this event. */
 function ownReason(context: ChannelContext, event: ChannelEvent): string {
   if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'splice_init' || event.type === 'tx_init_rbf')
@@ -23,13 +23,13 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
   return constructionFault(context) ?? tooLate(context);
 }
 
-/** Returns why an attempt ends without a tx_abort of this node. */
+/** Returns the reason for an attempt that fails without us initiating a tx_abort. */
 function otherReason(context: ChannelContext, event: ChannelEvent): string {
   const { data } = context;
   if (event.type === 'abortSplice') return event.reason;
   if (event.type === 'tx_abort') return `the peer declined: “${printableText(event.data.subarray(0, 1_000))}”`;
   if (event.type === 'message' && event.message.type === 'channel_reestablish')
-    return 'the peer came back after the coins were freed';
+    return 'the peer reconnected after our UTXOs were released';
   if (event.type === 'stfu') return 'the peer asked for quiescence at the same time, and goes first';
   if (event.type === 'close' || event.type === 'shutdown' || data.failure !== undefined)
     return 'the channel is being closed';
@@ -37,8 +37,8 @@ function otherReason(context: ChannelContext, event: ChannelEvent): string {
 }
 
 /**
- * Core Lightning fails a channel that it has opened if tx_abort is the answer to its tx_init_rbf (`handle_tx_abort` in
- * openingd/dualopend.c). So this node acknowledges an opener's replacement before it declines it.
+ * As the opener, Core Lightning fails the channel if we respond to its tx_init_rbf with tx_abort (`handle_tx_abort` in
+ * openingd/dualopend.c). So to decline an opener's RBF attempt, we send tx_ack_rbf first and then tx_abort.
  */
 function acknowledgement(context: ChannelContext, event: ChannelEvent): ChannelEffect[] {
   const { isOpener, localReady, openingAttempts, spliceRequest, spliceConstruction } = context.data;
@@ -64,7 +64,7 @@ export const abortingActions = {
   noteEcho: always(({ environment }) => (checksSplices(environment.policy) ? { data: { hasEchoedAbort: true } } : {})),
   forgetEcho: always(({ data }) => (data.hasEchoedAbort === true ? { data: { hasEchoedAbort: undefined } } : {})),
   dropNegotiation: always((context, event) => dropNegotiation(context.data, otherReason(context, event))),
-  /** A spend on chain ends whatever was being negotiated. */
+  /** A spend of the funding output cancels any negotiation in progress. */
   leaveAttempt: always(({ data }) => dropNegotiation(data, 'the channel is being closed')),
   dropUnsigned: always((context, event) => dropUnsigned(context.data, otherReason(context, event))),
 };

@@ -1,6 +1,6 @@
 /**
- * Both sides build and sign the funding of a dual-funded channel as they do a splice. An *attempt* is either kind of
- * transaction, from its first signature until the channel has settled on one. The region `funding` follows both.
+ * A dual-funding transaction is built and signed in the same way as a splice, so the `funding` region handles both. An
+ * *attempt* is a transaction of either kind, from its first commitment signature until one attempt is locked in.
  */
 import { equals } from 'uint8arrays/equals';
 import type { Sat, Txid } from '../../../protocols/units.ts';
@@ -9,7 +9,7 @@ import type { Splice } from './splice-data.ts';
 
 type Attempts = Pick<ChannelData, 'splices' | 'openingAttempts'>;
 
-/** Tells whether the channel is dual-funded, and has not settled on one funding transaction yet. */
+/** Returns whether the channel is dual-funded and its funding transaction is not locked in yet. */
 export const isOpeningTogether = ({ openingAttempts }: Attempts): boolean => openingAttempts !== undefined;
 
 export const attemptsOf = ({ openingAttempts, splices = [] }: Attempts): readonly Splice[] =>
@@ -20,20 +20,20 @@ export const attemptName = (data: Attempts): string => (isOpeningTogether(data) 
 export const attemptWithTxid = (data: Attempts, txid: Txid): Splice | undefined =>
   attemptsOf(data).find(({ funding }) => equals(funding.txid, txid));
 
-/** Returns the change of a row that has these attempts. */
+/** Returns the data update that replaces the list of attempts. */
 export function withAttempts(data: Attempts, attempts: readonly Splice[]): Attempts {
   if (isOpeningTogether(data)) return { openingAttempts: attempts };
   return { splices: attempts.length === 0 ? undefined : attempts };
 }
 
-/** Returns the change of a row in which one attempt has these fields. */
+/** Returns the data update that sets these fields on one attempt. */
 export const withAttempt = (data: Attempts, attempt: Splice, fields: Partial<Splice>): Attempts =>
   withAttempts(
     data,
     attemptsOf(data).map((each) => (each === attempt ? { ...each, ...fields } : each)),
   );
 
-/** Tells whether this node has sent its tx_signatures, so that a block may take the attempt. */
+/** Returns whether we have sent tx_signatures, so that the attempt can confirm. */
 export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Splice): boolean =>
   remoteSignatures !== undefined || (signsFirst && localSignatures !== undefined);
 
@@ -41,7 +41,7 @@ export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Spl
 export const capacityBefore = (data: ChannelData): Sat => (isOpeningTogether(data) ? 0n : data.fundingSatoshis);
 
 /**
- * Tells whether it is too late to replace the funding of a dual-funded channel (BOLT 2, "Fee bumping: tx_init_rbf and
+ * Returns whether it is too late for an RBF attempt on a dual-funded channel (BOLT 2, "Fee bumping: tx_init_rbf and
  * tx_ack_rbf").
  */
 export const isOpeningDecided = (data: ChannelData): boolean =>

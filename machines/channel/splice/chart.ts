@@ -4,49 +4,55 @@ import { channelSetup } from '../setup.ts';
 
 const at = (state: string): string => `#channel.funding.${state}`;
 
-/** An attempt that ends leaves those before it. `pending` goes on to `single` if there are none. */
+/**
+ * The target state after an attempt is signed or aborted. `pending` moves on to `single` if no signed attempt exists.
+ */
 const back = at('pending');
 const isEnding = stateIn({ connection: 'refusing' });
 const isDisconnected = and([not(online), not(reestablishing)]);
 /**
- * A lock in channel_reestablish counts only once that message is answered. The quiescence would otherwise end as it does
- * offline, and the removals that it held back would be signed without being sent.
+ * A splice lock in the peer's channel_reestablish takes effect only after we have finished processing that message.
+ * Otherwise quiescence would end while we still count as offline, and the deferred HTLC removals would be signed
+ * without being sent.
  */
 const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSplices']))]);
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
-/** The funding of a dual-funded channel is built and replaced without quiescence, since no update is possible yet. */
+/** Dual funding and its RBF attempts need no quiescence, since the channel cannot have updates yet. */
 const isOpening = and([
   'isOpeningTogether',
   or([stateIn({ lifecycle: 'opening' }), stateIn({ lifecycle: 'confirming' })]),
 ]);
 const isAtWork = or(['takesUpdates', 'hasAttempt']);
 
-/** A replacement needs a pending splice, and a new splice needs that there is none: see `termsViolation`. */
+/** tx_init_rbf requires a pending splice, and splice_init requires that there is none (see `termsViolation`). */
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
 
-/** The peer repeats its signature for an attempt that this node has completed or given up since it asked for that. */
+/**
+ * Ignores a retransmitted signature for a dual-funding attempt that we completed or aborted after requesting the
+ * retransmission.
+ */
 const lateSignature = { guard: 'isOpeningTogether' } as const;
 const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
 const check = { target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] } as const;
 
-/** The initiator of a quiescence may propose a splice or its replacement. */
+/** The quiescence initiator may propose a splice or an RBF attempt. */
 const proposal = [
   refuseProposal,
   { guard: and([isResponder, 'declinesSplice']), ...decline },
   { guard: isResponder, ...check },
 ] as const;
 
-/** Either side may replace a dual funding (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+/** Either side may fee-bump a dual-funding transaction by RBF (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
 const replacementOfOpening = [
   { guard: and([isOpening, not('declinesSplice')]), ...check },
   { guard: 'isOpeningTogether', ...decline },
 ] as const;
 
 /**
- * A tx_abort that ends nothing is echoed once, since a peer that echoes too would never stop. BOLT 2, "The tx_abort
- * Message", asks for the echo only from a node that has not sent one.
+ * If there is nothing to abort, we echo tx_abort only once, to avoid an endless loop with a peer that also echoes.
+ * BOLT 2, "The tx_abort Message", asks for the echo only from a node that has not sent one.
  */
 const echoOnce = [{ guard: not('hasEchoedAbort'), actions: ['echoAbort', 'noteEcho'] }, {}] as const;
 
@@ -56,7 +62,7 @@ const requestSplice = {
   actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
 } as const;
 
-/** These events count while no attempt is under way. */
+/** The events that are handled while no attempt is being negotiated or signed. */
 const atRest = {
   splice: requestSplice,
   tx_abort: [
@@ -65,11 +71,12 @@ const atRest = {
     { guard: isAtWork },
   ],
   tx_signatures: [
-    // A block came before them. They are needed if a reorg removes it.
+    // The transaction confirmed before the peer's tx_signatures arrived. We still need them to rebroadcast it after a
+    // reorg.
     { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
     { guard: 'repeatsSignatures' },
   ],
-  // `resumeSplice` sends the tx_abort, since it must come before all that is sent again.
+  // `resumeSplice` sends the tx_abort, since it must precede all retransmissions.
   channel_reestablish: {
     guard: and([reestablishing, isAtWork, 'namesUnknownSplice']),
     target: at('aborting'),
@@ -77,8 +84,8 @@ const atRest = {
 } as const;
 
 /**
- * This node locks a splice only between two exchanges of channel_reestablish, so that its own one has said all that it
- * had locked until then (BOLT 2, "Message Retransmission").
+ * We never lock a splice during the exchange of channel_reestablish. Our channel_reestablish therefore reports every
+ * lock made before the channel is back online (BOLT 2, "Message Retransmission").
  */
 const lockWhenDeep = [
   { guard: and(['isSpliceDeep', online]), actions: 'sendLock' },
@@ -96,16 +103,19 @@ const abortIfFaulty = {
 } as const;
 
 /**
- * This node may forget an attempt as long as it has not signed the transaction (BOLT 2, "The tx_abort Message"). It does
- * not abort if a block takes an earlier attempt now: the peer may have signed, and would stay paused until the lock.
- * A channel that opens is not paused, and must abandon a replacement before it is ready.
+ * Transitions for an attempt whose transaction we have not signed, and may therefore still forget (BOLT 2, "The
+ * tx_abort Message").
+ *
+ * If an earlier splice attempt confirms now, we do not abort: the peer may have signed already, and would stay
+ * quiescent until splice_locked. A dual-funding RBF attempt is aborted in that case, since it involves no quiescence
+ * and must be abandoned before channel_ready.
  */
 const unsigned = {
   always: [{ guard: and(['isOpeningDecided', online]), ...abortUnsigned }, dropIfTooLate],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // A peer that is away gets the tx_abort when it names the attempt in channel_reestablish. For a splice, only journals
-    // of earlier versions have this event here.
+    // An offline peer receives our tx_abort later, when its channel_reestablish mentions the attempt. For splices, this
+    // event occurs in these states only in older journals.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -119,10 +129,10 @@ const backToFormerFunding = {
   actions: ['leaveAttempt', 'undoSplice', 'repeatSpend'],
 } as const;
 
-/** Rows and checkpoints leave this region out while it is `single`: see `storedValue`. */
+/** Stored states omit this region while it is `single` (see `storedValue`). */
 export const funding = channelSetup.createStateConfig({
   description:
-    'Does the channel have one funding, or do both sides work on a splice or on a dual funding? ' +
+    'Does the channel have one funding transaction, or is a splice or dual funding in progress? ' +
     '(BOLT 2, "Channel Splicing")',
   initial: 'single',
   on: {
@@ -159,7 +169,7 @@ export const funding = channelSetup.createStateConfig({
   },
   states: {
     single: {
-      description: 'The channel has one funding. (BOLT 2, "Channel Splicing")',
+      description: 'The channel has one funding transaction. (BOLT 2, "Channel Splicing")',
       on: {
         ...atRest,
         termsAgreed: 'negotiating.checking',
@@ -174,8 +184,8 @@ export const funding = channelSetup.createStateConfig({
     },
     negotiating: {
       description:
-        'Both sides agree on a splice, on a dual funding, or on a replacement. Nothing is signed, so a lost connection ' +
-        'ends the attempt. ' +
+        'Both sides negotiate a splice, a dual funding or an RBF attempt. Nothing is signed, so a disconnect ' +
+        'aborts the attempt. ' +
         '(BOLT 2, "Channel Splicing")',
       initial: 'requested',
       always: [
@@ -201,7 +211,7 @@ export const funding = channelSetup.createStateConfig({
             { guard: and([isInitiator, 'isSpliceConfirmed']), ...abortNegotiation },
             { guard: isInitiator, target: 'proposed', actions: 'proposeSplice' },
           ],
-          // This one is about an earlier attempt, since the peer does not know of the new one yet.
+          // This tx_abort refers to an earlier attempt, since the peer does not know about the new one yet.
           on: { tx_abort: echoOnce },
         },
         proposed: {
@@ -212,7 +222,8 @@ export const funding = channelSetup.createStateConfig({
           on: {
             splice_ack: acceptance,
             tx_ack_rbf: acceptance,
-            // Without quiescence both sides may ask at once. Each then takes the other's tx_abort as its answer.
+            // Without quiescence, both sides may send tx_init_rbf at once. Both then abort, and each treats the other's
+            // tx_abort as the echo of its own.
             tx_init_rbf: { guard: 'isOpeningTogether', ...abortNegotiation },
             abortSplice: { guard: 'isOpeningTogether', ...abortNegotiation },
             commitment_signed: lateSignature,
@@ -221,8 +232,8 @@ export const funding = channelSetup.createStateConfig({
         },
         checking: {
           description:
-            'The peer has named its terms, or added a coin. The node has to compare that with its settings and with ' +
-            'the chain before it answers, and to choose its coins for a dual funding. ' +
+            'The peer has proposed terms or added an input. Before responding, this node checks them against its ' +
+            'settings and the chain, and selects its UTXOs for a dual funding. ' +
             '(BOLT 2, "The splice_ack Message")',
           always: [{ guard: not('checksSplices'), target: 'constructing', actions: 'answerChecked' }, abortIfFaulty],
           on: {
@@ -235,8 +246,8 @@ export const funding = channelSetup.createStateConfig({
         },
         constructing: {
           description:
-            'Both sides build the transaction, which has a chart of its own. A replacement is given up if a block ' +
-            'takes an earlier attempt. ' +
+            'Both sides build the transaction, which has a chart of its own. An RBF attempt is aborted if an ' +
+            'earlier attempt confirms. ' +
             '(BOLT 2, "Splice Transaction Construction")',
           always: [abortIfFaulty, { guard: 'isConstructed', target: at('signing'), actions: 'commitToSplice' }],
           on: {
@@ -255,8 +266,8 @@ export const funding = channelSetup.createStateConfig({
     },
     signing: {
       description:
-        'The transaction is complete, and both sides sign for it. This goes on after a lost connection, and an open ' +
-        'channel stays paused until it is over. ' +
+        'The transaction is complete, and both sides exchange signatures. Signing resumes after a reconnection, ' +
+        'and an open channel stays quiescent until it is finished. ' +
         '(BOLT 2, "Message Retransmission")',
       initial: 'awaitingCommitment',
       // The peer may repeat its commitment_signed on a new connection.
@@ -264,8 +275,8 @@ export const funding = channelSetup.createStateConfig({
       states: {
         awaitingCommitment: {
           description:
-            'The peer has to sign our commitment on the new funding. Without that, this node could not get its money ' +
-            'out of it. ' +
+            'The peer has to sign our commitment for the new funding output. Without that signature, this node ' +
+            'could not recover its funds. ' +
             '(BOLT 2, "The commitment_signed Message")',
           always: unsigned.always,
           on: {
@@ -280,7 +291,7 @@ export const funding = channelSetup.createStateConfig({
         },
         awaitingSignatures: {
           description:
-            'The peer brings less into the transaction, so it has to send tx_signatures first. ' +
+            "The peer's inputs are worth less than ours, so it has to send tx_signatures first. " +
             '(BOLT 2, "The tx_signatures Message")',
           always: unsigned.always,
           on: {
@@ -295,10 +306,11 @@ export const funding = channelSetup.createStateConfig({
         },
         withoutCoins: {
           description:
-            'The peer has not signed for so long that the wallet has freed our coins. The peer may have signed, and ' +
-            'cannot forget the attempt then. So this node keeps it too, and signs only if it gets the coins back. ' +
+            'The peer took so long to sign that the wallet has released our UTXOs. The peer cannot forget an ' +
+            'attempt that it may have signed, so this node keeps it too. It signs only if it can reserve the ' +
+            'UTXOs again. ' +
             '(BOLT 2, "The tx_abort Message")',
-          // Only the coins of a splice are freed like this.
+          // Only splices reach this state. The UTXOs of a dual funding are not released in this way.
           always: dropIfTooLate,
           on: {
             tx_abort: unsigned.on.tx_abort,
@@ -310,8 +322,8 @@ export const funding = channelSetup.createStateConfig({
         },
         signedFirst: {
           description:
-            'This node sent tx_signatures, so the peer can broadcast the transaction. The attempt cannot be given up: ' +
-            'only the signatures of the peer, a block or a force close end this state. ' +
+            'This node sent tx_signatures, so the peer can broadcast the transaction. The attempt cannot be ' +
+            'aborted: only the signatures of the peer, a confirmation or a force close end this state. ' +
             '(BOLT 2, "The tx_abort Message")',
           always: [
             { guard: isEnding, target: back },
@@ -324,7 +336,8 @@ export const funding = channelSetup.createStateConfig({
           ],
           on: {
             tx_abort: echoOnce,
-            // The peer has given this attempt up, which this node cannot. It declines the next one.
+            // The peer has dropped this attempt, but we cannot, since we have signed it. So we decline the peer's next
+            // RBF attempt.
             tx_init_rbf: { guard: 'isOpeningTogether', actions: ['sendAbort', 'noteEcho'] },
             tx_signatures: [
               refuse,
@@ -336,7 +349,7 @@ export const funding = channelSetup.createStateConfig({
     },
     aborting: {
       description:
-        'This node sent tx_abort. Until the peer answers with its own, it ignores what was under way for the attempt. ' +
+        'This node sent tx_abort. It ignores further messages for the attempt until the peer echoes tx_abort. ' +
         '(BOLT 2, "The tx_abort Message")',
       always: [
         { guard: 'hasNoAttemptLeft', target: 'pending' },
@@ -357,12 +370,13 @@ export const funding = channelSetup.createStateConfig({
     },
     pending: {
       description:
-        'A signed transaction waits for confirmations. A dual funding waits until the channel is ready. During a splice ' +
-        'payments go on, and each commitment is signed for every funding, until both sides have sent splice_locked. ' +
+        'A signed transaction waits for confirmations. A dual funding waits until the channel is ready. During a ' +
+        'splice payments continue, and each commitment is signed for every funding output, until both sides have ' +
+        'sent splice_locked. ' +
         '(BOLT 2, "Splice Completion")',
       always: [
         { guard: 'hasNoAttemptLeft', target: 'single', actions: 'tellOpeningAborted' },
-        // A channel that is ending never becomes ready.
+        // A closing channel never exchanges channel_ready, so its funding transaction is locked in by depth alone.
         { guard: and(['isOpeningTogether', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
         { guard: 'hasNoSplice', target: 'single' },
         {
@@ -390,7 +404,8 @@ export const funding = channelSetup.createStateConfig({
     },
     locked: {
       description:
-        'Both sides have locked the same splice. It becomes the funding of the channel, and is announced anew. ' +
+        'Both sides have locked the same splice. It becomes the funding transaction, and the channel is announced ' +
+        'again. ' +
         '(BOLT 2, "The splice_locked Message")',
       always: { target: 'single', actions: 'completeSplice' },
     },

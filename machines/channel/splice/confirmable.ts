@@ -1,9 +1,10 @@
 /**
- * This node signs only a splice of which it can tell that it will confirm. A signed splice cannot be taken back, and
- * while it waits for a block it limits the channel's payments and stands in the way of a close.
+ * We sign a splice only if we can expect it to confirm. A signed splice cannot be canceled, and while unconfirmed it
+ * limits the channel's payments and blocks a mutual close.
  *
- * No rule here can bind the peer's witnesses. It shows them only when it has our signature (BOLT 2, "The tx_signatures
- * Message"), and may give the miners other ones, padded or invalid. The limit on HTLCs during a splice is for that case.
+ * These checks cannot cover the peer's witnesses. The peer reveals them only after it has our signature (BOLT 2, "The
+ * tx_signatures Message"), and can broadcast different ones that are padded or invalid. The limit on HTLCs during a
+ * splice bounds that risk.
  */
 import { addedBy, isSameOutpoint, type AddedInput, type Construction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
@@ -13,24 +14,33 @@ import { COINBASE_MATURITY } from '../opening/maturity.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import type { SpliceCheck } from './splice-data.ts';
 
-/** This is 7,500 vB, enough for a splice in of 100 coins. */
+/** 7,500 vB, which is enough for a splice-in with 100 inputs. */
 export const MAX_PEER_SPLICE_WEIGHT = 30_000;
-/** All implementations take their best block as the lock time, or a lower one. Ours may be behind theirs. */
+/**
+ * How far a locktime may exceed our block height. All implementations use at most their own height, but we may lag
+ * behind them.
+ */
 export const MAX_LOCKTIME_BLOCKS = 6;
-/** The feerate is compared with our estimate for a day. Estimates differ, and an owner may choose to wait longer. */
+/**
+ * The peer's feerate must reach a quarter of our one-day estimate. The margin allows for differing estimates, and for
+ * operators who are willing to wait longer.
+ */
 export const PLAUSIBLE_TARGET_BLOCKS = 144;
 const PLAUSIBLE_PART = 1 / 4;
 
-/** A signature and a key have this weight. The key path of taproot needs less. */
+/** The witness weight of a signature and a public key. A taproot key path spend needs less. */
 const KEY_WITNESS_WEIGHT = 108;
-/** BIP 68: a sequence with this bit is no lock. Otherwise these bits give its unit and its length. */
+/** BIP 68: the disable flag of a sequence, and the mask for the type and value of its relative locktime. */
 const NO_RELATIVE_LOCK = 0x8000_0000;
 const RELATIVE_LOCK_MASK = 0x0040_ffff;
 
-/** Journals of the first three editions replay without the rules of this file, and without some others for splices. */
+/**
+ * False when a journal of rule editions 1 to 3 is replayed. Those editions lack the checks in this file, and some other
+ * splice rules.
+ */
 export const checksSplices = (policy: ChannelPolicy): boolean => !isBeforeEdition(4, policy);
 
-/** Returns what speaks against the transaction as far as it is built. */
+/** Returns why the transaction built so far is unacceptable, or undefined. */
 export function transactionFault(built: Construction): Fault {
   if (built.isInitiator && built.sharedInput !== undefined) return additionFault(built);
   const theirs = addedBy(built, 'remote');
@@ -39,7 +49,10 @@ export function transactionFault(built: Construction): Fault {
 
 type Part = Pick<Construction, 'inputs' | 'outputs'>;
 
-/** With an input the peer could keep our splice out of every block, and with an output it could pin it. */
+/**
+ * The peer may add nothing to a splice that we initiate. An input would let it prevent confirmation, and an output
+ * would let it pin the transaction.
+ */
 function additionFault(built: Construction): Fault {
   const { inputs, outputs } = addedBy(built, 'remote');
   if (inputs.length + outputs.length === 0) return undefined;
@@ -52,38 +65,46 @@ function sizeFault({ inputs, outputs }: Part, name: string): Fault {
   return `expected a ${name} of at most ${MAX_PEER_SPLICE_WEIGHT / 4} vB with its witnesses: use fewer inputs and outputs`;
 }
 
-/** An input that spends a script counts as much as the one that spends the funding output. */
+/**
+ * Estimates an input's weight including its witness. A P2WSH input is assumed to weigh as much as the shared funding
+ * input.
+ */
 const signedWeight = ({ script }: AddedInput): number =>
   script[0] === 0 && script.length === 34 ? SHARED_INPUT_WEIGHT : BARE_INPUT_WEIGHT + KEY_WITNESS_WEIGHT;
 
 /**
- * A lock of one block delays no confirmed input. Core Lightning gives the shared input the sequence 0, and a coin from
- * the peer's commitment the sequence 1.
+ * Rejects relative locktimes above one block. Shorter ones cannot delay a confirmed input, and Core Lightning uses
+ * them: sequence 0 for the shared input, and sequence 1 for a `to_remote` output.
  */
 function relativeLockFault({ inputs }: Part): Fault {
   const locked = inputs.find(({ sequence }) => sequence < NO_RELATIVE_LOCK && (sequence & RELATIVE_LOCK_MASK) > 1);
   return locked && `expected no relative lock time, got an input with the sequence ${locked.sequence}`;
 }
 
-/** The node's backend says this of the chain. A node may have no estimate. */
+/** The chain state that the Bitcoin backend reports. The fee estimate may be unavailable. */
 export interface ChainView {
   readonly blockHeight: number;
   readonly floorFeeratePerKw: number;
   readonly estimatePerKw: number | undefined;
 }
 
-/** Returns what the chain says against the lock time and the feerate of the peer's splice. */
+/**
+ * Returns why the locktime or feerate of the peer's splice is unacceptable in the current chain state, or undefined.
+ */
 export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: ChainView): Fault {
   const lastHeight = chain.blockHeight + MAX_LOCKTIME_BLOCKS;
   if (locktime > lastHeight) return `expected a locktime of at most block ${lastHeight}, got ${locktime}`;
   const least = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
   if (feeratePerKw >= least) return undefined;
-  // Owners name feerates in sat/vB, and one of these is 250 sat/kw.
+  // Operators specify feerates in sat/vB, and 1 sat/vB is 250 sat/kw.
   const advice = `the transaction might never confirm, so offer ${Math.ceil(least / 250)} sat/vB or more`;
   return `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}: ${advice}`;
 }
 
-/** Returns what speaks against an input of the peer. `output` is undefined if the chain has no such unspent output. */
+/**
+ * Returns why an input of the peer is unacceptable, if it is. `output` is undefined if the chain has no such unspent
+ * output.
+ */
 export function coinFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
   if (output === undefined) return `expected confirmed inputs, but ${name} is unknown or spent`;
   const least = output.isCoinbase === true ? COINBASE_MATURITY : 1;
@@ -91,14 +112,17 @@ export function coinFault(name: string, output: { confirmations: number; isCoinb
   return `expected confirmed inputs, but ${name} has ${output.confirmations} of ${least} confirmations: try again later`;
 }
 
-/** Returns what the node has to compare with the chain before the channel answers the peer. */
+/**
+ * Returns the feerate, locktime and input that the node must check against the chain before the channel responds to the
+ * peer.
+ */
 export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | undefined {
   if (spliceConstruction === undefined) return undefined;
   const { coin, data: built } = spliceConstruction;
   return { feeratePerKw: built.feeratePerKw, locktime: built.locktime, ...(coin && { coin }) };
 }
 
-/** Tells whether an approval is for the check that is due, and not for one of an attempt that has ended. */
+/** Returns whether an approval matches the pending check, rather than a check from an aborted attempt. */
 export function isDue(data: ChannelData, { feeratePerKw, locktime, coin }: SpliceCheck): boolean {
   const due = dueCheck(data);
   const isSameCoin = coin === undefined ? due?.coin === undefined : isSameOutpoint(coin, due?.coin);

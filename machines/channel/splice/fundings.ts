@@ -1,7 +1,7 @@
 /**
- * While a splice is pending, a channel has several fundings, and any one of them may become final. `onSplice` returns
- * the channel as it would be on one of them. Rules, signatures and the judging of spends work on such views, and need
- * not know of splices.
+ * While a splice is pending, a channel has several funding outputs, any of which may become final. `onSplice` returns a
+ * view of the channel for one of them. Validation, signing and the classification of spends work on these views, so
+ * they need no special cases for splices.
  */
 import { equals } from 'uint8arrays/equals';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -22,7 +22,7 @@ export const spliceNamed = (data: ChannelData, txid: Txid): Splice | undefined =
 export const confirmedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ confirmation }) => confirmation !== undefined);
 
-/** Tells whether the attempt is pending, and no block has decided on it yet. */
+/** Returns whether the attempt is pending, no attempt has confirmed, and the funding output is unspent. */
 export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
   attemptWithTxid(data, funding.txid) !== undefined &&
   (isOpeningTogether(data) ? data.confirmation : confirmedSplice(data)) === undefined &&
@@ -32,11 +32,17 @@ export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
 export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
 
-/** Tells whether the peer has left the old funding, which this node still needs. No commitment can change meanwhile. */
+/**
+ * Returns whether the peer has discarded the old funding output while we still need it because of a reorg. No
+ * commitment can be updated in the meantime.
+ */
 export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
   splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
 
-/** Tells whether the peer knows of splicing. One that has spliced does, whatever its last `init` said. */
+/**
+ * Returns whether the peer supports splicing. An earlier splice of this channel proves support, even if the peer's last
+ * `init` lacks the feature.
+ */
 export const knowsSplicing = (data: ChannelData): boolean =>
   hasNegotiated(data, 'option_splice') || data.splices !== undefined || data.formerFundings !== undefined;
 
@@ -66,8 +72,8 @@ export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
     shortChannelId: shortChannelIdOf(splice) ?? data.shortChannelId,
     toLocalMsat: data.toLocalMsat + toMsat(contribution.amountSat),
     toRemoteMsat: data.toRemoteMsat + toMsat(remoteContributionSat),
-    // eclair and LDK set both reserves by the new capacity, and Core Lightning keeps those of the opening. So this node
-    // demands the lower of the two, and keeps the higher.
+    // eclair and LDK recompute both reserves from the new capacity, while Core Lightning keeps the original reserves.
+    // To suit both, we require the lower value of the peer and keep the higher value ourselves.
     local: { ...channel.local, channelReserveSatoshis: minOf(first.localReserveSatoshis, reserveSat) },
     remote: {
       ...channel.remote,
@@ -102,8 +108,8 @@ function asFormer(channel: NegotiatedChannel, { contribution, remoteContribution
 }
 
 /**
- * Returns the channel as it would be without its last splice, or undefined if it had none. The peer has signed no
- * current commitment of ours on that funding, unless the splice was never locked.
+ * Returns the channel as it would be without its last splice, or undefined if it had none. If that splice was locked,
+ * the result has no commitment signatures, since the peer stopped signing for the old funding output.
  */
 export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefined {
   const { formerFundings = [], unlockedSplice } = data;
@@ -131,13 +137,19 @@ export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefin
   };
 }
 
-/** Returns the channel on the funding that opened it. Its id and its backup come from that one. */
+/**
+ * Returns a view of the channel with its original funding output, from which the channel id and the static backup are
+ * derived.
+ */
 export function onFirstFunding(data: ChannelData): ChannelData {
   const before = beforeLastSplice(data);
   return before === undefined ? data : onFirstFunding(before);
 }
 
-/** Returns the channel on each funding that needs signatures, with the locked one first. */
+/**
+ * Returns a view of the channel for each funding output that needs commitment signatures, starting with the locked
+ * output.
+ */
 export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedChannel[] {
   if (channel.splices === undefined) return [channel];
   const locked = lockedSplice(channel);
@@ -145,7 +157,9 @@ export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedCh
   return [channel, ...channel.splices.map((splice) => onSplice(channel, splice))];
 }
 
-/** An update must be valid on every funding (BOLT 2, "Splice Completion"). */
+/**
+ * An update must be valid for the current funding output and for every pending splice (BOLT 2, "Splice Completion").
+ */
 export function violationOnAnyFunding(data: ChannelData, rule: (channel: NegotiatedChannel) => Verdict): Verdict {
   for (const channel of onEachFunding(negotiated(data))) {
     const violation = rule(channel);

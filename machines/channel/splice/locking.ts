@@ -26,7 +26,7 @@ import {
 import { noteRivalDepth } from './rivals.ts';
 import type { Splice } from './splice-data.ts';
 
-/** Notes the place of a splice in the chain, or that a reorg has removed it. */
+/** Stores the confirmations of a splice, or clears them after a reorg. */
 function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
   const { data } = context;
   const { txid, depth, blockHeight, transactionIndex } = event;
@@ -41,8 +41,8 @@ function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
 }
 
 /**
- * A splice needs the depth that a peer's new channel of that capacity would, also in a zero-conf channel (BOLT 2, "The
- * splice_locked Message").
+ * A splice needs as many confirmations as a new inbound channel of the same capacity, even in a zero-conf channel
+ * (BOLT 2, "The splice_locked Message").
  */
 const isDeep = ({ data, environment: { policy } }: ChannelContext, splice: Splice): boolean =>
   (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy);
@@ -53,13 +53,15 @@ function spliceToLock(context: ChannelContext): Splice | undefined {
   return splice !== undefined && splice.isLockedLocally !== true && isDeep(context, splice) ? splice : undefined;
 }
 
-/** Locks the splice that is deep enough. A peer that is away learns of it from our next channel_reestablish. */
+/**
+ * Locks the splice that has enough confirmations. An offline peer learns of the lock from our next channel_reestablish.
+ */
 function lockSplice(context: ChannelContext, isOnline: boolean): Step {
   const { data } = context;
   const spliceTxid = spliceToLock(context)?.funding.txid;
   if (spliceTxid === undefined) return {};
   const message = { type: 'splice_locked', channelId: channelIdOf(data), spliceTxid } as const;
-  // A lock is for one splice. After a reorg it may be for another.
+  // Only one splice can be locked. After a reorg, this lock may replace our lock of another attempt.
   const splices = splicesOf(data).map((each): Splice => ({
     ...each,
     isLockedLocally: equals(each.funding.txid, spliceTxid) || undefined,
@@ -68,9 +70,10 @@ function lockSplice(context: ChannelContext, isOnline: boolean): Step {
 }
 
 /**
- * Notes the peer's lock. One that it repeats, or that names the present funding, changes nothing. Both locks together
- * end the old funding, whose commitment is the only one that can confirm if the splice never comes back after a reorg.
- * So the peer's lock is deferred while a splice that this node has locked lacks its depth.
+ * Records the peer's splice_locked, unless it is a repeat or refers to the current funding transaction.
+ *
+ * The peer's lock is deferred if a reorg has undone the confirmations since we locked the splice. Completing the splice
+ * would discard our commitment on the old funding output, which we need if the splice never confirms again.
  */
 export function receiveLock(context: ChannelContext, txid: Txid): Step {
   const { data, environment } = context;
@@ -92,15 +95,15 @@ function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'spli
   return must(isKnown, 'splice_unknown', 'splice_locked for a pending splice', 'one for another transaction');
 }
 
-/** Makes the splice that both have locked the channel's funding. The other attempts can never confirm. */
+/** Switches the channel to the splice that both sides have locked. The other attempts can no longer confirm. */
 function completeSplice({ data }: ChannelContext): Step {
   const splice = lockedSplice(data);
   return splice === undefined ? {} : { data: onSplice(data, splice) };
 }
 
 /**
- * Makes the splice that a block holds the funding of a channel that is ending, and so will never lock it. Its
- * commitments are the only ones that can follow.
+ * Switches a closing channel to its confirmed splice without splice_locked, which will never be exchanged. Only
+ * commitments that spend the splice can confirm now.
  */
 function takeUpSplice({ data }: ChannelContext): Step {
   const splice = confirmedSplice(data);
@@ -110,29 +113,35 @@ function takeUpSplice({ data }: ChannelContext): Step {
   return { data: { ...onSplice(data, splice), unlockedSplice: { splices, localSignatures, confirmation } } };
 }
 
-/** Goes back to the funding before the last splice, which a reorg has removed. */
+/** Returns to the previous funding output after a reorg has removed the last splice. */
 function undoSplice({ data }: ChannelContext): Step {
   const before = beforeLastSplice(data);
   return before === undefined ? {} : { data: before };
 }
 
-/** Tells whether a commitment has ended the channel, and neither it nor the peer has shown that this node lost state. */
+/**
+ * Returns whether a commitment closed the channel and there is no sign of data loss, either from that commitment or
+ * from the peer.
+ */
 const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
   failure?.code !== 'fallen_behind' &&
   ending?.perCommitmentPoint !== undefined &&
   (ending.owner === 'remote' || ending.commitmentNumber === localCommitmentNumber);
 
-/** Tells whether a block spends the output of a splice that is not locked yet. */
+/** Returns whether a confirmed transaction spends the output of a splice that is not locked yet. */
 const spendsSplice = (data: ChannelData, event: FundingSpent): boolean => spends(event, confirmedSplice(data)?.funding);
 
-/** Tells whether, after a reorg that was deeper than the lock, another transaction has taken the place of a splice. */
+/** Returns whether a deep reorg has replaced a locked splice with another spend of an earlier funding output. */
 const spendsFormerFunding = (data: ChannelData, event: FundingSpent | SpliceFound): boolean =>
   data.confirmation === undefined && data.formerFundings?.some(({ funding }) => spends(event, funding)) === true;
 
 const spends = ({ transaction, depth }: FundingSpent | SpliceFound, outpoint: Funding | undefined): boolean =>
   depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
 
-/** Tells whether the peer's signatures are for the announcement of a former funding, or of a splice that is not locked. */
+/**
+ * Returns whether the peer's signatures are for the announcement of a former funding output, or of a splice that is not
+ * locked.
+ */
 const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
   shortChannelId !== data.shortChannelId &&
   (data.splices !== undefined || data.formerFundings?.some((each) => each.shortChannelId === shortChannelId) === true);
@@ -177,7 +186,10 @@ export const lockingActions = {
   undoSplice: always(undoSplice),
   tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
   forgetEnding: always(() => ({ data: { ending: undefined, outputs: [] } })),
-  /** The other regions judge the spend once more, now that the row has the funding that it spends. */
+  /**
+   * Raises the spend event again for the other regions, now that the channel has switched to the funding output that
+   * was spent.
+   */
   repeatSpend: tell(({ event }) => event),
   deferAnnouncement: step('announcement_signatures', deferAnnouncement),
 };

@@ -1,7 +1,7 @@
 /**
- * Core Lightning keeps the reserve of the opening after a splice, so a channel demands no more than that. A peer could
- * then open a small channel, splice in, and cheat with next to nothing at stake. So this node fails back the HTLCs that
- * take the peer below the reserve of the new capacity, which closes no channel.
+ * Core Lightning keeps the original reserve after a splice, so the channel rules cannot require more. A peer could then
+ * open a small channel, splice in, and cheat with almost nothing at stake. To prevent that without closing the channel,
+ * we fail back HTLCs that would take the peer below the reserve for the new capacity.
  */
 import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
@@ -11,7 +11,10 @@ import type { NegotiatedChannel } from '../data.ts';
 import { channelReserve, type ChannelPolicy } from '../policy.ts';
 import { onEachFunding, reserveFor } from './fundings.ts';
 
-/** Returns how far the peer's balance beside its HTLCs is above that reserve, or undefined without a splice. */
+/**
+ * Returns the peer's balance minus its pending HTLCs and the reserve for the new capacity. Returns undefined if the
+ * channel was never spliced.
+ */
 function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat | undefined {
   if (channel.formerFundings === undefined && channel.splices === undefined) return undefined;
   return onEachFunding(channel)
@@ -22,7 +25,10 @@ function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelP
     .reduce(minOf);
 }
 
-/** Tells whether a received HTLC must be failed. Of many that come together, the first ones fit. */
+/**
+ * Returns whether a received HTLC takes the peer below its reserve and must be failed. If several arrive together,
+ * lower ids have priority.
+ */
 export function breaksPeerReserve(
   channel: NegotiatedChannel,
   htlcs: HtlcRows,
@@ -39,7 +45,10 @@ export function breaksPeerReserve(
   return leftMsat < 0n;
 }
 
-/** Returns the channel on one funding with the highest reserve that the peer may keep there: the opening's, or the new one. */
+/**
+ * Sets the peer's reserve in a channel view to the highest value that the peer might use: the original reserve, or the
+ * reserve for the new capacity.
+ */
 function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
   const openingSat = each.formerFundings?.[0]?.localReserveSatoshis;
   const channelReserveSatoshis =
@@ -49,7 +58,10 @@ function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
   return { ...each, splices: undefined, local: { ...each.local, channelReserveSatoshis } };
 }
 
-/** Returns the largest HTLC that the peer can offer now, whichever reserve it keeps, and that this node would not fail. */
+/**
+ * Returns the largest HTLC that the peer can offer now and that we would accept, assuming the higher of its two
+ * possible reserves.
+ */
 export function receivableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat {
   const leftMsat = spareMsat(channel, htlcs, policy);
   if (leftMsat === undefined) return spendableMsat(channel, htlcs, 'remote');

@@ -15,7 +15,10 @@ import { abortMessage } from './steps.ts';
 
 type Reestablish = MessageOf<'channel_reestablish'>;
 
-/** Bit 0 of `retransmit_flags` asks for commitment_signed in one record, and for announcement_signatures in the other. */
+/**
+ * Bit 0 of `retransmit_flags` asks for commitment_signed in `next_funding`, and for announcement_signatures in
+ * `my_current_funding_locked`.
+ */
 const RETRANSMIT = 1;
 
 /** Returns the splice for which this node has signed a commitment, and still waits for the peer's tx_signatures. */
@@ -24,7 +27,7 @@ function unfinishedSplice(data: ChannelData): Splice | undefined {
   return last?.remoteSignatures === undefined && last?.confirmation === undefined ? last : undefined;
 }
 
-/** Returns the records of our channel_reestablish that say which fundings this node has. */
+/** Returns the `next_funding` and `my_current_funding_locked` records of our channel_reestablish. */
 export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFunding' | 'myCurrentFundingLocked'> {
   if (data.isRecovered) return {};
   const next = unfinishedSplice(data);
@@ -40,7 +43,7 @@ export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFundin
   };
 }
 
-/** Both sides cannot be in the middle of signing different transactions. */
+/** If both sides send `next_funding`, the txids must match. */
 export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestablish): Verdict {
   const ours = unfinishedSplice(data);
   if (ours === undefined || nextFunding === undefined) return undefined;
@@ -48,7 +51,7 @@ export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestab
   return must(isSame, 'reestablish_next_funding', 'the next_funding that this node named', 'another', 'error');
 }
 
-/** Tells whether the peer waits for the signatures of a splice that this node has forgotten, or never completed. */
+/** Returns whether the peer waits for the signatures of a splice that this node has forgotten, or never completed. */
 export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestablish): boolean {
   if (nextFunding === undefined || data.funding === undefined) return false;
   if (!knowsSplicing(data) && data.dualFunding === undefined) return false;
@@ -56,13 +59,16 @@ export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestabli
   return attemptWithTxid(data, txid) === undefined && !equals(data.funding.txid, txid);
 }
 
-/** Tells whether the peer asks for our commitment_signed on the last attempt, without which it cannot have signed. */
+/**
+ * Returns whether the peer asks us to retransmit commitment_signed for the last attempt. If so, it cannot have sent
+ * tx_signatures yet.
+ */
 const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
   nextFunding !== undefined &&
   (nextFunding.retransmitFlags & RETRANSMIT) !== 0 &&
   spliceNamed(data, nextFunding.nextFundingTxid) === data.splices?.at(-1);
 
-/** Tells whether the peer lacks our announcement_signatures for the present funding. */
+/** Returns whether the peer lacks our announcement_signatures for the current funding output. */
 const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked }: Reestablish): boolean =>
   knowsSplicing(data) &&
   locked !== undefined &&
@@ -71,8 +77,9 @@ const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked
   equals(locked.myCurrentFundingLockedTxid, data.funding.txid);
 
 /**
- * Takes the peer's lock, and sends again what it lacks of a splice. This comes before all other retransmissions: the
- * peer takes no update without our tx_signatures, and a lock makes the batch of signatures smaller.
+ * Applies the splice lock in the peer's channel_reestablish, and retransmits the splice messages that the peer missed.
+ * This precedes all other retransmissions: the peer accepts no update before our tx_signatures, and a lock shrinks the
+ * batch of commitment_signed messages.
  */
 function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const { data, htlcs } = context;
@@ -83,8 +90,9 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
-  // The peer gives the attempt up when it sees the block too. It may be ready by the time that our answer would arrive.
-  // Core Lightning also asks for a commitment that it has, and takes no channel_ready before our tx_signatures.
+  // An attempt has confirmed, so retransmit nothing: the peer drops this attempt when it sees the block, and may be
+  // past channel_ready when our response arrives. The exception is a peer that has already sent tx_signatures. Core
+  // Lightning requests commitment_signed even then, and accepts no channel_ready before our tx_signatures.
   if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {
@@ -96,7 +104,7 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   };
 }
 
-/** Tells whether the peer's signatures are for a funding that this node has. A batch is never for another. */
+/** Returns whether the peer's signatures are for a funding output that we know. This is always assumed for a batch. */
 function signsKnownFunding(data: ChannelData, event: ChannelEvent): boolean {
   if (event.type !== 'commitment_signed') return event.type === 'start_batch';
   const { fundingTxid } = event;

@@ -1,6 +1,6 @@
 /**
- * A rival is a transaction in a block that spends a coin of a splice otherwise. The splice stays in the row and is still
- * signed for, since the peer may not have noticed, and would fail the channel over a missing signature.
+ * A `rival` is a confirmed transaction that double-spends an input of a splice. We keep signing commitments for that
+ * splice, since the peer may not have noticed the double spend and would fail the channel over a missing signature.
  */
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -9,7 +9,10 @@ import { minimumDepthFor } from '../policy.ts';
 import { attemptWithTxid, withAttempt } from './attempts.ts';
 import { capacityAfter, splicesOf } from './fundings.ts';
 
-/** Notes the depth of a splice's first rival, which must be as deep as the splice would have to be for a lock. */
+/**
+ * Records the earliest double spend of a splice's inputs. It counts as final at the depth that the splice itself would
+ * need for splice_locked.
+ */
 export function noteRivalDepth({ data, environment: { policy } }: ChannelContext, event: RivalDepth): Step {
   const { txid, depth, blockHeight } = event;
   const splice = attemptWithTxid(data, txid);
@@ -18,6 +21,6 @@ export function noteRivalDepth({ data, environment: { policy } }: ChannelContext
   return { data: withAttempt(data, splice, { rival: depth === 0 ? undefined : { blockHeight, isDeep } }) };
 }
 
-/** Tells whether the channel has an attempt that a block can still take. */
+/** Returns whether the channel has a splice attempt that can still confirm. */
 export const hasViableSplice = (data: ChannelData): boolean =>
   splicesOf(data).some(({ rival }) => rival?.isDeep !== true);

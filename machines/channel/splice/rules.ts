@@ -1,6 +1,6 @@
 /**
- * A *violation* costs the peer its connection. A *fault* is a sentence for `tx_abort`, which ends only the attempt
- * (BOLT 2, "Channel Splicing").
+ * The checks return two kinds of result. On a *violation* we disconnect the peer. A *fault* is a reason to send in
+ * `tx_abort`, which cancels only the attempt (BOLT 2, "Channel Splicing").
  */
 import { equals } from 'uint8arrays/equals';
 import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -28,7 +28,7 @@ import { checksSplices, isDue, transactionFault } from './confirmable.ts';
 import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './fundings.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
-/** The rules need this of a channel. The API asks them too, before it reserves coins. */
+/** The parts of a channel that the splice rules need. The API also runs these rules, before it reserves UTXOs. */
 export type SplicedChannel = Pick<ChannelContext, 'data' | 'htlcs'> & {
   readonly environment: Pick<ChannelContext['environment'], 'policy'>;
 };
@@ -36,12 +36,15 @@ export type SplicedChannel = Pick<ChannelContext, 'data' | 'htlcs'> & {
 export type Proposal = MessageOf<'splice_init' | 'tx_init_rbf'>;
 export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
 
-/** Each attempt needs its own signatures for every commitment. BOLT 2, "The tx_init_rbf Message", names this number. */
+/**
+ * RBF attempts are limited because each needs its own signatures for every commitment. The number is from BOLT 2, "The
+ * tx_init_rbf Message".
+ */
 export const MAX_REPLACEMENTS = 10;
-/** The row keeps each aborted attempt for which this node has signed a commitment. */
+/** Limits the size of the stored channel, which keeps every aborted attempt for which we signed a commitment. */
 export const MAX_ABORTED_SPLICES = 100;
 
-/** From this number on, a lock time is a time and no height. */
+/** A locktime at or above this value is a timestamp rather than a block height. */
 const LOCKTIME_THRESHOLD = 500_000_000;
 
 export const contributionIn = (message: Proposal | Acceptance): Sat =>
@@ -52,7 +55,9 @@ export const contributionIn = (message: Proposal | Acceptance): Sat =>
 export const feerateIn = (message: Proposal): number =>
   message.type === 'splice_init' ? message.fundingFeeratePerkw : message.feerate;
 
-/** A replacement raises the feerate by 1/24 or by 25 sat/kw, whichever is more (BOLT 2, "The tx_init_rbf Message"). */
+/**
+ * An RBF attempt must raise the feerate by 1/24 or by 25 sat/kw, whichever is more (BOLT 2, "The tx_init_rbf Message").
+ */
 export const leastReplacementFeerate = (feeratePerKw: number): number =>
   Math.max(Math.floor((feeratePerKw * 25) / 24), feeratePerKw + 25);
 
@@ -80,10 +85,12 @@ function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acc
 
 /** Returns why this node declines the peer's proposal. */
 export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
-  // This node could only leave the peer's replacement, which would silently undo what its owner has asked for.
+  // We would contribute nothing to the peer's RBF attempt, so it would silently undo the splice that our user
+  // requested.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
     return 'the pending splice was begun by this node, which replaces it itself';
-  // With such a lock time, the peer could make a restored node or a tower take the splice for a commitment.
+  // With a timestamp as the locktime, the peer could make a restored node or a watchtower mistake the splice for a
+  // commitment.
   if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
   const { data } = channel;
   if (data.spliceRequest !== undefined) return 'both sides have asked for a replacement at once: try again';
@@ -123,12 +130,14 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   const name = attemptName(data);
   const last = splices.at(-1);
   const least = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
-  if (isOpeningDecided(data)) return 'a block holds the funding already, or a side has sent channel_ready';
-  if (data.confirmation === undefined && !isOpeningTogether(data)) return "no block holds the channel's funding yet";
+  if (isOpeningDecided(data)) return 'the funding transaction is already confirmed, or channel_ready was sent';
+  if (data.confirmation === undefined && !isOpeningTogether(data))
+    return 'the funding transaction is not confirmed yet';
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
-    return 'a block holds the pending splice already';
-  // A reorg has removed a splice that a block showed first. With a further attempt, each side could name another one as
-  // `next_funding`, which fails the channel (BOLT 2, "Message Retransmission").
+    return 'the pending splice is already confirmed';
+  // This happens if a splice confirmed before the peer's tx_signatures arrived, and a reorg then removed it. After
+  // another attempt, the two sides could send different `next_funding` txids, which fails the channel (BOLT 2, "Message
+  // Retransmission").
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
     return `the signatures of the pending ${name} have not all arrived: reconnect first`;
   if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
@@ -159,7 +168,10 @@ function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, has
   return `expected ${whose} to keep at least ${keptMsat} msat as the reserve and for fees, got ${leftMsat}`;
 }
 
-/** Returns a side's balance, and what it must keep if the capacity changes by `changeSat`. */
+/**
+ * Returns a side's balance, and the minimum that it must keep for reserve and fees if the capacity changes by
+ * `changeSat`.
+ */
 function standing(
   { data, htlcs, environment }: SplicedChannel,
   side: Side,
@@ -172,7 +184,7 @@ function standing(
   const costs = (['local', 'remote'] as const).map(
     (owner) => affordability(channel, htlcs, owner, 'all', side, 0n).openerCostMsat,
   );
-  // Without the buffer that it keeps after an HTLC, the opener could not pay for the output of the next one it receives.
+  // As the opener we also keep the fee spike buffer, or we could not pay the commitment fee for the next incoming HTLC.
   if (side === 'local' && checksSplices(environment.policy)) {
     const spike = { feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'), spareHtlcs: 1 };
     costs.push(affordability(channel, htlcs, 'remote', 'all', side, 0n, spike).openerCostMsat);
@@ -184,7 +196,7 @@ function standing(
   };
 }
 
-/** Returns the most by which a splice may lower our balance now. The fee of the splice is part of that. */
+/** Returns the maximum amount that we can splice out now, including the fee of the splice. */
 export function withdrawableSat(channel: SplicedChannel): Sat {
   const { balanceMsat, keptMsat } = standing(channel, 'local', 0n);
   return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
@@ -201,7 +213,8 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
   const hasOutputs = (side: Side): boolean =>
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
-  // Only journals of earlier editions come here with an input of the peer in our splice.
+  // This check matters only when older journals are replayed. Under current rules, `transactionFault` has already
+  // rejected the peer's input.
   const hasCoins =
     built.isInitiator && !isOpeningTogether(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
   if (hasCoins && addedBy(built, 'remote').inputs.length > 0)
@@ -220,9 +233,11 @@ export function constructionFault(channel: SplicedChannel): Fault {
 }
 
 /**
- * A transaction does not say which side brought what, and this node keeps its funding key. So the peer can offer our
- * coins as its own, get our signature for a commitment that credits them to it, abort, and wait until this node builds
- * the same transaction. A txid may therefore come again only with the commitment that was signed for it.
+ * Rejects the txid of an earlier attempt, unless that attempt was aborted and had the same commitment.
+ *
+ * This prevents a theft. A transaction does not show who contributed which input, and our funding key never changes. So
+ * the peer could add our UTXOs as its own, obtain our signature for a commitment that credits them to the peer, and
+ * abort. That commitment would become valid if we later built and signed the same transaction.
  */
 function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
   const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));
@@ -239,7 +254,7 @@ export const spliceRules = {
   splice_ack: termsViolation,
   tx_init_rbf: termsViolation,
   tx_ack_rbf: termsViolation,
-  // The chart of the interactive transaction checks these. Their faults end only the attempt.
+  // The interactive-tx chart validates these messages. An invalid one aborts only the attempt.
   tx_add_input: () => undefined,
   tx_add_output: () => undefined,
   tx_remove_input: () => undefined,

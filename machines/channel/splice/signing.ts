@@ -23,7 +23,7 @@ export function lastSplice(data: ChannelData): Splice {
   return last;
 }
 
-/** Our signature for the peer's commitment on a new splice has the number of its present one, and revokes nothing. */
+/** Signs the peer's commitment for a new splice. The commitment number stays the same, and nothing is revoked. */
 export const signedOnSplice = (data: ChannelData, htlcs: HtlcRows, splice: Splice): ChannelEffect => ({
   type: 'sendSigned',
   message: 'commitment_signed',
@@ -35,19 +35,22 @@ export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffe
   signing: signingOf(data, splice),
 });
 
-/** Takes the peer's signatures for our commitment on the splice, which a guard has checked. */
+/** Stores the peer's signatures for our commitment on the splice, which a guard has checked. */
 const receiveSpliceCommitment = (
   { data }: ChannelContext,
   { signature, htlcSignatures }: MessageOf<'commitment_signed'>,
 ): Step => ({ data: withAttempt(data, lastSplice(data), { localSignatures: { signature, htlcSignatures } }) });
 
-/** Takes the peer's tx_signatures, which a guard has checked. */
+/** Stores the peer's tx_signatures, which a guard has checked. */
 function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Step {
   const { witnesses, sharedInputSignature: sharedInput = new Uint8Array() } = message;
   return { data: withAttempt(data, lastSplice(data), { remoteSignatures: { witnesses, sharedInput } }) };
 }
 
-/** Sends our tx_signatures. A funding that opens the channel may confirm from now on, so the row describes it. */
+/**
+ * Sends our tx_signatures. A dual-funding attempt can confirm from now on, so it becomes the channel's current funding
+ * transaction.
+ */
 function signSplice({ data }: ChannelContext): Step {
   const splice = lastSplice(data);
   return {
@@ -56,7 +59,7 @@ function signSplice({ data }: ChannelContext): Step {
   };
 }
 
-/** Broadcasts the latest splice that both sides have signed, unless a block has decided. */
+/** Broadcasts the latest splice that both sides have signed, unless an attempt or a close has already confirmed. */
 function broadcastSplice({ data }: ChannelContext): Step {
   const splice = attemptsOf(data).findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
   return splice === undefined || !isUndecided(data, splice)
@@ -65,9 +68,9 @@ function broadcastSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Tells whether the peer signs again after a lost connection. The attempt may be pending or locked, or the lock of another
- * may have ended it since this node asked for the signatures. Those of a dual funding are ignored once the channel is
- * ready (BOLT 2, "Sharing funding signatures: tx_signatures").
+ * Returns whether this tx_signatures may be a retransmission, which we ignore. Its attempt may be pending, locked, or
+ * superseded by another locked attempt. For a dual-funded channel, tx_signatures is also ignored after channel_ready
+ * (BOLT 2, "Sharing funding signatures: tx_signatures").
  */
 const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
   attemptWithTxid(data, txid) !== undefined || data.formerFundings !== undefined || data.dualFunding !== undefined;

@@ -4,84 +4,86 @@ import type { Addition, Construction, Output, SpentOutput } from '../../interact
 import type { InteractiveState } from '../../interactive/interactive.machine.ts';
 import type { AnnouncementSignatures, CommitmentSignatures, Confirmation, Funding } from '../data.ts';
 
-/** This node brings a coin of its wallet. The signer finds the coin's key by `path` (BIP 84). */
+/** A wallet UTXO that we contribute. The signer derives its key from `path` (BIP 84). */
 export interface OwnInput extends SpentOutput {
   readonly path: { readonly chain: 0 | 1; readonly index: number };
 }
 
-/** This is our part of a splice. What is left of the inputs after `amountSat` and the outputs is our fee. */
+/** Our contribution to a splice. Our share of the fee is the inputs minus `amountSat` and the outputs. */
 export interface Contribution {
   /** Our balance grows by this amount, or shrinks if it is negative. */
   readonly amountSat: Sat;
   readonly inputs: readonly OwnInput[];
   readonly outputs: readonly Output[];
-  /** The owner takes out all that the channel can spare, so the output pays for a replacement. */
+  /** The user splices out the maximum amount, so the extra fee of an RBF attempt is deducted from the output. */
   readonly isAll?: true | undefined;
 }
 
-/** This node brings a contribution together with the transactions that made its inputs, in their order. */
+/** Our contribution, with the previous transaction (`prevtx`) of each input in the same order. */
 export interface OwnPart {
   readonly contribution: Contribution;
   readonly previousTransactions: readonly Uint8Array[];
 }
 
-/** The owner asks for a splice or for the replacement of an attempt, or this node takes part in a dual funding. */
+/** Our contribution, feerate and locktime for a splice, a dual funding or an RBF attempt. */
 export interface SpliceRequest extends OwnPart {
   readonly feeratePerKw: number;
   readonly locktime: number;
 }
 
-/** Both sides have agreed on the terms of a splice, and build its transaction. */
+/** A splice whose terms are agreed and whose transaction is under construction. */
 export interface SpliceConstruction {
   readonly remoteFundingPubkey: Uint8Array;
   readonly state: InteractiveState;
   readonly data: Construction;
-  /** The peer has just added this input, and the node has still to look it up. */
+  /** The input that the peer has just added, which the node must still look up on chain. */
   readonly coin?: Funding | undefined;
-  /** Our answer to that input waits too. It is tx_complete unless this node has something to add. */
+  /** Our response to that input, delayed until the lookup is done. If absent, we respond with tx_complete. */
   readonly answer?: Addition | undefined;
 }
 
-/** The node checks the terms of the peer's splice first, and then each coin as it is added. */
+/** The node checks the terms of the peer's splice first, and then each input as it is added. */
 export interface SpliceCheck extends Pick<SpliceRequest, 'feeratePerKw' | 'locktime'> {
   readonly coin?: Funding | undefined;
 }
 
-/** The peer has sent these in tx_signatures: one witness for each of its inputs, and its signature for the shared one. */
+/**
+ * The contents of the peer's tx_signatures: a witness for each of its inputs, and its signature for the shared input.
+ */
 export interface SpliceSignatures {
   readonly witnesses: readonly Uint8Array[];
   readonly sharedInput: Uint8Array;
 }
 
 /**
- * This transaction spends the channel's funding output and makes a new one. It is not locked yet. An attempt to open a
- * dual-funded channel has the same form, but spends no funding, and has neither a confirmation nor locks of its own.
+ * A splice transaction that is not locked yet. It spends the current funding output and creates a new one. Dual-funding
+ * attempts use this type too, but spend no funding output and leave the confirmation and lock fields unset.
  */
 export interface Splice {
   readonly funding: Funding;
-  /** The transaction has no witnesses. */
+  /** The transaction without witnesses. */
   readonly transaction: Uint8Array;
   readonly isInitiator: boolean;
   readonly feeratePerKw: number;
-  /** Both sides together pay this. */
+  /** The total fee, paid by both sides together. */
   readonly feeSat: Sat;
   readonly contribution: Contribution;
   readonly remoteContributionSat: Sat;
   readonly remoteFundingPubkey: Uint8Array;
   /** This node sends tx_signatures before the peer does. */
   readonly signsFirst: boolean;
-  /** The peer signed our latest commitment on this funding with these. */
+  /** The peer's signatures for our latest commitment on this funding output. */
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly remoteSignatures: SpliceSignatures | undefined;
   readonly confirmation: Confirmation | undefined;
   /** The last splice_locked of this node, or of the peer, names this splice. */
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
-  /** The peer has locked the splice, but a reorg has taken the depth for which this node had locked it. */
+  /** The peer has locked the splice, but a reorg has undone the confirmations on which our own lock was based. */
   readonly isLockDeferred?: true | undefined;
-  /** The block of this height spends one of the splice's coins otherwise. */
+  /** Set if an input of the splice was double-spent, in the block at `blockHeight`. */
   readonly rival?: { readonly blockHeight: number; readonly isDeep: boolean } | undefined;
-  /** The peer sent these before this node had locked the splice. */
+  /** The peer's announcement_signatures, if they arrived before we locked the splice. */
   readonly remoteAnnouncement?: AnnouncementSignatures;
 }
 
@@ -92,48 +94,60 @@ export interface AbortedSplice {
   readonly localContributionSat: Sat;
 }
 
-/** A splice has replaced this funding. */
+/** A funding output that a splice has replaced. */
 export interface FormerFunding {
   readonly funding: Funding;
   readonly fundingSatoshis: Sat;
   readonly remoteFundingPubkey: Uint8Array;
   readonly shortChannelId: bigint | undefined;
-  /** The peer has no later commitment than this one on the funding. Towers need a penalty for it once it is revoked. */
+  /**
+   * The number of the peer's last commitment on this funding output. Watchtowers need a penalty transaction for that
+   * commitment once it is revoked.
+   */
   readonly lastRemoteCommitmentNumber: number;
-  /** Each side demanded this reserve of the other. */
+  /** The reserve that each side required of the other. */
   readonly localReserveSatoshis: Sat;
   readonly remoteReserveSatoshis: Sat;
-  /** The splice changed the balances by these amounts, and this node paid this part of its fee. */
+  /** Each side's contribution to the splice that replaced this output, and our share of its fee. */
   readonly localContributionSat: Sat;
   readonly remoteContributionSat: Sat;
   readonly localFeeSat: Sat;
 }
 
-/** A row has this after it took up a splice that was not locked, so that it can go back after a reorg. */
+/**
+ * The state saved when a closing channel switches to a splice that is not locked, so that it can switch back after a
+ * reorg.
+ */
 export interface UnlockedSplice {
   readonly splices: readonly Splice[];
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly confirmation: Confirmation | undefined;
 }
 
-/** The peer has announced `size` signatures for our next commitment, one for each funding, and has sent these. */
+/** An incomplete batch of commitment_signed messages. The peer has announced `size` of them, one per funding output. */
 export interface CommitmentBatch {
   readonly size: number;
   readonly received: readonly MessageOf<'commitment_signed'>[];
 }
 
-/** A channel's row has these fields only while they are in use. Its other fields describe the locked funding. */
+/**
+ * The splice fields of `ChannelData`, each present only while in use. All other fields describe the locked funding
+ * output.
+ */
 export interface SpliceData {
   readonly spliceRequest?: SpliceRequest | undefined;
   readonly spliceConstruction?: SpliceConstruction | undefined;
-  /** Any one of these may confirm. Each replaces those before it, and only the last can lack signatures. */
+  /**
+   * The pending splice and its RBF attempts, oldest first. Any of them may confirm, and only the last can lack
+   * signatures.
+   */
   readonly splices?: readonly Splice[] | undefined;
-  /** These spend the locked funding, so the next lock makes them harmless. */
+  /** Aborted attempts all spend the current funding output, so they can be forgotten when the next splice is locked. */
   readonly abortedSplices?: readonly AbortedSplice[] | undefined;
-  /** The funding that opened the channel comes first. */
+  /** The funding outputs that splices have replaced, oldest first. */
   readonly formerFundings?: readonly FormerFunding[] | undefined;
   readonly unlockedSplice?: UnlockedSplice | undefined;
-  /** This node has echoed a tx_abort that ended nothing, since the last attempt or connection began. */
+  /** We have echoed a tx_abort when there was nothing to abort. Reset by each new attempt or connection. */
   readonly hasEchoedAbort?: true | undefined;
   readonly commitmentBatch?: CommitmentBatch | undefined;
 }

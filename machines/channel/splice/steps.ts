@@ -50,8 +50,8 @@ export function constructionOf({ spliceConstruction }: ChannelData): SpliceConst
 }
 
 /**
- * Proposes the splice, or its replacement (BOLT 2, "The splice_init Message" and "The tx_init_rbf Message"). This node
- * keeps its funding key, by which a restore recognises the channel on chain.
+ * Proposes a splice or an RBF attempt (BOLT 2, "The splice_init Message" and "The tx_init_rbf Message"). We reuse our
+ * funding key, so that a node restored from a backup can recognize the channel on chain.
  */
 function propose({ data }: ChannelContext): Step {
   const { contribution, feeratePerKw, locktime } = requestOf(data);
@@ -79,7 +79,7 @@ function propose({ data }: ChannelContext): Step {
   return { effects: [send(message)] };
 }
 
-/** Notes the peer's proposal, and does not answer yet. */
+/** Stores the peer's proposal without responding yet. */
 function noteProposal({ data }: ChannelContext, message: Proposal): Step {
   const own = { ...NO_PART, feeratePerKw: feerateIn(message), locktime: message.locktime };
   return begin(agreedOn(data, own, termsIn(message)));
@@ -87,8 +87,8 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
-  // With this demand Core Lightning could replace no dual funding: it takes a coin that the mempool has spent for an
-  // unconfirmed one. This node checks each coin all the same.
+  // We omit `require_confirmed_inputs` for dual funding, since it would break Core Lightning's RBF: it treats a UTXO
+  // that is spent in the mempool as unconfirmed. We still check each input ourselves.
   const demand = checksSplices(policy) && !isOpeningTogether(data) && { requireConfirmedInputs: EMPTY };
   const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;
@@ -100,7 +100,7 @@ export function acceptance({ data, environment: { policy } }: ChannelContext, am
   );
 }
 
-/** Takes an input of the peer, and holds the answer back. */
+/** Adds the peer's input, and delays our response until the node has checked the input on chain. */
 function noteCoin(context: ChannelContext, message: MessageOf<'tx_add_input'>): Step {
   const { construction, answers } = stepped(constructionOf(context.data), message);
   const spent = spentBy(construction.data, message);
@@ -109,7 +109,7 @@ function noteCoin(context: ChannelContext, message: MessageOf<'tx_add_input'>): 
   return { data: { spliceConstruction: { ...construction, coin, ...(answer && { answer }) } } };
 }
 
-/** Sends the answer that has waited for the node's check. */
+/** Sends the response that was delayed while the node checked the peer's terms or input. */
 function answerChecked(context: ChannelContext): Step {
   const { coin, answer, ...spliceConstruction } = constructionOf(context.data);
   if (coin === undefined) return { effects: [acceptance(context, 0n)] };
@@ -121,7 +121,7 @@ function answerChecked(context: ChannelContext): Step {
 const beginConstruction = ({ data }: ChannelContext, message: Acceptance): Step =>
   begin(agreedOn(data, requestOf(data), termsIn(message)));
 
-/** The peer's message has settled these terms. Only a new splice may name a new key. */
+/** The terms from the peer's message. A new splice may change the funding key, but an RBF attempt may not. */
 type PeerTerms = Pick<ConstructionTerms, 'isInitiator' | 'remoteContributionSat'> & {
   readonly fundingPubkey?: Uint8Array;
 };
@@ -132,7 +132,7 @@ const termsIn = (message: Proposal | Acceptance): PeerTerms => ({
   ...('fundingPubkey' in message && { fundingPubkey: message.fundingPubkey }),
 });
 
-/** Returns a construction in which nothing has been sent. */
+/** Returns the initial state of a transaction construction, before any message is sent. */
 export function agreedOn(data: ChannelData, own: SpliceRequest, peer: PeerTerms): SpliceConstruction {
   const { local, remote } = negotiated(data);
   const { contribution, previousTransactions, feeratePerKw, locktime } = own;
@@ -176,11 +176,11 @@ function advance(before: SpliceConstruction, event: InteractiveEvent): Step {
 
 export const begin = (construction: SpliceConstruction): Step => advance(construction, { type: 'begin' });
 
-/** Gives a message of the peer to the chart of the interactive transaction, and sends its answer. */
+/** Passes a peer's message to the interactive-tx chart, and sends the response. */
 const construct = ({ data }: ChannelContext, event: InteractiveEvent): Step => advance(constructionOf(data), event);
 
 /**
- * Remembers the complete transaction, and signs the peer's present commitment on its output (BOLT 2, "The
+ * Stores the complete transaction, and signs the peer's current commitment on its output (BOLT 2, "The
  * commitment_signed Message", in "Channel Splicing").
  */
 function commitToSplice({ data, htlcs }: ChannelContext): Step {
@@ -210,8 +210,9 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
 }
 
 /**
- * The side whose inputs are worth less has to sign first (BOLT 2, "The tx_signatures Message"). The accepter of a channel
- * always does, since Core Lightning's `fundchannel` waits for its signatures whatever the inputs are worth.
+ * The side whose inputs are worth less signs first (BOLT 2, "The tx_signatures Message"). As the accepter of a new
+ * channel we always sign first, since Core Lightning's `fundchannel` waits for our signatures regardless of the input
+ * values.
  */
 function signsFirst(
   { localNodeId, remoteNodeId, isOpener, openingAttempts }: ChannelData,
@@ -231,7 +232,10 @@ export const abortMessage = (data: ChannelData, reason: string): ChannelEffect =
 export const dropNegotiation = (data: ChannelData, reason: string): Step =>
   dropped(data, { spliceRequest: undefined, spliceConstruction: undefined }, reason);
 
-/** A dual-funded channel ends with its only attempt, for the same reason. */
+/**
+ * Reports an aborted attempt. If it was the only attempt of a dual-funded channel, the channel fails with the same
+ * reason.
+ */
 function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string): Step {
   if ({ ...data, ...change }.openingAttempts?.length !== 0)
     return { data: change, effects: [{ type: 'spliceFailed', reason }] };
@@ -239,7 +243,7 @@ function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string
 }
 
 /**
- * Ends the last attempt. No block can hold it, since this node has not signed its transaction. `repetitionFault` says
+ * Drops the last attempt, which cannot confirm because we have not signed its transaction. `repetitionFault` explains
  * why its txid is kept.
  */
 export function dropUnsigned(data: ChannelData, reason: string): Step {

@@ -7,7 +7,9 @@ import type { ChannelData, Funding } from '../data.ts';
 import { isOpeningTogether } from './attempts.ts';
 import type { OwnInput, Splice } from './splice-data.ts';
 
-/** The signer needs this to sign a splice: the splice itself, and the funding that it spends, if any. */
+/**
+ * The data that the signer needs to sign a splice: the splice itself, and the funding output that it spends, if any.
+ */
 export interface SpliceSigning {
   readonly splice: Splice;
   readonly spent: Funding | undefined;
@@ -27,13 +29,16 @@ export function signingOf(data: ChannelData, splice: Splice): SpliceSigning {
   };
 }
 
-/** The transaction of a splice has no witnesses yet, and its inputs belong to these. */
+/** The unsigned transaction of a splice, with its inputs classified as shared, ours or the peer's. */
 export interface SpliceInputs {
   readonly transaction: Transaction;
   readonly sharedIndex: number;
-  /** Both funding keys sign this. The transaction that opens a channel has no shared input. */
+  /**
+   * The sighash of the shared input, which both funding keys sign. Undefined for a dual funding, which has no shared
+   * input.
+   */
   readonly sharedSighash: Uint8Array | undefined;
-  /** Each input has our coin here, or undefined. */
+  /** For each input, our UTXO that it spends, or undefined if the input is not ours. */
   readonly coins: readonly (OwnInput | undefined)[];
   readonly remoteIndexes: readonly number[];
 }

@@ -8,9 +8,9 @@ import type { NegotiatedChannel } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
 
 /**
- * Tells whether a received HTLC is too small for an output in a commitment whose small HTLCs add up to more than
- * `maxMsat` (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat"). HTLCs that came
- * after it do not count.
+ * Returns whether a received HTLC is dust and takes the total dust of either commitment above `maxMsat`
+ * (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat"). HTLCs received after it are
+ * not counted.
  */
 export function exceedsDustExposure(
   channel: NegotiatedChannel,
@@ -19,7 +19,7 @@ export function exceedsDustExposure(
   maxMsat: Msat,
 ): boolean {
   return (['local', 'remote'] as const).some((side) => {
-    // Nearly always all small HTLCs together are within the limit, and none needs a look.
+    // Fast path: the total dust is nearly always within the limit, so no HTLC needs to be examined.
     if ([...htlcSums(channel, htlcs, side)].reduce((sum, { dustMsat }) => sum + dustMsat, 0n) <= maxMsat) return false;
     const isDust = dustIn(channel, side);
     if (!isDust({ direction: 'received', amountMsat: received.amountMsat })) return false;

@@ -1,8 +1,8 @@
 /**
- * Bounds what a commitment of the peer gives to miners: its fee, and the HTLCs that are too small for an output. No
- * penalty reaches that money. A peer can keep such a commitment, pay us its balance, and then broadcast it, so the bound
- * must hold before we sign. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed in-flight HTLCs:
- * max_dust_htlc_exposure_msat".
+ * Limits the fee exposure of the peer's commitments: the fee plus the dust HTLCs, which both go to miners. A penalty
+ * transaction cannot recover those funds. A peer can keep such a commitment, pay us its balance, and then broadcast it,
+ * so the bound must hold before we sign. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed
+ * in-flight HTLCs: max_dust_htlc_exposure_msat".
  */
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { commitmentFee } from '../../commitment/fees.ts';
@@ -13,15 +13,20 @@ import { formatOf } from '../opening/channel-type.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
 
-/** lnd, eclair and Runnel let a commitment pay up to 10 sat/vB, or more where their mempool takes no less. */
+/** lnd, eclair and Runnel cap the commitment feerate at 10 sat/vB, unless their mempool's minimum feerate is higher. */
 export const USUAL_FEERATE_PER_KW = 2_500;
-/** An honest opener's feerate is up to so many times our estimate. Core Lightning's is its own estimate. */
+/**
+ * We expect an honest opener's feerate to be at most this multiple of our estimate. Core Lightning uses its own full
+ * estimate as the feerate.
+ */
 const ORDINARY_MULTIPLE = 2;
-/** A lower estimate changes no limit, so a channel keeps none. */
+/** Estimates up to this value affect no limit, so channels do not store them. */
 const LEAST_ESTIMATE_PER_KW = USUAL_FEERATE_PER_KW / ORDINARY_MULTIPLE;
-/** We take so many times the ordinary feerate: ten times our estimate, as Core Lightning and eclair do. */
+/**
+ * We accept up to this multiple of `ordinaryFeerate`. That is ten times our estimate, as in Core Lightning and eclair.
+ */
 const TOLERATED_MULTIPLE = 5;
-/** We propose less than we take, since the peer's estimate is never quite ours. */
+/** We propose less than we would accept, since the peer's estimate may differ from ours. */
 const PROPOSED_MULTIPLE = 4;
 /** Each side may offer 483 HTLCs (BOLT 2, "The open_channel Message"). */
 const MOST_HTLCS = 966;
@@ -29,7 +34,7 @@ const MOST_HTLCS = 966;
 type Estimated = Pick<ChannelData, 'feeEstimatePerKw'>;
 type DustLimit = Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
 
-/** Returns the field in which a channel keeps this estimate. */
+/** Returns the `feeEstimatePerKw` field to store, which is omitted for a low estimate. */
 export const withEstimate = (feeratePerKw: number): Estimated =>
   feeratePerKw > LEAST_ESTIMATE_PER_KW ? { feeEstimatePerKw: feeratePerKw } : {};
 
@@ -47,23 +52,24 @@ export const highestFeerate = (data: Estimated, policy: ChannelPolicy): number =
     ? Math.min(TOLERATED_MULTIPLE * ordinaryFeerate(data), policy.maxFeeratePerKw)
     : policy.maxFeeratePerKw;
 
-/** Journals of the first two editions replay without these bounds. */
+/** False when a journal of rule edition 1 or 2 is replayed, since those editions lack the fee exposure limits. */
 export const boundsFees = (policy: ChannelPolicy): boolean => !isBeforeEdition(3, policy);
 
-/** Returns the highest feerate that a commitment may get by the updates so far. */
+/** Returns the maximum of the current feerate and all pending fee updates. */
 export const standingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): number =>
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
- * Returns the estimate that a channel goes by once it hears of a new one. That falls no lower than the channel's
- * feerate: an opener that followed a spike may take its time to come down, and its HTLCs must not be refused meanwhile.
+ * Returns the estimate that the channel uses after the node reports a new one. A falling estimate stops at the
+ * channel's feerate: the opener may be slow to lower its feerate after a fee spike, and we must not reject its HTLCs in
+ * the meantime.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, LEAST_ESTIMATE_PER_KW, Math.min(estimateOf(data), standingFeerate(data)));
 
 /**
- * Returns the most that a commitment of the peer may give to miners: what a full one with anchors does at the ordinary
- * feerate. A zero-fee commitment gives them only its dust, and has too few HTLCs to reach this.
+ * Returns the fee exposure limit: the fee of a full anchor commitment at `ordinaryFeerate`, plus the allowed dust. A
+ * zero-fee commitment exposes only its dust, and has too few HTLCs to reach the limit.
  */
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
   toMsat(commitmentFee('anchors', ordinaryFeerate(data), MOST_HTLCS)) + policy.maxDustHtlcExposureMsat;
@@ -74,7 +80,7 @@ export interface Update {
   readonly feeratePerKw?: number;
 }
 
-/** Returns the most that a commitment which we sign after this update can give to miners. */
+/** Returns the highest fee exposure (fee plus dust) of any commitment that we could sign after this update. */
 function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Update): Msat {
   const { amountMsat = 0n, feeratePerKw = standingFeerate(channel) } = update;
   const hasOutput = amountMsat >= toMsat(channel.remote.dustLimitSatoshis);
@@ -89,15 +95,15 @@ function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Updat
 }
 
 /**
- * Returns the limit for what this node chooses to do. Above the ordinary feerate it leaves half to the peer, whose
- * updates can only be refused by ending the connection.
+ * Returns the fee exposure limit for our own updates. Above `ordinaryFeerate` we use only half of the full limit. That
+ * leaves room for the peer's updates, which we can reject only by disconnecting.
  */
 function ownLimitMsat(channel: NegotiatedChannel, policy: DustLimit, update: Update): Msat {
   const { feeratePerKw = standingFeerate(channel) } = update;
   return exposureLimitMsat(channel, policy) / (feeratePerKw > ordinaryFeerate(channel) ? 2n : 1n);
 }
 
-/** Checks an update by one side against the limit. */
+/** Checks an update by one side against the fee exposure limit. */
 export function exposureViolation(
   channel: NegotiatedChannel,
   policy: ChannelPolicy,
@@ -112,11 +118,14 @@ export function exposureViolation(
   return must(false, 'fee_exposure', `at most ${limitMsat} msat in a commitment's fee and dust`, gotMsat);
 }
 
-/** Tells whether received HTLCs must be failed back, so that they do not pile up until the limit is reached. */
+/** Returns whether received HTLCs must be failed back, so that they do not pile up until the limit is reached. */
 export const isNearExposureLimit = (channel: NegotiatedChannel, policy: DustLimit, htlcs: HtlcRows): boolean =>
   exposureMsat(channel, htlcs, {}) > ownLimitMsat(channel, policy, {});
 
-/** Checks that the opener's own feerate, where it is above the usual one, takes at most half of its balance. */
+/**
+ * Checks that the commitment fee is at most half of our balance as the opener. Applies only above
+ * `USUAL_FEERATE_PER_KW`.
+ */
 export function feeShareViolation(policy: ChannelPolicy, feeratePerKw: number, feeMsat: Msat, ownMsat: Msat): Verdict {
   return must(
     !boundsFees(policy) || feeratePerKw <= USUAL_FEERATE_PER_KW || 2n * feeMsat <= ownMsat,

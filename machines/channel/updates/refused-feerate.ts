@@ -4,16 +4,16 @@ import { feerateOf } from '../commitments/balances.ts';
 import { channelIdOf, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, FeeUpdate } from '../data.ts';
 
-/** Tells whether we proposed a new feerate that the peer has not acknowledged. */
+/** Returns whether we proposed a new feerate that the peer has not acknowledged. */
 const isUnanswered = ({ state, feeratePerKw }: FeeUpdate, present: number): boolean =>
   feeratePerKw !== present && (state === 'SENT_ADD_HTLC' || state === 'SENT_ADD_COMMIT');
 
-/** Tells whether a warning is the peer's answer to our update_fee. */
+/** Returns whether a warning is the peer's answer to our update_fee. */
 export const refusesFeerate = ({ data }: ChannelContext, { channelId }: MessageOf<'warning'>): boolean =>
   data.feeUpdates.some((update) => isUnanswered(update, data.feeratePerKw)) && equals(channelId, channelIdOf(data));
 
 /**
- * Notes that the peer refused our feerate. A node that thinks a feerate unreasonable sends a warning and closes the
+ * Records that the peer refused our feerate. A node that thinks a feerate unreasonable sends a warning and closes the
  * connection (BOLT 2, "Updating Fees: update_fee").
  */
 export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
@@ -26,9 +26,9 @@ export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
 });
 
 /**
- * Replaces a feerate that the peer refused by the present one, so that the peer does not end each new connection
- * because of it. Updates that are sent again may "involve different fees" (BOLT 2, "Message Retransmission"). The peer
- * may still have the commitment at the refused feerate, so that one is remembered.
+ * Replaces a rejected feerate with the current one before retransmission, so that the peer does not disconnect over it
+ * again. Retransmitted updates may "involve different fees" (BOLT 2, "Message Retransmission"). The peer may still have
+ * our signature at the rejected feerate, so that version is recorded in `replacedCommitments`.
  */
 export function withoutRefusedFeerate(data: ChannelData): ChannelData {
   if (!data.feeUpdates.some(({ isRefused }) => isRefused)) return data;

@@ -19,14 +19,17 @@ import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate }
 import { refusesFeerate } from './refused-feerate.ts';
 
 /**
- * From this number on a cltv_expiry would be a time. The protocol knows only block heights (BOLT 2, "Adding an HTLC:
- * update_add_htlc").
+ * A cltv_expiry at or above this value would be a timestamp, but only block heights are allowed (BOLT 2, "Adding an
+ * HTLC: update_add_htlc").
  */
 const CLTV_LIMIT = 500_000_000;
 /** This bit is set in a failure code if the onion itself was bad (BOLT 4, "Failure Messages"). */
 const BADONION = 0x8000;
 
-/** Checks an HTLC that we want to offer, on both commitments of each funding (BOLT 2, "Adding an HTLC: update_add_htlc"). */
+/**
+ * Checks an HTLC that we want to offer, on both commitments of each funding output (BOLT 2, "Adding an HTLC:
+ * update_add_htlc").
+ */
 export const offerViolation = (
   channel: NegotiatedChannel,
   policy: ChannelPolicy,
@@ -119,16 +122,16 @@ function offerViolationOn(
 }
 
 /**
- * Tells whether our own commitment does not have this HTLC of ours yet. The peer may have made its update before it
- * heard of the HTLC, and repeat it after a lost connection. BOLT 2, "Updating Fees: update_fee", describes this race:
- * the fee may then be less than the feerate asks for. If we refused the update, the same would happen on every
+ * Returns whether an HTLC that we offered is not yet in our own commitment. The peer may have sent its update before it
+ * saw that HTLC, so we leave the HTLC out when we check whether the peer can afford the fee. BOLT 2, "Updating Fees:
+ * update_fee", describes this race. Rejecting the update would not help, since the peer would retransmit it on every
  * connection.
  */
 const isNewToPeer = ({ direction, state }: StateSums): boolean =>
   direction === 'offered' && stageOf(state, 'local') === 'before';
 
 /**
- * Tells whether the peer repeats an HTLC that it has already added. Such a message is ignored until the peer has
+ * Returns whether the peer repeats an HTLC that it has already added. Such a message is ignored until the peer has
  * acknowledged our commitment with the HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). Our channel_reestablish says
  * that we have it, so no peer needs to repeat it, but some may.
  */
@@ -181,14 +184,15 @@ function addViolation(
         `the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
-    // To fail the HTLC back would be too late: the peer would have our signature for a commitment with it.
+    // Failing the HTLC back later would not help: the peer would already have our signature for a commitment that
+    // includes it.
     () => exposureViolation(channel, policy, htlcs, 'remote', { amountMsat: message.amountMsat }),
   );
 }
 
 /**
  * Checks the peer's removal of an HTLC, which must be irrevocably committed. The preimage must be right, and a
- * malformed failure needs its kind of code. After a preimage no failure may follow, even on a new connection, since the
+ * malformed failure needs the BADONION bit. After a preimage no failure may follow, even on a new connection, since the
  * preimage may have been used upstream. See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
  * update_fail_malformed_htlc".
  */
@@ -251,8 +255,8 @@ function feeUpdateViolation(
 }
 
 /**
- * Checks a new feerate against our bounds. One that is no higher than the present one adds no risk, however far our
- * estimate is below it.
+ * Checks a new feerate against our limits. A feerate that does not exceed the current one adds no risk, so it is not
+ * compared with our estimate.
  */
 function newFeerateViolation(
   channel: NegotiatedChannel,
@@ -272,8 +276,8 @@ function newFeerateViolation(
 }
 
 /**
- * Tells whether we, the opener, can pay a feerate on both commitments and would accept it ourselves (BOLT 2, "Updating
- * Fees: update_fee").
+ * Returns whether we, the opener, can pay a feerate on both commitments and would accept it ourselves (BOLT 2,
+ * "Updating Fees: update_fee").
  */
 function mayProposeFeerate(
   channel: NegotiatedChannel,

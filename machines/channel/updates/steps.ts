@@ -46,13 +46,15 @@ function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: AddHtlcCo
   const violation = offerViolation(negotiated(data), environment.policy, htlcs, add);
   const code = violation?.code ?? 'channel_not_usable';
   return {
-    effects: [{ type: 'htlcRefused', reference, code, reason: violation?.message ?? 'the channel takes no HTLC now' }],
+    effects: [
+      { type: 'htlcRefused', reference, code, reason: violation?.message ?? 'the channel cannot accept an HTLC now' },
+    ],
   };
 }
 
 /**
- * Takes an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller checked `addViolation`.
- * Journals from before route blinding replay without the path key, which the node dropped then.
+ * Adds an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller has checked `addViolation`.
+ * The path key is dropped without `option_route_blinding`, so that older journals replay unchanged.
  */
 function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
   const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
@@ -72,9 +74,9 @@ function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_
 }
 
 /**
- * Takes the peer's removal of one of our HTLCs. A preimage counts at once, and only once, although the message may come
- * again on the next connection. A failure counts when it is irrevocable. See BOLT 2, "Removing an HTLC:
- * update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
+ * Applies the peer's removal of one of our HTLCs. A preimage is reported immediately, and only once, although the
+ * message may come again on the next connection. A failure is reported once it is irrevocably committed. See
+ * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
 function receiveRemoval({ data, htlcs }: ChannelContext, message: Removal): Step {
   const htlc = htlcs.get('offered', message.id);
@@ -86,8 +88,8 @@ function receiveRemoval({ data, htlcs }: ChannelContext, message: Removal): Step
 }
 
 /**
- * Fulfills or fails a received HTLC. This may be asked more than once, and while the peer is away. The HTLC's chart
- * takes only the first decision, and `resume` sends one that was made offline.
+ * Fulfills or fails a received HTLC. If called more than once, only the first decision applies. If the peer is offline,
+ * `resume` sends the removal after reconnection.
  */
 export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wanted: HtlcRemoval, online: boolean): Step {
   const htlc = htlcs.get('received', id);
@@ -98,7 +100,7 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 }
 
 /**
- * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop tells its hold
+ * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop reports its hold
  * time (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  */
 function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
@@ -117,7 +119,8 @@ function proposeFeerate({ data }: ChannelContext, feeratePerKw: number): Step {
 }
 
 /**
- * Takes the peer's feerate. It replaces an earlier one that is not signed yet (BOLT 2, "Updating Fees: update_fee").
+ * Stores the peer's update_fee. It replaces an earlier one that is not signed yet (BOLT 2, "Updating Fees:
+ * update_fee").
  */
 function receiveFeerate({ data }: ChannelContext, message: MessageOf<'update_fee'>): Step {
   const kept = data.feeUpdates.filter((update) => update.state !== 'RCVD_ADD_HTLC');
@@ -125,10 +128,12 @@ function receiveFeerate({ data }: ChannelContext, message: MessageOf<'update_fee
 }
 
 /**
- * Undoes the updates that nobody signed when the connection was lost (BOLT 2, "Message Retransmission"). What the peer
- * sent without signing it is reversed. The peer has forgotten what we added without signing it. Such an HTLC is
- * withdrawn, since it may be too late for it when the peer is back: its id is used again, and the actor that asked for
- * it is told. A feerate is proposed again later. What we removed stays removed, since that is decided.
+ * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"):
+ * - The peer's unsigned updates are reversed.
+ * - Our unsigned HTLCs are withdrawn, since they may be too close to expiry when the peer reconnects. Their ids are
+ *   reused, and the actors that requested them are notified.
+ * - Our unsigned update_fee is dropped, and proposed again later.
+ * - Our fulfills and fails are kept, since those decisions are final.
  */
 export function rollBackUnsigned({ data, htlcs }: ChannelContext): Step {
   const undone = htlcs.disconnect().map(({ details }) => details);
@@ -147,7 +152,7 @@ export function rollBackUnsigned({ data, htlcs }: ChannelContext): Step {
 
 /** Returns our update messages that the latest commitment_signed covered, for a peer that did not get them. */
 export function signedUpdates({ data, htlcs }: ChannelContext): ChannelEffect[] {
-  // Removals come first, since they free what an addition may need.
+  // Removals come first, since they free balance and HTLC slots that the additions may need.
   return [
     ...removalMessages(data, htlcs.inState('SENT_REMOVE_COMMIT')),
     ...data.feeUpdates
@@ -215,8 +220,9 @@ function feeMessage(data: ChannelData, feeratePerKw: number): ChannelEffect {
 }
 
 /**
- * Returns what the HTLC keeps of the peer's removal. The attribution data of a success goes on at once, and that of a
- * failure must wait until the failure is irrevocable. Journals from before that feature replay without it.
+ * Converts the peer's removal message into the form stored with the HTLC. Attribution data is stored only for a
+ * failure, which cannot be relayed until it is irrevocable; a fulfill is relayed immediately. The feature check lets
+ * older journals replay unchanged.
  */
 function removalOf(data: ChannelData, message: Removal): HtlcRemoval {
   switch (message.type) {
@@ -245,13 +251,13 @@ export const updateActions = {
   refuseHtlc: step('addHtlc', (context, add) => refuseHtlc(context, add)),
   refuseHtlcOffline: step('addHtlc', (context, add) => refuseHtlc(context, add, 'the peer is not connected')),
   refuseHtlcUnfunded: step('addHtlc', (context, add) =>
-    refuseHtlc(context, add, 'the funding of the channel is in no block and not in the mempool'),
+    refuseHtlc(context, add, 'the funding transaction is neither confirmed nor in the mempool'),
   ),
   refuseHtlcNotNormal: step('addHtlc', (context, add) =>
     refuseHtlc(context, add, 'the channel is not open for payments'),
   ),
   refuseHtlcPaused: step('addHtlc', (context, add) =>
-    refuseHtlc(context, add, 'the channel is paused for quiescence, for a minute at most'),
+    refuseHtlc(context, add, 'the channel is quiescent, for a minute at most'),
   ),
   receiveAdd: step('update_add_htlc', receiveAdd),
   receiveRemoval: step(['update_fulfill_htlc', 'update_fail_htlc', 'update_fail_malformed_htlc'], receiveRemoval),

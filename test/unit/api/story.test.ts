@@ -37,7 +37,7 @@ const lives: readonly (readonly [name: string, play: () => Promise<Life>, told: 
     [
       "We signed bob's commitment 4 without the failed HTLC",
       "We signed bob's commitment 5 with a feerate of 6.0 sat/vB",
-      'This node could not offer an HTLC of 4\u202f000 sat (the channel is paused for quiescence',
+      'This node could not offer an HTLC of 4\u202f000 sat (the channel is quiescent',
       'bob agreed to quiescence; now we send no update',
       'alice sent channel_reestablish, and we sent revoke_and_ack and commitment_signed',
       'This node restarted and loaded the channel from disk; now the channel waits for a new connection to bob.',

@@ -55,7 +55,7 @@ describe('payments that find their channel full', () => {
     expect(look(late)).toMatchObject([
       {
         status: 'failed',
-        failure: { code: 'no_route', message: expect.stringContaining('as many payments in flight') },
+        failure: { code: 'no_route', message: expect.stringContaining('limit of HTLCs in flight') },
       },
     ]);
   });

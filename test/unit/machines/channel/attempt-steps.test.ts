@@ -159,7 +159,7 @@ describe('an attempt', () => {
 
 describe('the end of an attempt', () => {
   it.each([
-    ['the peer came back', { type: 'message', message: { type: 'channel_reestablish' } }, {}],
+    ['the peer reconnected', { type: 'message', message: { type: 'channel_reestablish' } }, {}],
     ['the connection to the peer ended', { type: 'message', message: { type: 'warning' } }, {}],
     ['at the same time', { type: 'stfu' }, {}],
     ['being closed', { type: 'close' }, {}],
