@@ -4,6 +4,7 @@ import {
   type UnsignedChannelAnnouncement,
 } from '../../../protocols/gossip/channel-announcement.ts';
 import { GossipError } from '../../../protocols/gossip/errors.ts';
+import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { negotiated } from '../context.ts';
 import type { AnnouncementSignatures, NegotiatedChannel } from '../data.ts';
 import type { Guards, Rules } from '../stepping.ts';
@@ -28,9 +29,10 @@ export function unsignedAnnouncement(channel: NegotiatedChannel, shortChannelId:
 export function announcementViolation(channel: NegotiatedChannel, message: AnnouncementSignatures): Verdict {
   const { shortChannelId, remoteNodeId, remote } = channel;
   if (shortChannelId === undefined || message.shortChannelId !== shortChannelId) {
+    const expected = shortChannelId === undefined ? 'none' : formatScid(shortChannelId);
     return new ChannelViolation(
       'announcement_scid',
-      `expected short_channel_id ${shortChannelId}, got ${message.shortChannelId}`,
+      `expected short_channel_id ${expected}, got ${formatScid(message.shortChannelId)}`,
     );
   }
   try {
