@@ -40,7 +40,7 @@ export const peerCopyMachine = setup({
     isNeeded: ({ event }) => event.type === 'returned' && event.isNeeded,
   },
   actions: {
-    waitForCopy: always(() => ({ effects: [{ type: 'wait', delayMs: RETURN_MS }] })),
+    waitForBackup: always(() => ({ effects: [{ type: 'wait', delayMs: RETURN_MS }] })),
     waitAMoment: always(() => ({ effects: [{ type: 'wait', delayMs: SETTLE_MS }] })),
     forget: always(() => ({ effects: [{ type: 'forget' }] })),
     offer: always(() => ({ effects: [{ type: 'offer' }] })),
@@ -61,7 +61,7 @@ export const peerCopyMachine = setup({
   states: {
     away: {
       description: 'The peer is not connected. Each connection begins here.',
-      on: { connected: { target: 'listening', actions: 'waitForCopy' } },
+      on: { connected: { target: 'listening', actions: 'waitForBackup' } },
     },
     listening: {
       description:

@@ -1,4 +1,4 @@
-import { htlcMachine, type DanceEvent, type HtlcState } from './htlc.machine.ts';
+import { htlcMachine, type CommitmentEvent, type HtlcState } from './htlc.machine.ts';
 
 /*
  * Looks up the properties of each HTLC state. They are derived from the HTLC chart when the module loads, so that
@@ -10,17 +10,17 @@ export type Side = 'local' | 'remote';
 /** Whether an update is not yet in one side's commitment, is in it, or has been removed from it. */
 export type Stage = 'before' | 'in' | 'gone';
 
-export type DanceStep = DanceEvent['type'];
+export type CommitmentStep = CommitmentEvent['type'];
 
 interface StateFacts {
   readonly stage: Readonly<Record<Side, Stage>>;
   readonly unsigned: boolean;
   readonly uncommitted: boolean;
   readonly settled: boolean;
-  readonly after: Readonly<Partial<Record<DanceStep, HtlcState>>>;
+  readonly after: Readonly<Partial<Record<CommitmentStep, HtlcState>>>;
 }
 
-const steps: readonly DanceStep[] = ['commitSent', 'revocationReceived', 'commitReceived', 'revocationSent'];
+const steps: readonly CommitmentStep[] = ['commitSent', 'revocationReceived', 'commitReceived', 'revocationSent'];
 
 export const htlcStates = Object.keys(htlcMachine.states) as readonly HtlcState[];
 
@@ -31,7 +31,7 @@ const facts = new Map<string, StateFacts>(
     const tags = new Set<string>(node.tags);
     const stageIn = (present: string, gone: string): Stage =>
       tags.has(present) ? 'in' : tags.has(gone) ? 'gone' : 'before';
-    const after: Partial<Record<DanceStep, HtlcState>> = {};
+    const after: Partial<Record<CommitmentStep, HtlcState>> = {};
     for (const step of steps) {
       const target = node.transitions.get(step)?.[0]?.target?.[0];
       if (target !== undefined) after[step] = target.key as HtlcState;
@@ -59,16 +59,16 @@ const factsOf = (state: HtlcState): StateFacts => {
 export const stageOf = (state: HtlcState, side: Side): Stage => factsOf(state).stage[side];
 
 /** Returns the state that `step` leads to, or the same state where the chart has no such transition. */
-export const stateAfter = (state: HtlcState, step: DanceStep): HtlcState => factsOf(state).after[step] ?? state;
+export const stateAfter = (state: HtlcState, step: CommitmentStep): HtlcState => factsOf(state).after[step] ?? state;
 
 /** The inverse of `stateAfter`. Returns `state` itself if no transition for `step` leads to it. */
-export const stateBefore = (state: HtlcState, step: DanceStep): HtlcState =>
+export const stateBefore = (state: HtlcState, step: CommitmentStep): HtlcState =>
   htlcStates.find((before) => factsOf(before).after[step] === state) ?? state;
 
-const movedBy: Partial<Record<DanceStep, readonly HtlcState[]>> = {};
+const movedBy: Partial<Record<CommitmentStep, readonly HtlcState[]>> = {};
 
 /** Returns the states that have a transition for `step`. */
-export const statesMovedBy = (step: DanceStep): readonly HtlcState[] =>
+export const statesMovedBy = (step: CommitmentStep): readonly HtlcState[] =>
   (movedBy[step] ??= htlcStates.filter((state) => factsOf(state).after[step] !== undefined));
 
 /** Returns whether our next commitment_signed carries a change of an HTLC in this state. */
@@ -81,24 +81,24 @@ export const isUncommitted = (state: HtlcState): boolean => factsOf(state).uncom
 export const isSettled = (state: HtlcState): boolean => factsOf(state).settled;
 
 /** Collects all states that an HTLC can reach after the event `beginning`. */
-function lifeFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
-  const life = new Set<string>();
+function statesFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
+  const reached = new Set<string>();
   const { states } = htlcMachine.root;
   const goOn = (key: string | undefined): void => {
-    const node = key === undefined || key === 'free' || life.has(key) ? undefined : states[key];
+    const node = key === undefined || key === 'free' || reached.has(key) ? undefined : states[key];
     if (node === undefined) return;
-    life.add(node.key);
+    reached.add(node.key);
     for (const transitions of node.transitions.values()) for (const { target } of transitions) goOn(target?.[0]?.key);
   };
   goOn(states.free?.transitions.get(beginning)?.[0]?.target?.[0]?.key);
-  return life;
+  return reached;
 }
 
-const livesOf = { offered: lifeFrom('offer'), received: lifeFrom('receive') } as const;
+const statesByDirection = { offered: statesFrom('offer'), received: statesFrom('receive') } as const;
 
 /** Returns whether an HTLC of that direction can be in `state`. */
 export const isStateOf = (direction: 'offered' | 'received', state: HtlcState): boolean =>
-  livesOf[direction].has(state);
+  statesByDirection[direction].has(state);
 
 /** Returns the event that signs the next commitment of `side`. */
-export const signingStep = (side: Side): DanceStep => (side === 'local' ? 'commitReceived' : 'commitSent');
+export const signingStep = (side: Side): CommitmentStep => (side === 'local' ? 'commitReceived' : 'commitSent');

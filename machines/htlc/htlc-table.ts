@@ -1,7 +1,7 @@
 import { createActor, type ActorRefFrom, type AnyActorRef, type SnapshotFrom } from 'xstate';
 import type { Msat } from '../../protocols/units.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
-import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type DanceStep } from './htlc-states.ts';
+import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type CommitmentStep } from './htlc-states.ts';
 import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
 
@@ -146,7 +146,7 @@ export class HtlcTable implements HtlcRows {
   }
 
   /** Advances every HTLC that is affected by this commitment_signed or revoke_and_ack. */
-  dance(step: DanceStep): void {
+  dance(step: CommitmentStep): void {
     for (const state of statesMovedBy(step)) {
       for (const slot of this.#byState.get(state) ?? []) this.#send(slot, { type: step });
     }

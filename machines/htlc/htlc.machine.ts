@@ -26,14 +26,14 @@ export interface HtlcContext {
 }
 
 /** The four steps of the exchange of `commitment_signed` and `revoke_and_ack`, as this node sees them. */
-export type DanceEvent =
+export type CommitmentEvent =
   | { type: 'commitSent' }
   | { type: 'revocationReceived' }
   | { type: 'commitReceived' }
   | { type: 'revocationSent' };
 
 export type HtlcEvent =
-  | DanceEvent
+  | CommitmentEvent
   | { type: 'offer'; details: HtlcDetails }
   | { type: 'receive'; details: HtlcDetails }
   | { type: 'remove'; removal: HtlcRemoval }

@@ -91,8 +91,8 @@ function inputFault(construction: Construction, message: MessageOf<'tx_add_input
 /** BOLT 2, "The tx_add_output Message". */
 function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: MessageOf<'tx_add_output'>): Fault {
   if (!isStandard(script)) return 'expected an output with a standard script';
-  const leastSat = isWitnessProgram(script) ? dustLimitSatoshis : maxOf(dustLimitSatoshis, LEGACY_DUST_SAT);
-  if (sats < leastSat) return `expected an output of at least ${leastSat} sat, got ${sats}`;
+  const minSat = isWitnessProgram(script) ? dustLimitSatoshis : maxOf(dustLimitSatoshis, LEGACY_DUST_SAT);
+  if (sats < minSat) return `expected an output of at least ${minSat} sat, got ${sats}`;
   return sats > MAX_SATOSHIS ? `no output can hold ${sats} sat` : undefined;
 }
 
@@ -121,7 +121,7 @@ function feeFault(construction: Construction): Fault {
   const { inputs, outputs } = addedBy(construction, 'remote');
   const sharedSat = isInitiator ? 0n : sharedOutput.amountSat - (sharedInput?.amountSat ?? 0n);
   const paidSat = totalSat(inputs) - totalSat(outputs) + sharedSat - remoteContributionSat;
-  const weights = [...inputs.map((input) => leastWeight(construction, input)), ...outputs.map(outputWeight)];
+  const weights = [...inputs.map((input) => minWeight(construction, input)), ...outputs.map(outputWeight)];
   const weight = weights.reduce((sum, each) => sum + each, isInitiator ? 0 : COMMON_WEIGHT);
   const dueSat = (BigInt(weight) * BigInt(feeratePerKw)) / 1000n;
   return paidSat < dueSat ? `expected a fee of at least ${dueSat} sat for your part, got ${paidSat}` : undefined;
@@ -131,7 +131,7 @@ function feeFault(construction: Construction): Fault {
  * Returns a lower bound for an input's weight. Signatures vary in length, and a script path's witness may be nearly
  * empty.
  */
-function leastWeight({ sharedInput }: Construction, input: AddedInput): number {
+function minWeight({ sharedInput }: Construction, input: AddedInput): number {
   if (isSameOutpoint(input, sharedInput)) return SHARED_INPUT_WEIGHT - 4;
   return BARE_INPUT_WEIGHT + (input.script.length === 22 ? 107 : 0);
 }

@@ -10,7 +10,7 @@ const CLOSING_WEIGHT = 676;
 /**
  * After a force close, the wallet pays for the CPFP transaction, for a fee input and change per HTLC, and for sweeps.
  */
-const CHILD_WEIGHT = 720;
+const CPFP_WEIGHT = 720;
 const COIN_AND_CHANGE_WEIGHT = 396;
 const SWEEP_WEIGHT = 490;
 
@@ -26,7 +26,7 @@ export const chainCostSat = (feeratePerKw: number, fundingFeeSat: Sat = feeSat(F
  */
 export function forceCloseExtraSat(feeratePerKw: number, numHtlcs: number, policy: ChannelPolicy): Sat {
   const htlcWeight = htlcTransactionWeight('anchors', 'offered') + COIN_AND_CHANGE_WEIGHT + SWEEP_WEIGHT;
-  const weight = CHILD_WEIGHT + SWEEP_WEIGHT - CLOSING_WEIGHT;
+  const weight = CPFP_WEIGHT + SWEEP_WEIGHT - CLOSING_WEIGHT;
   const feesSat = (untrimmed: number): Sat =>
     openerCost('anchors', feeratePerKw, untrimmed) + feeSat(weight + untrimmed * htlcWeight, feeratePerKw);
   return maxOf(feesSat(numHtlcs), feesSat(0) + BigInt(numHtlcs) * policy.maxDustLimitSatoshis);

@@ -56,11 +56,11 @@ const ROUTE_BUSY: PaymentFailure = {
   cause: BUSY,
 };
 
-const AWAY = 'the peer of the channel that leads to the payee is not connected';
-const PEER_AWAY: PaymentFailure = {
+const OFFLINE = 'the peer of the channel that leads to the payee is not connected';
+const PEER_OFFLINE: PaymentFailure = {
   code: 'no_route',
-  message: `No route: ${AWAY}. Try again when \`runnel channels\` shows it online.`,
-  cause: AWAY,
+  message: `No route: ${OFFLINE}. Try again when \`runnel channels\` shows it online.`,
+  cause: OFFLINE,
 };
 
 const OLD = 'this node lacks the latest blocks';
@@ -157,7 +157,7 @@ export const paymentMachine = setup({
     noteBusy: always((data) => ({ data: { failure: afterAttempts(data, ROUTE_BUSY) } })),
     awaitGraph: always(() => ({ effects: [{ type: 'awaitGraph' }] })),
     noteFull: always((data) => ({ data: { failure: afterAttempts(data, CHANNELS_FULL) } })),
-    notePeerAway: always((data) => ({ data: { failure: afterAttempts(data, PEER_AWAY) } })),
+    notePeerOffline: always((data) => ({ data: { failure: afterAttempts(data, PEER_OFFLINE) } })),
     noteChainOld: always((data) => ({ data: { failure: afterAttempts(data, CHAIN_OLD) } })),
     reportUnexpected,
   },
@@ -202,7 +202,7 @@ export const paymentMachine = setup({
           { guard: not('isNothingOut'), target: 'failing', actions: 'noteBusy' },
           { guard: 'isRouteBusy', target: 'failed', actions: 'noteBusy' },
           { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
-          { guard: 'isPeerAway', target: 'failed', actions: 'notePeerAway' },
+          { guard: 'isPeerAway', target: 'failed', actions: 'notePeerOffline' },
           { target: 'failed', actions: 'noteFull' },
         ],
         htlcFulfilled: fulfilled,

@@ -180,7 +180,7 @@ const peerSetup = setup({
     disconnect: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node no longer needs the connection' }),
     hangUp: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
-    turnAway: ({ context }) =>
+    disconnectUntilSynced: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node has woken from sleep, and syncs the chain first' }),
     scheduleRetry: ({ context: { emit, retryMs } }) => emit({ type: 'setTimer', delayMs: retryMs }),
     waitAnew: assign(({ context: { timing } }) => ({ retryMs: timing.firstRetryMs })),
@@ -240,7 +240,7 @@ export const peerMachine = peerSetup.createMachine({
       on: {
         linkUp: { target: '.initializing', actions: ['sendInit', 'scheduleInitTimeout'] },
         keepApart: { target: '.apart', actions: 'hangUp' },
-        suspend: { target: '.suspended', actions: 'turnAway' },
+        suspend: { target: '.suspended', actions: 'disconnectUntilSynced' },
       },
       states: {
         apart: {
@@ -262,7 +262,7 @@ export const peerMachine = peerSetup.createMachine({
             'This node has woken from sleep, so the connection may be dead and its block height is stale. Until ' +
             'it has synced the chain, it neither dials the peer nor accepts its connections.',
           on: {
-            linkUp: { actions: 'turnAway' },
+            linkUp: { actions: 'disconnectUntilSynced' },
             resume: { target: 'lost', actions: 'waitAnew' },
           },
         },

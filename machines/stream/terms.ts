@@ -41,5 +41,5 @@ export const spendableMsat = ({ capacitySat }: Pick<StreamTerms, 'capacitySat'>)
  * Returns the lifetime of a new channel, in blocks. It is slightly below the payee's maximum, since the two nodes may
  * be at different block heights.
  */
-export const lifeBlocks = (leastBlocks: number, mostBlocks: number): number =>
-  Math.max(leastBlocks, mostBlocks - Math.ceil(mostBlocks / 25));
+export const lifeBlocks = (minBlocks: number, maxBlocks: number): number =>
+  Math.max(minBlocks, maxBlocks - Math.ceil(maxBlocks / 25));

@@ -81,8 +81,8 @@ function justiceFor({ justices, offered, spends }: GuestMatchData, feeratePerKw:
   const valid = justices.filter(
     ({ outputIndexes }) => !spends.some((each) => outputIndexes.includes(each.outputIndex)),
   );
-  const least = Math.max(feeratePerKw, offered?.feeratePerKw ?? 0);
-  return valid.find((justice) => justice.feeratePerKw >= least) ?? valid.at(-1);
+  const minimum = Math.max(feeratePerKw, offered?.feeratePerKw ?? 0);
+  return valid.find((justice) => justice.feeratePerKw >= minimum) ?? valid.at(-1);
 }
 
 function withJustice(justices: readonly Justice[], added: Justice): readonly Justice[] {

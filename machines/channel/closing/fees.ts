@@ -60,11 +60,11 @@ export function idealClosingFee(channel: NegotiatedChannel): Sat {
  * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
  * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
  */
-const MOST_FOR_AGREEMENT_SAT = 1_000n;
+const MAX_EXTRA_FEE_SAT = 1_000n;
 
 /**
  * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, but at most `MOST_FOR_AGREEMENT_SAT` extra
+ * propagates. The opener pays up to twice its preferred fee, but at most `MAX_EXTRA_FEE_SAT` extra
  * (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  */
 export function acceptableFees(channel: NegotiatedChannel): FeeRange {
@@ -73,7 +73,7 @@ export function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const idealSat = idealClosingFee(channel);
   return {
     ...possible,
-    maxFeeSatoshis: minOf(idealSat + minOf(idealSat, MOST_FOR_AGREEMENT_SAT), possible.maxFeeSatoshis),
+    maxFeeSatoshis: minOf(idealSat + minOf(idealSat, MAX_EXTRA_FEE_SAT), possible.maxFeeSatoshis),
   };
 }
 

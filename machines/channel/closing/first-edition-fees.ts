@@ -32,17 +32,17 @@ function idealClosingFee(channel: NegotiatedChannel): Sat {
  * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
  * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
  */
-const MOST_FOR_AGREEMENT_SAT = 1_000n;
+const MAX_EXTRA_FEE_SAT = 1_000n;
 
 /**
  * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, but at most `MOST_FOR_AGREEMENT_SAT` extra.
+ * propagates. The opener pays up to twice its preferred fee, but at most `MAX_EXTRA_FEE_SAT` extra.
  */
 function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const possible = possibleFees(channel);
   if (!channel.isOpener) return possible;
   const idealSat = idealClosingFee(channel);
-  return { ...possible, maxFeeSatoshis: clamp(idealSat + minOf(idealSat, MOST_FOR_AGREEMENT_SAT), possible) };
+  return { ...possible, maxFeeSatoshis: clamp(idealSat + minOf(idealSat, MAX_EXTRA_FEE_SAT), possible) };
 }
 
 /**

@@ -21,7 +21,7 @@ export type Version = 'previous' | 'latest' | 'next' | 'all';
 interface Totals {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
-  readonly standing: readonly Readonly<StateSums>[];
+  readonly pending: readonly Readonly<StateSums>[];
 }
 
 /**
@@ -51,7 +51,7 @@ export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterab
  */
 function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Totals {
   let { toLocalMsat: localMsat, toRemoteMsat: remoteMsat } = data;
-  const standing: StateSums[] = [];
+  const pending: StateSums[] = [];
   for (const sums of htlcSums(data, htlcs, side)) {
     const { direction, state } = sums;
     const stage = stageIn(state, side, version);
@@ -59,11 +59,11 @@ function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version
     const amountMsat = stage === 'in' ? sums.amountMsat : sums.fulfilledMsat;
     if (direction === 'offered') localMsat -= amountMsat;
     else remoteMsat -= amountMsat;
-    if (stage === 'in') standing.push(sums);
+    if (stage === 'in') pending.push(sums);
     else if (direction === 'offered') remoteMsat += amountMsat;
     else localMsat += amountMsat;
   }
-  return { localMsat, remoteMsat, standing };
+  return { localMsat, remoteMsat, pending };
 }
 
 /** Returns each side's balance excluding pending HTLCs, and the totals of the offered and the received HTLCs. */
@@ -105,13 +105,13 @@ export function feerateOf(data: ChannelData, side: Side, version: Version): numb
 /** Returns the content of a side's commitment, seen from its owner. */
 export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): CommitmentSpec {
   const { localMsat, remoteMsat } = totals(data, htlcs, side, version);
-  const standing = [...htlcs.rows()].filter(({ state }) => stageIn(state, side, version) === 'in');
+  const pending = [...htlcs.rows()].filter(({ state }) => stageIn(state, side, version) === 'in');
   const isLocal = side === 'local';
   return {
     feeratePerKw: feerateOf(data, side, version),
     toLocalMsat: isLocal ? localMsat : remoteMsat,
     toRemoteMsat: isLocal ? remoteMsat : localMsat,
-    htlcs: standing.map(({ details }): CommitmentHtlc => ({
+    htlcs: pending.map(({ details }): CommitmentHtlc => ({
       direction: (details.direction === 'offered') === isLocal ? 'offered' : 'received',
       id: details.id,
       amountMsat: details.amountMsat,
@@ -156,14 +156,14 @@ export function affordability(
   addedMsat: Msat,
   options: AffordabilityOptions = {},
 ): Affordability {
-  const { localMsat, remoteMsat, standing } = totals(channel, htlcs, side, version);
+  const { localMsat, remoteMsat, pending } = totals(channel, htlcs, side, version);
   const feeratePerKw = options.feeratePerKw ?? feerateOf(channel, side, version);
   const offered = offerer === 'local' ? 'offered' : 'received';
   let untrimmed = options.spareHtlcs ?? 0;
   let offeredCount = 0;
   let offeredMsat = 0n;
   let dustMsat = 0n;
-  for (const sums of standing) {
+  for (const sums of pending) {
     dustMsat += sums.dustMsat;
     if (options.isFree?.(sums) !== true) untrimmed += sums.count - sums.dustCount;
     if (sums.direction !== offered) continue;
@@ -224,13 +224,13 @@ function affordableOn(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): 
     affordability(channel, htlcs, side, 'all', side, 0n, { feeratePerKw, spareHtlcs: 2 }),
   ];
   const costMsat = isOpener
-    ? views.reduce((most, { openerCostMsat }) => (openerCostMsat > most ? openerCostMsat : most), 0n)
+    ? views.reduce((highest, { openerCostMsat }) => (openerCostMsat > highest ? openerCostMsat : highest), 0n)
     : 0n;
   const free = views.map(
     ({ localMsat, remoteMsat }) =>
       (side === 'local' ? localMsat : remoteMsat) - toMsat(limits.channelReserveSatoshis) - costMsat,
   );
   const inFlight = views.map(({ offeredMsat }) => limits.maxHtlcValueInFlightMsat - offeredMsat);
-  const least = [...free, ...inFlight].reduce((lowest, value) => (value < lowest ? value : lowest));
-  return least < limits.htlcMinimumMsat ? 0n : least;
+  const minimum = [...free, ...inFlight].reduce((lowest, value) => (value < lowest ? value : lowest));
+  return minimum < limits.htlcMinimumMsat ? 0n : minimum;
 }

@@ -1,6 +1,6 @@
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { insertSecret, secretIndex } from '../../commitment/secrets.ts';
-import { stateAfter, type DanceStep } from '../../htlc/htlc-states.ts';
+import { stateAfter, type CommitmentStep } from '../../htlc/htlc-states.ts';
 import type { HtlcRow } from '../../htlc/htlc-table.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -14,7 +14,7 @@ function signCommitment({ data, htlcs }: ChannelContext): Step {
   const next = {
     ...data,
     remoteCommitmentNumber: data.remoteCommitmentNumber + 1,
-    feeUpdates: danceFees(data, 'commitSent').feeUpdates,
+    feeUpdates: advanceFeeUpdates(data, 'commitSent').feeUpdates,
   };
   return { data: next, effects: commitmentMessages(next, htlcs) };
 }
@@ -26,7 +26,10 @@ function signCommitment({ data, htlcs }: ChannelContext): Step {
 function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'commitment_signed'>): Step {
   htlcs.dance('commitReceived');
   htlcs.dance('revocationSent');
-  const settled = settle(danceFees(danceFees(data, 'commitReceived'), 'revocationSent'), htlcs.releaseSettled());
+  const settled = settle(
+    advanceFeeUpdates(advanceFeeUpdates(data, 'commitReceived'), 'revocationSent'),
+    htlcs.releaseSettled(),
+  );
   return {
     data: {
       ...settled.data,
@@ -44,7 +47,7 @@ function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'
 function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'revoke_and_ack'>): Step {
   const received = htlcs.inState('SENT_ADD_ACK_COMMIT');
   htlcs.dance('revocationReceived');
-  const settled = settle(danceFees(data, 'revocationReceived'), htlcs.releaseSettled());
+  const settled = settle(advanceFeeUpdates(data, 'revocationReceived'), htlcs.releaseSettled());
   return {
     data: {
       ...settled.data,
@@ -64,7 +67,7 @@ function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'
  * Advances the pending fee updates by one commitment_signed or revoke_and_ack. An update that becomes irrevocably
  * committed sets the channel's feerate.
  */
-function danceFees(data: ChannelData, step: DanceStep): ChannelData {
+function advanceFeeUpdates(data: ChannelData, step: CommitmentStep): ChannelData {
   if (data.feeUpdates.length === 0) return data;
   const moved = data.feeUpdates.map((update) => ({ ...update, state: stateAfter(update.state, step) }));
   const done = moved.findLastIndex(

@@ -87,7 +87,7 @@ export const connection = channelSetup.createStateConfig({
           { actions: ['warnOfUnexpected', 'dropConnection'] },
         ],
         channel_reestablish: [
-          { guard: 'hasFallenBehind', actions: 'tellFallenBehind' },
+          { guard: 'hasFallenBehind', actions: 'tellDataLoss' },
           refuse,
           { guard: 'isPastUpdates', actions: ['resumeRevocation', 'tellReestablished'] },
           { guard: 'revokedLast', actions: ['resumeSplice', 'resumeCommitmentFirst', 'tellReestablished'] },

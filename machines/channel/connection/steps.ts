@@ -112,7 +112,7 @@ export const connectionActions = {
   resumeCommitmentFirst: step('channel_reestablish', (context, message) => resume(context, message, 'commitmentFirst')),
   resumeRevocation: step('channel_reestablish', (context, message) => resume(context, message, 'revocationOnly')),
   tellReestablished: tell(() => ({ type: 'reestablished' })),
-  tellFallenBehind: tell(() => {
+  tellDataLoss: tell(() => {
     const reason = 'this node has lost state: the peer holds a revocation that we do not remember having given';
     return { type: 'fallBehind', failure: { code: 'fallen_behind', reason, by: 'local' } };
   }),

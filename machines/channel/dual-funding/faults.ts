@@ -26,10 +26,10 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
     return `expected you to contribute about ${minFundingSatoshis} sat or more, got ${openerSat}`;
   // An opener below its reserve cannot pay for the output of any HTLC, so nobody could use the channel.
-  const leastSat =
+  const minSat =
     reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
-  if (openerSat > leastSat) return undefined;
-  return `expected the opener to bring more than ${leastSat} sat for its reserve and the commitment, got ${openerSat}`;
+  if (openerSat > minSat) return undefined;
+  return `expected the opener to bring more than ${minSat} sat for its reserve and the commitment, got ${openerSat}`;
 }
 
 /**

@@ -49,10 +49,10 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
   if (data.seeksFunding === true) return true;
   const txid = transaction.getHash();
   const attempts = attemptsOf(data);
-  const ownCoins = attempts.flatMap(({ contribution }) => contribution.inputs);
-  if (ownCoins.length > 0) {
+  const ownInputs = attempts.flatMap(({ contribution }) => contribution.inputs);
+  if (ownInputs.length > 0) {
     const isSigned = signedOpenings(data).some(({ funding }) => equals(funding.txid, txid));
-    return !isSigned && ownCoins.some((outpoint) => inputSpending({ outpoint }, transaction) !== undefined);
+    return !isSigned && ownInputs.some((outpoint) => inputSpending({ outpoint }, transaction) !== undefined);
   }
   // If we contributed no inputs, the peer can broadcast an attempt without finishing the signature exchange.
   const known = [...attempts.map(({ funding }) => funding), ...(data.abortedSplices ?? [])];

@@ -120,7 +120,7 @@ export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputInde
 /**
  * Returns a `fundingSpent` event that makes the channel treat the latest suspected splice as its closing transaction.
  */
-export function asEnding({ foundSplices }: ChannelData): FundingSpent {
+export function asFundingSpent({ foundSplices }: ChannelData): FundingSpent {
   const last = foundSplices?.at(-1);
   if (last === undefined) throw new RangeError('expected a splice that was found');
   return { type: 'fundingSpent', transaction: last.transaction, blockHeight: last.blockHeight, depth: 1 };

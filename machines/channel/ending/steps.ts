@@ -6,7 +6,7 @@ import { errorMessage, failureOf, FORCED } from '../failures.ts';
 import { isOpeningTogether } from '../splice/attempts.ts';
 import { confirmedSplice } from '../splice/fundings.ts';
 import { always, step, tell } from '../stepping.ts';
-import { asEnding, forgetFoundSplice, noteFoundSplice, ruleOutOutput, SPLICED_UNSEEN } from './found-splices.ts';
+import { asFundingSpent, forgetFoundSplice, noteFoundSplice, ruleOutOutput, SPLICED_UNSEEN } from './found-splices.ts';
 import { learnPreimage, repeatOutcomes, stepOutputs, tellPreimage, watchOutputs } from './resolving.ts';
 import { deadlineIn } from './rules.ts';
 import { kindOfSpend } from './spending.ts';
@@ -64,7 +64,7 @@ export const endingActions = {
   forgetFoundSplice: always(forgetFoundSplice),
   tellSplicedUnseen: tell(() => ({ type: 'fallBehind', failure: SPLICED_UNSEEN })),
   ruleOutOutput: step('outputRuledOut', ruleOutOutput),
-  tellFoundEnding: tell(({ context }) => asEnding(context.data)),
+  tellFoundEnding: tell(({ context }) => asFundingSpent(context.data)),
   watchOutputs: step('fundingSpent', watchOutputs),
   endOnChain: step('fundingSpent', (context, event) => {
     const { data = {}, effects = [] } = noteUnilateralClose(context, event);

@@ -100,10 +100,10 @@ function featureViolation(data: ChannelData): Verdict {
       ? new ChannelViolation('open_feature_missing', `the peer does not offer ${name}: ${advice}`, 'error')
       : undefined;
   const isLarge = data.fundingSatoshis >= LARGE_CHANNEL_SATOSHIS;
-  const isPromised = data.local.upfrontShutdownScript.length > 0;
+  const hasUpfrontScript = data.local.upfrontShutdownScript.length > 0;
   return (
     needs(isLarge, 'option_support_large_channel', `open at most ${LARGE_CHANNEL_SATOSHIS - 1n} sat with it`) ??
-    needs(isPromised, 'option_upfront_shutdown_script', 'name the address when you close the channel') ??
+    needs(hasUpfrontScript, 'option_upfront_shutdown_script', 'name the address when you close the channel') ??
     needs(hasVariation(data, 'option_zeroconf'), 'option_zeroconf', 'open a channel that waits for its confirmations')
   );
 }

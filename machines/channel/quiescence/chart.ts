@@ -2,7 +2,7 @@ import { and, not } from 'xstate';
 import { isSigningSplice, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
-const hangUp = ['hangUpOnQuiescence', 'dropConnection'] as const;
+const disconnect = ['hangUpOnQuiescence', 'dropConnection'] as const;
 const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**
@@ -32,11 +32,11 @@ export const quiescence = channelSetup.createStateConfig({
       exit: 'releaseRemovals',
       always: [
         { guard: and([not(online), not(isSigningSplice)]), target: 'active' },
-        { guard: and([not('isNormal'), not(isSigningSplice)]), target: 'active', actions: hangUp },
+        { guard: and([not('isNormal'), not(isSigningSplice)]), target: 'active', actions: disconnect },
       ],
       on: {
         removeHtlc: { actions: 'holdRemoval' },
-        quiescenceTimedOut: { guard: online, actions: hangUp },
+        quiescenceTimedOut: { guard: online, actions: disconnect },
         // Leaving this state applies the deferred preimages to their HTLCs, which must happen before on-chain
         // resolution starts.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },

@@ -75,14 +75,14 @@ export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): 
     Math.max(feeratePerKw, FLOOR_FEERATE_PER_KW),
     paid.map(({ script }) => script),
   );
-  const mostSat = toSatFloor(payer.msat) - (payer.msat < other.msat ? 0n : dustThreshold(payer.script));
+  const maxSat = toSatFloor(payer.msat) - (payer.msat < other.msat ? 0n : dustThreshold(payer.script));
   const isOpener = data.isOpener === (closer === 'local');
-  if (mostSat <= 0n || (feeSat > mostSat && !isOpener)) return undefined;
+  if (maxSat <= 0n || (feeSat > maxSat && !isOpener)) return undefined;
   return {
     closer,
     closerScriptpubkey: payer.script,
     closeeScriptpubkey: other.script,
-    feeSatoshis: minOf(feeSat, mostSat),
+    feeSatoshis: minOf(feeSat, maxSat),
     // A locktime of 0 is valid at any height, even if the peer lags behind or a reorg happens.
     locktime: 0,
   };

@@ -94,11 +94,11 @@ export interface ChainView {
 export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: ChainView): Fault {
   const lastHeight = chain.blockHeight + MAX_LOCKTIME_BLOCKS;
   if (locktime > lastHeight) return `expected a locktime of at most block ${lastHeight}, got ${locktime}`;
-  const least = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
-  if (feeratePerKw >= least) return undefined;
+  const minimum = Math.max(chain.floorFeeratePerKw, Math.floor((chain.estimatePerKw ?? 0) * PLAUSIBLE_PART));
+  if (feeratePerKw >= minimum) return undefined;
   // Operators specify feerates in sat/vB, and 1 sat/vB is 250 sat/kw.
-  const advice = `the transaction might never confirm, so offer ${Math.ceil(least / 250)} sat/vB or more`;
-  return `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}: ${advice}`;
+  const advice = `the transaction might never confirm, so offer ${Math.ceil(minimum / 250)} sat/vB or more`;
+  return `expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}: ${advice}`;
 }
 
 /**
@@ -107,9 +107,9 @@ export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: Chain
  */
 export function coinFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
   if (output === undefined) return `expected confirmed inputs, but ${name} is unknown or spent`;
-  const least = output.isCoinbase === true ? COINBASE_MATURITY : 1;
-  if (output.confirmations >= least) return undefined;
-  return `expected confirmed inputs, but ${name} has ${output.confirmations} of ${least} confirmations: try again later`;
+  const minimum = output.isCoinbase === true ? COINBASE_MATURITY : 1;
+  if (output.confirmations >= minimum) return undefined;
+  return `expected confirmed inputs, but ${name} has ${output.confirmations} of ${minimum} confirmations: try again later`;
 }
 
 /**
@@ -125,6 +125,6 @@ export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | und
 /** Returns whether an approval matches the pending check, rather than a check from an aborted attempt. */
 export function isDue(data: ChannelData, { feeratePerKw, locktime, coin }: SpliceCheck): boolean {
   const due = dueCheck(data);
-  const isSameCoin = coin === undefined ? due?.coin === undefined : isSameOutpoint(coin, due?.coin);
-  return due?.feeratePerKw === feeratePerKw && due.locktime === locktime && isSameCoin;
+  const isSameInput = coin === undefined ? due?.coin === undefined : isSameOutpoint(coin, due?.coin);
+  return due?.feeratePerKw === feeratePerKw && due.locktime === locktime && isSameInput;
 }

@@ -129,7 +129,7 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   const splices = attemptsOf(data);
   const name = attemptName(data);
   const last = splices.at(-1);
-  const least = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
+  const minimum = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
   if (isOpeningDecided(data)) return 'the funding transaction is already confirmed, or channel_ready was sent';
   if (data.confirmation === undefined && !isOpeningTogether(data))
     return 'the funding transaction is not confirmed yet';
@@ -143,7 +143,7 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
   if ((data.abortedSplices?.length ?? 0) >= MAX_ABORTED_SPLICES)
     return `${MAX_ABORTED_SPLICES} ${name}s of this channel were aborted while they were signed, so it takes no more`;
-  return feeratePerKw < least ? `expected a feerate of at least ${least} sat/kw, got ${feeratePerKw}` : undefined;
+  return feeratePerKw < minimum ? `expected a feerate of at least ${minimum} sat/kw, got ${feeratePerKw}` : undefined;
 }
 
 export type Amounts = Readonly<Record<Side, Sat>>;
@@ -151,8 +151,8 @@ export type Amounts = Readonly<Record<Side, Sat>>;
 export function capacityFault({ data, environment: { policy } }: SplicedChannel, { local, remote }: Amounts): Fault {
   const capacitySat = capacityBefore(data) + local + remote;
   const isLargeRefused = capacitySat >= LARGE_CHANNEL_SATOSHIS && !hasNegotiated(data, 'option_support_large_channel');
-  const mostSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
-  return capacitySat > mostSat ? `expected a capacity of at most ${mostSat} sat, got ${capacitySat}` : undefined;
+  const maxSat = maxOf(isLargeRefused ? LARGE_CHANNEL_SATOSHIS - 1n : policy.maxFundingSatoshis, data.fundingSatoshis);
+  return capacitySat > maxSat ? `expected a capacity of at most ${maxSat} sat, got ${capacitySat}` : undefined;
 }
 
 /**
@@ -161,7 +161,7 @@ export function capacityFault({ data, environment: { policy } }: SplicedChannel,
  */
 function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, hasOutputs: boolean): Fault {
   if (amounts[side] >= 0n && !hasOutputs) return undefined;
-  const { balanceMsat, keptMsat } = standing(channel, side, amounts.local + amounts.remote);
+  const { balanceMsat, keptMsat } = balanceAndMinimum(channel, side, amounts.local + amounts.remote);
   const leftMsat = balanceMsat + toMsat(amounts[side]);
   if (leftMsat >= keptMsat) return undefined;
   const whose = side === 'local' ? 'this node' : 'you';
@@ -172,7 +172,7 @@ function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, has
  * Returns a side's balance, and the minimum that it must keep for reserve and fees if the capacity changes by
  * `changeSat`.
  */
-function standing(
+function balanceAndMinimum(
   { data, htlcs, environment }: SplicedChannel,
   side: Side,
   changeSat: Sat,
@@ -198,7 +198,7 @@ function standing(
 
 /** Returns the maximum amount that we can splice out now, including the fee of the splice. */
 export function withdrawableSat(channel: SplicedChannel): Sat {
-  const { balanceMsat, keptMsat } = standing(channel, 'local', 0n);
+  const { balanceMsat, keptMsat } = balanceAndMinimum(channel, 'local', 0n);
   return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
 }
 
@@ -215,9 +215,9 @@ export function constructionFault(channel: SplicedChannel): Fault {
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
   // This check matters only when older journals are replayed. Under current rules, `transactionFault` has already
   // rejected the peer's input.
-  const hasCoins =
+  const hasOwnInputs =
     built.isInitiator && !isOpeningTogether(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
-  if (hasCoins && addedBy(built, 'remote').inputs.length > 0)
+  if (hasOwnInputs && addedBy(built, 'remote').inputs.length > 0)
     return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
   const lastFeeSat = attemptsOf(data).at(-1)?.feeSat ?? 0n;

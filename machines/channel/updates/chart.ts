@@ -30,7 +30,7 @@ export const normal = channelSetup.createStateConfig({
     ...refusedFeerate,
     addHtlc: [
       { guard: not(online), actions: 'refuseHtlcOffline' },
-      { guard: 'isPaused', actions: 'refuseHtlcPaused' },
+      { guard: 'isPaused', actions: 'refuseHtlcQuiescent' },
       { guard: or(['isFundingMissing', 'hasDeferredLock']), actions: 'refuseHtlcUnfunded' },
       { guard: 'cannotOffer', actions: 'refuseHtlc' },
       { actions: 'offerHtlc' },

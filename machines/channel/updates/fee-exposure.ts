@@ -21,7 +21,7 @@ export const USUAL_FEERATE_PER_KW = 2_500;
  */
 const ORDINARY_MULTIPLE = 2;
 /** Estimates up to this value affect no limit, so channels do not store them. */
-const LEAST_ESTIMATE_PER_KW = USUAL_FEERATE_PER_KW / ORDINARY_MULTIPLE;
+const MIN_ESTIMATE_PER_KW = USUAL_FEERATE_PER_KW / ORDINARY_MULTIPLE;
 /**
  * We accept up to this multiple of `ordinaryFeerate`. That is ten times our estimate, as in Core Lightning and eclair.
  */
@@ -29,16 +29,16 @@ const TOLERATED_MULTIPLE = 5;
 /** We propose less than we would accept, since the peer's estimate may differ from ours. */
 const PROPOSED_MULTIPLE = 4;
 /** Each side may offer 483 HTLCs (BOLT 2, "The open_channel Message"). */
-const MOST_HTLCS = 966;
+const MAX_HTLCS = 966;
 
 type Estimated = Pick<ChannelData, 'feeEstimatePerKw'>;
 type DustLimit = Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
 
 /** Returns the `feeEstimatePerKw` field to store, which is omitted for a low estimate. */
 export const withEstimate = (feeratePerKw: number): Estimated =>
-  feeratePerKw > LEAST_ESTIMATE_PER_KW ? { feeEstimatePerKw: feeratePerKw } : {};
+  feeratePerKw > MIN_ESTIMATE_PER_KW ? { feeEstimatePerKw: feeratePerKw } : {};
 
-export const estimateOf = ({ feeEstimatePerKw }: Estimated): number => feeEstimatePerKw ?? LEAST_ESTIMATE_PER_KW;
+export const estimateOf = ({ feeEstimatePerKw }: Estimated): number => feeEstimatePerKw ?? MIN_ESTIMATE_PER_KW;
 
 /** Up to this feerate a channel has room for all the HTLCs that BOLT 2 allows. */
 const ordinaryFeerate = (data: Estimated): number => ORDINARY_MULTIPLE * estimateOf(data);
@@ -56,7 +56,7 @@ export const highestFeerate = (data: Estimated, policy: ChannelPolicy): number =
 export const boundsFees = (policy: ChannelPolicy): boolean => !isBeforeEdition(3, policy);
 
 /** Returns the maximum of the current feerate and all pending fee updates. */
-export const standingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): number =>
+export const highestPendingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): number =>
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
@@ -65,14 +65,14 @@ export const standingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): numb
  * the meantime.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
-  Math.max(feeratePerKw, LEAST_ESTIMATE_PER_KW, Math.min(estimateOf(data), standingFeerate(data)));
+  Math.max(feeratePerKw, MIN_ESTIMATE_PER_KW, Math.min(estimateOf(data), highestPendingFeerate(data)));
 
 /**
  * Returns the fee exposure limit: the fee of a full anchor commitment at `ordinaryFeerate`, plus the allowed dust. A
  * zero-fee commitment exposes only its dust, and has too few HTLCs to reach the limit.
  */
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
-  toMsat(commitmentFee('anchors', ordinaryFeerate(data), MOST_HTLCS)) + policy.maxDustHtlcExposureMsat;
+  toMsat(commitmentFee('anchors', ordinaryFeerate(data), MAX_HTLCS)) + policy.maxDustHtlcExposureMsat;
 
 /** An update adds an HTLC of this amount, or sets this feerate. */
 export interface Update {
@@ -82,7 +82,7 @@ export interface Update {
 
 /** Returns the highest fee exposure (fee plus dust) of any commitment that we could sign after this update. */
 function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Update): Msat {
-  const { amountMsat = 0n, feeratePerKw = standingFeerate(channel) } = update;
+  const { amountMsat = 0n, feeratePerKw = highestPendingFeerate(channel) } = update;
   const hasOutput = amountMsat >= toMsat(channel.remote.dustLimitSatoshis);
   let outputs = hasOutput ? 1 : 0;
   let dustMsat = hasOutput ? 0n : amountMsat;
@@ -99,7 +99,7 @@ function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Updat
  * leaves room for the peer's updates, which we can reject only by disconnecting.
  */
 function ownLimitMsat(channel: NegotiatedChannel, policy: DustLimit, update: Update): Msat {
-  const { feeratePerKw = standingFeerate(channel) } = update;
+  const { feeratePerKw = highestPendingFeerate(channel) } = update;
   return exposureLimitMsat(channel, policy) / (feeratePerKw > ordinaryFeerate(channel) ? 2n : 1n);
 }
 

@@ -15,7 +15,7 @@ import type { ChannelPolicy } from '../policy.ts';
 import { onEachFunding, violationOnAnyFunding } from '../splice/fundings.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
-import { exposureViolation, feeShareViolation, highestFeerate, standingFeerate } from './fee-exposure.ts';
+import { exposureViolation, feeShareViolation, highestFeerate, highestPendingFeerate } from './fee-exposure.ts';
 import { refusesFeerate } from './refused-feerate.ts';
 
 /**
@@ -267,7 +267,7 @@ function newFeerateViolation(
 ): Verdict {
   if (!formatRulesOf(channel).hasFeerate)
     return new ChannelViolation('fee_not_allowed', 'expected no update_fee, since the commitments have no fee');
-  if (feeratePerKw <= standingFeerate(channel))
+  if (feeratePerKw <= highestPendingFeerate(channel))
     return feerateViolation(policy, policy.maxFeeratePerKw, feeratePerKw, 'warning');
   return (
     feerateViolation(policy, highestFeerate(channel, policy), feeratePerKw, 'warning') ??
@@ -292,10 +292,10 @@ function mayProposeFeerate(
       feeratePerKw,
       spareHtlcs: 1,
     });
-    const isTooDear =
+    const isTooExpensive =
       feeratePerKw > channel.feeratePerKw &&
       feeShareViolation(policy, feeratePerKw, openerCostMsat, channel.toLocalMsat) !== undefined;
-    return !isTooDear && localMsat >= reserveMsat + openerCostMsat;
+    return !isTooExpensive && localMsat >= reserveMsat + openerCostMsat;
   });
 }
 

@@ -256,7 +256,7 @@ export const updateActions = {
   refuseHtlcNotNormal: step('addHtlc', (context, add) =>
     refuseHtlc(context, add, 'the channel is not open for payments'),
   ),
-  refuseHtlcPaused: step('addHtlc', (context, add) =>
+  refuseHtlcQuiescent: step('addHtlc', (context, add) =>
     refuseHtlc(context, add, 'the channel is quiescent, for a minute at most'),
   ),
   receiveAdd: step('update_add_htlc', receiveAdd),
