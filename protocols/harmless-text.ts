@@ -1,4 +1,4 @@
-/** These functions make texts of strangers (names, descriptions, errors) safe to show. */
+/** These functions make untrusted text (names, descriptions, errors) safe to show. */
 
 /**
  * Letters of these scripts take another shape beside a joiner or a non-joiner (Unicode Standard, 23.2 "Layout

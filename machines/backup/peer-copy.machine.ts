@@ -88,6 +88,6 @@ export const peerCopyMachine = setup({
 
 export type PeerCopyState = StateValueFrom<typeof peerCopyMachine>;
 
-/** Starts the actor of a connection. It has no data, and nothing of it is stored. */
+/** Starts the peer storage actor for one connection. Its state is not persisted. */
 export const createPeerCopyActor = (emit: Context['emit']) =>
   createActor(cachedLogic(peerCopyMachine), { input: { data: undefined, emit } }).start();

@@ -76,8 +76,8 @@ export function channelAt(
 }
 
 /**
- * Puts the regions into the chart's order, whatever order they were saved in. XState runs them in the order in which
- * the state names them.
+ * Sorts the regions of a stored state into the chart's order, since XState runs them in the key order of the state
+ * value.
  */
 function inChartOrder(node: AnyStateNode, value: StateValue): StateValue {
   if (typeof value === 'string') return value;

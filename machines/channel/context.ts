@@ -10,8 +10,8 @@ export type PerCommitmentPoint = (commitmentNumber: number) => Uint8Array;
 export interface ChannelEnvironment {
   readonly policy: ChannelPolicy;
   /**
-   * Returns the public point of one of our own commitments. It comes from the signer in a node, and from the journal in
-   * a replay.
+   * Returns the per-commitment point of one of our commitments. A running node gets it from the signer, and a replay
+   * from the journal.
    */
   readonly localPoint: PerCommitmentPoint;
   /** Puts an effect into the turn's outbox. */

@@ -142,7 +142,7 @@ export interface ChannelData extends SpliceData {
   /** The features negotiated on the current or most recent connection. Absent if none were negotiated. */
   readonly features?: readonly ChannelFeature[] | undefined;
   readonly announce: boolean;
-  /** Both sides agreed on this `channel_type`. Absent for the basic type, which is anchors without a variation. */
+  /** The negotiated `channel_type`. Absent for a plain anchor channel, which is the default. */
   readonly channelType?: Uint8Array | undefined;
   /** We agreed to use the channel before its funding transaction is confirmed. */
   readonly isZeroConf?: true;

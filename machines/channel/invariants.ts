@@ -41,7 +41,7 @@ export function brokenInvariant(
   return undefined;
 }
 
-/** Returns the part of the capacity that belongs to neither side. Pending HTLCs are still part of the balances. */
+/** Returns the capacity minus both balances, which should be 0. The balances still include pending HTLCs. */
 export const unownedMsat = ({ fundingSatoshis, toLocalMsat, toRemoteMsat }: ChannelData): Msat =>
   toMsat(fundingSatoshis) - toLocalMsat - toRemoteMsat;
 

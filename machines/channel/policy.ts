@@ -3,8 +3,8 @@ import type { Msat, Sat } from '../../protocols/units.ts';
 import type { Depths } from '../onchain/output.ts';
 
 /**
- * The policy says what this node asks of a channel and what it accepts. Its operator chooses it, and each channel's
- * machine gets it at its start. Amounts carry their unit; feerates are sat per 1,000 weight units.
+ * The operator's channel settings: the parameters that we send, and the limits on what we accept from peers. Each
+ * channel's state machine receives them when it starts. Feerates are in sat per 1,000 weight units.
  */
 export interface ChannelPolicy extends Depths {
   /**

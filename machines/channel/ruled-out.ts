@@ -57,7 +57,7 @@ const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   isUnlockedSpliceRemoved: hasUnlockedSplice,
 };
 
-/** Returns the ids of the transitions out of the active states that the next event cannot take. */
+/** Returns the ids of the active states' transitions that cannot fire on the next event. */
 export function ruledOut(snapshot: AnyMachineSnapshot): string[] {
   return snapshot._nodes
     .flatMap(({ transitions, always = [] }): Transition[][] => [...transitions.values(), always])
@@ -108,7 +108,9 @@ function holdsByName(snapshot: AnyMachineSnapshot, eventType: string, name: stri
   return eventType === '' && !LASTING.has(name) ? undefined : ask(snapshot, eventType, name);
 }
 
-/** Asks a guard about an event of which only the type is known. Returns undefined if the guard needs more. */
+/**
+ * Evaluates a guard for an event of which only the type is known. Returns undefined if the guard reads any other field.
+ */
 function ask(snapshot: AnyMachineSnapshot, type: string, guard: unknown): boolean | undefined {
   const event = new Proxy(
     { type },

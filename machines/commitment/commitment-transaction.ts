@@ -21,7 +21,7 @@ import { transactionHash } from './transaction-hash.ts';
 
 /**
  * These parameters are the same for all commitment transactions of one owner in one channel. "Local" is the owner, who
- * can broadcast them; "remote" is the other node. This does not depend on which of the two builds them.
+ * can broadcast them; "remote" is the other node. So when we build the peer's commitment, "local" is the peer.
  */
 export interface CommitmentParameters extends PaymentBasepoints {
   readonly format: CommitmentFormat;

@@ -14,7 +14,10 @@ export interface FundingSignature {
   readonly signature: Uint8Array;
 }
 
-/** Returns the funding output of two nodes, in either order (BOLT 3, "Funding Transaction Output"). */
+/**
+ * Returns the funding output for two funding keys, which may be passed in either order (BOLT 3, "Funding Transaction
+ * Output").
+ */
 export function fundingOutput(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8Array): FundingOutput {
   const witnessScript = fundingScript(fundingPubkeyA, fundingPubkeyB);
   return { witnessScript, scriptPubkey: p2wsh(witnessScript) };

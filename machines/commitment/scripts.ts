@@ -57,7 +57,7 @@ export function toRemoteAnchorsScript(remotePubkey: Uint8Array): Uint8Array {
   return script.compile([remotePubkey, opcodes.OP_CHECKSIGVERIFY, opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY]);
 }
 
-/** Returns the witness script of an anchor. Its node can spend it at once, anyone after 16 blocks. */
+/** Returns the witness script of an anchor. Its owner can spend it immediately, and anyone else after 16 blocks. */
 export function anchorScript(fundingPubkey: Uint8Array): Uint8Array {
   return script.compile([
     fundingPubkey,

@@ -13,8 +13,8 @@ export interface StoredSecret {
 
 /**
  * A store keeps all secrets that a peer has revealed in at most 49 entries (BOLT 3, "Efficient Per-commitment Secret
- * Storage"). The entry at position b has an index that ends in b zero bits. It is a plain value: `insertSecret` returns
- * a new one.
+ * Storage"). The entry at position b has an index that ends in b zero bits. The store is immutable, so `insertSecret`
+ * returns a copy.
  */
 export type SecretStore = readonly StoredSecret[];
 

@@ -5,9 +5,9 @@ import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../protocols/units.ts';
 
 /*
- * These functions hash transactions with one input, as all of BOLT 3's are. They give the same as `Transaction.getHash`
- * and `hashForWitnessV0` of bitcoinjs-lib, which take several times as long. Speed matters here: every commitment is
- * hashed twice, and every HTLC transaction in it once.
+ * These functions hash transactions with a single input, which covers all of BOLT 3. They return the same results as
+ * `Transaction.getHash` and `hashForWitnessV0` of bitcoinjs-lib, which take several times as long. Speed matters here:
+ * every commitment is hashed twice, and every HTLC transaction in it once.
  */
 
 const ZERO_HASH = new Uint8Array(32);

@@ -68,8 +68,8 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Starts the stored HTLCs as children of the channel's actor. It must be called once, before any other method: the
-   * actor exists only after its context, which holds this table.
+   * Starts the stored HTLCs as children of the channel's actor. Call it once, before any other method. The constructor
+   * cannot do this, since the table is created before the actor.
    */
   attach(parent: AnyActorRef): void {
     this.#parent = parent;

@@ -28,7 +28,7 @@ export class HtlcTally {
     for (const row of rows) this.count(row, 1);
   }
 
-  /** Returns the sums of the states that have HTLCs. */
+  /** Returns the totals for each state that has at least one HTLC. */
   sums(): Iterable<Readonly<StateSums>> {
     return this.#byState.values();
   }

@@ -14,7 +14,10 @@ export interface HtlcDetails {
   readonly extraFeeMsat?: Msat;
 }
 
-/** `attribution` is the 920 bytes of BOLT 4's `attribution_data`. It is absent, not undefined, where there is none. */
+/**
+ * `attribution` is BOLT 4's 920-byte `attribution_data`. Without such data, the key is omitted rather than set to
+ * undefined.
+ */
 export type HtlcRemoval =
   | { readonly kind: 'fulfilled'; readonly paymentPreimage: Uint8Array; readonly attribution?: Uint8Array }
   | { readonly kind: 'failed'; readonly reason: Uint8Array; readonly attribution?: Uint8Array }

@@ -17,7 +17,7 @@ export interface ClaimOutput {
   readonly amountSat: Sat;
 }
 
-/** An input has an outpoint, an empty script and a sequence. */
+/** The weight of an input without its witness: outpoint, empty script and sequence. */
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
 /** The maximum size of a signature in a witness: a length byte, the low-S DER encoding and the sighash type. */
 const SIGNATURE_SIZE = 1 + 72;

@@ -64,7 +64,7 @@ export type ClaimWitness =
 export interface Claim {
   readonly outpoint: Outpoint;
   readonly amountSat: Sat;
-  /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
+  /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;
   /**
    * The required transaction version (default 2). It is set if the peer signed a TRUC transaction, or if the parent is
@@ -72,8 +72,8 @@ export interface Claim {
    */
   readonly version?: number;
   /**
-   * The input's sequence is the relative delay in blocks where the script demands one, otherwise 0xfffffffd (BIP 125).
-   * An HTLC transaction has the one that the peer signed.
+   * The input's sequence: the script's CSV delay if it has one, and otherwise 0xfffffffd (BIP 125). An HTLC transaction
+   * must use the sequence that the peer signed.
    */
   readonly sequence: number;
   /**

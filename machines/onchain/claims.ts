@@ -58,7 +58,8 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
-  // An HTLC that we have offered is part of our balance until our own commitment has it.
+  // `ownSat` counts only the HTLCs in our own commitment. An offered HTLC that is not in it yet is still part of
+  // `to_local`.
   const inOwn = built.htlcs.map(({ htlc }) => htlc);
   const earned = new Set(
     htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),

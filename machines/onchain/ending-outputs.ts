@@ -19,9 +19,8 @@ interface Place {
 }
 
 /**
- * Lists the outputs to watch of a commitment that both sides know, ours or the peer's (BOLT 5, "Unilateral Close
- * Handling"). These are our balance, our anchor and each HTLC. An HTLC without an output in the commitment gets a row
- * as well.
+ * Lists the outputs to watch in an unrevoked commitment of either side (BOLT 5, "Unilateral Close Handling"): our
+ * balance, our anchor and each HTLC. An HTLC without an output gets a row as well.
  */
 export function outputsOfCommitment(
   built: BuiltCommitment,
@@ -205,8 +204,8 @@ function outputsToRemote(
 }
 
 /**
- * Returns the output of an HTLC transaction. It has the index of the input, because the peer signed with SIGHASH_SINGLE
- * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions").
+ * Returns the output of an HTLC transaction. It is at the same index as the HTLC input, because the peer signed with
+ * SIGHASH_SINGLE (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions").
  */
 export function secondStage(
   parent: OutputRow,

@@ -64,7 +64,7 @@ export interface OutputRow {
   readonly outpoint: Outpoint | undefined;
   /** For `no_output`, the amount of a trimmed HTLC, or 0 if the HTLC was not in the commitment. */
   readonly amountSat: Sat;
-  /** This is the last item of the witness, which need not be a script: see `scriptPubkeyOf`. */
+  /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;
   /** The script demands this many confirmations before we may spend the output; 0 means none. */
   readonly csvDelay: number;

@@ -100,8 +100,8 @@ export type PaymentEvent =
 
 export type PaymentEffect =
   /**
-   * Asks for routes for the whole amount that is not in flight. `routesFound`, `channelFull`, `routeBusy` or `noRoute`
-   * answers it. `isFirst` says that the payment has neither waited nor tried a route yet.
+   * Requests routes for the amount that is not in flight. The response is `routesFound`, `channelFull`, `routeBusy` or
+   * `noRoute`. `isFirst` is true for the payment's first search.
    */
   | { readonly type: 'findRoutes'; readonly isFirst: boolean }
   /** Requests a `search` event when the channel has a free HTLC slot, or a `giveUp` event at the payment's deadline. */

@@ -25,7 +25,7 @@ export interface TakenTogether {
 
 let recorded: TakenTogether[] | undefined;
 
-/** Returns the result of synchronous work, and the transitions that actors with `cachedLogic` took during it. */
+/** Runs `work` synchronously, and returns its result with the transitions that `cachedLogic` actors took meanwhile. */
 export function transitionsDuring<Result>(work: () => Result): [Result, TakenTogether[]] {
   const taken: TakenTogether[] = [];
   recorded = taken;

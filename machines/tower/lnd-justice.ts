@@ -48,9 +48,9 @@ export class JusticeError extends RunnelError {
     | 'justice_bad_signature';
 }
 
-/** Every transaction has a version, a lock time and two counts, and the segwit marker and flag. */
+/** The fixed weight of a transaction: version, locktime, input and output counts, and the segwit marker and flag. */
 const FRAME_WEIGHT = 4 * (4 + 4 + 1 + 1) + 2;
-/** An input has an outpoint, an empty script and a sequence. */
+/** The weight of an input without its witness: outpoint, empty script and sequence. */
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
 
 /**

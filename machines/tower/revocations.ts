@@ -13,7 +13,7 @@ export interface Revocations {
   readonly secrets: Uint8Array;
 }
 
-/** Returns the secrets of a store that a tower lacks if it knows the first `knownCount` revocations. */
+/** Returns the store entries to send to a watchtower that already has the first `knownCount` revocations. */
 export const newSecrets = (store: SecretStore, knownCount: number): Uint8Array[] =>
   store.filter(({ index }) => index <= secretIndex(knownCount)).map(({ secret }) => secret);
 
@@ -43,7 +43,7 @@ export function addRevocations(
   const unused = [...secrets];
   let next = 0;
   const after = secretStoreOf(count, (number) => {
-    // An entry that no later revocation has replaced is still at its position.
+    // Entries that the update does not replace stay at the same position in the store.
     const kept = before[next++]?.secret;
     const secret = number < knownCount ? kept : unused.shift();
     if (secret === undefined) throw invalid(`too few secrets came for ${count} revocations`);

@@ -17,7 +17,7 @@ import { REPLACEABLE, type Claim, type Outpoint } from '../onchain/claim.ts';
 import { usesRevocationKey } from '../onchain/spend.ts';
 import { secretOf, type Revocations } from './revocations.ts';
 
-/** Finds the input of a block's transactions that spends an output. */
+/** Searches a block for the transaction and input that spend an outpoint. */
 export type SpendFinder = (
   outpoint: Outpoint,
 ) => { readonly transaction: Transaction; readonly inputIndex: number } | undefined;

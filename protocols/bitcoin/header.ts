@@ -37,7 +37,7 @@ export function readHeader(source: Uint8Array): Header {
 /** The compact form has a length in bytes, this sign bit, and the 23 leading bits of the number. */
 const SIGN_BIT = 0x80_0000;
 
-/** Returns the number that a block's hash must not exceed, or 0 if the bits are negative or overflow 256 bits. */
+/** Decodes the compact proof-of-work target. Returns 0 if it is negative or overflows 256 bits. */
 export function targetOf(bits: number): bigint {
   const target = BigInt(bits & (SIGN_BIT - 1)) << BigInt(8 * ((bits >>> 24) - 3));
   return (bits & SIGN_BIT) !== 0 || target >> 256n !== 0n ? 0n : target;

@@ -9,7 +9,7 @@ export const MAX_HEADERS = 2_000;
 export const [MAX_FILTERS, MAX_FILTER_HASHES] = [1_000, 2_000];
 /** BIP 158 defines only this type of filter. */
 export const BASIC_FILTER = 0;
-/** As a `stopHash` of `getheaders`, this asks for as many headers as fit. */
+/** A `stopHash` of zeros makes `getheaders` request the maximum number of headers. */
 export const NO_HASH = '0'.repeat(64);
 
 /** The bits of `services`. */

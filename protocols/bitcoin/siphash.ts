@@ -15,7 +15,7 @@ export function sipHash(key: Uint8Array, data: Uint8Array, out: Int32Array): voi
   let cHigh = k0High ^ 0x6c796765;
   let dLow = k1Low ^ 0x79746573;
   let dHigh = k1High ^ 0x74656462;
-  // The last word ends with the length. One more pass, without a word, finalizes the hash.
+  // The last word includes the data length. One extra iteration, without input, finalizes the hash.
   const lastWord = data.length >> 3;
   for (let word = 0; word <= lastWord + 1; word++) {
     const low = wordAt(data, 8 * word);

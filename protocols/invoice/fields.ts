@@ -20,7 +20,7 @@ const MAX_CLTV = 0xffffffff;
 /** An invoice for AMP requires this feature, which only lnd has. */
 const AMP_BIT = 30;
 
-/** Our invoices may require these features, and we can pay invoices that do. */
+/** The invoice features that Runnel supports, both when creating and when paying invoices. */
 const KNOWN_FEATURES = encodeFeatures({
   var_onion_optin: 'optional',
   payment_secret: 'optional',

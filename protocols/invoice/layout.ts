@@ -1,4 +1,4 @@
-/** The largest QR code holds this many characters, so nobody can scan more. BOLT 11 sets no limit. */
+/** The capacity of the largest QR code, in characters. We use it as the limit, since BOLT 11 sets none. */
 export const MAX_INVOICE_LENGTH = 7089;
 
 /** These lengths are in words of 5 bits (BOLT 11, "Data Part" and "Tagged Fields"). */
@@ -10,5 +10,7 @@ export const KEY_WORDS = 53;
 /** The Bech32 alphabet. BOLT 11 names each tagged field by the character that encodes its type. */
 export const TAG_LETTERS = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
 
-/** bLIP 39 calls the field of a blinded path `b`, a letter that Bech32 lacks. Its type is 20. */
+/**
+ * bLIP 39 calls the blinded path field `b`, but Bech32 has no such letter. Its type is 20, which Bech32 writes as `5`.
+ */
 export const BLINDED_PATH_LETTER = '5';

@@ -16,7 +16,7 @@ export const LSPS_CODES = {
   paymentTooLarge: 203,
 } as const;
 
-/** A provider refuses a request. Its handler throws this error, and the client's call rejects with it. */
+/** An LSP refuses a request. Its handler throws this error, and the client's call rejects with it. */
 export class LspsRefusal extends RunnelError {
   declare readonly code: 'provider_refused';
   readonly rpcCode: number;
@@ -28,7 +28,7 @@ export class LspsRefusal extends RunnelError {
   }
 }
 
-/** A provider gave no answer, or one that its bLIP does not allow. */
+/** An LSP sent no response, or a response that violates the bLIP. */
 export class LspsError extends RunnelError {
   declare readonly code: 'provider_unreachable' | 'provider_bad_answer';
 }

@@ -1,4 +1,4 @@
-/** These codecs read and write the values that all methods of liquidity providers share (bLIP 50, "Common Schemas"). */
+/** These codecs read and write the values that all LSP methods share (bLIP 50, "Common Schemas"). */
 import { z } from 'zod';
 import { formatScid, parseScid } from '../gossip/short-channel-id.ts';
 import type { Msat, Sat } from '../units.ts';
@@ -13,8 +13,8 @@ export const u16 = z.int().min(0).max(0xffff);
 export const u32 = z.int().min(0).max(0xffff_ffff);
 
 /**
- * A time stays text, since a provider's promise may cover its exact digits. LDK writes nanoseconds and an offset, where
- * the bLIP has milliseconds and `Z`. `Date.parse` reads both.
+ * A time stays text, since an LSP's promise may cover its exact digits. LDK writes nanoseconds and an offset, where the
+ * bLIP has milliseconds and `Z`. `Date.parse` reads both.
  */
 export const datetime = z.iso.datetime({ offset: true }).max(40);
 

@@ -49,7 +49,7 @@ export function readParams<M extends LspsMethod>(method: M, params: unknown): Ls
   throw new LspsRefusal(LSPS_CODES.invalidParams, 'Invalid params', { unrecognized, ...firstIssue(error) });
 }
 
-/** Throws `LspsRefusal` with the provider's filtered words (bLIP 50, "Error Handling"), or `LspsError`. */
+/** Throws `LspsRefusal` with the LSP's sanitized message (bLIP 50, "Error Handling"), or `LspsError`. */
 export function readResult<M extends LspsMethod>(method: M, response: RpcResponse): LspsResult<M> {
   if ('error' in response) {
     const { code, message, data } = response.error;

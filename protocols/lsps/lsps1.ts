@@ -29,7 +29,7 @@ const terms = {
 const orderId = z.string().min(1).max(64);
 
 const bolt11 = z.object({
-  /** Older providers say `CANCELLED` for `REFUNDED` (bLIP 51, "3.1 Lightning Payments using BOLT-11"). */
+  /** Older LSPs say `CANCELLED` for `REFUNDED` (bLIP 51, "3.1 Lightning Payments using BOLT-11"). */
   state: z.enum(['EXPECT_PAYMENT', 'HOLD', 'PAID', 'REFUNDED', 'CANCELLED']),
   expires_at: datetime,
   fee_total_sat: sat,

@@ -28,7 +28,7 @@ export const lsps2Methods = {
 };
 
 /**
- * Returns what the provider deducts from a payment, or undefined if 64 bits overflow (bLIP 52, "Computing The
+ * Returns what the LSP deducts from a payment, or undefined if 64 bits overflow (bLIP 52, "Computing The
  * `opening_fee`"). The divisor is a million, as in the bLIP's sample code. Its formula has one zero too many.
  */
 export function openingFeeMsat(

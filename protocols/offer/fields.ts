@@ -14,7 +14,7 @@ import { bytes32, curvePoint, signature, u8 } from '../wire/types.ts';
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const encoder = new TextEncoder();
 
-/** Reads and writes the rest of a record as text. A stranger wrote it, so it must be escaped before it is shown. */
+/** Reads and writes the rest of a record as text. The text is untrusted, so it must be escaped before it is shown. */
 export const utf8: Codec<string> = {
   read(reader) {
     try {

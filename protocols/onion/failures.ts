@@ -43,12 +43,12 @@ const failures = {
 
 export type FailureName = keyof typeof failures;
 
-/** A failure message has its name and the fields of its data, as in `FailureMessageOf<'fee_insufficient'>`. */
+/** A decoded failure message: its name as `type` plus its fields, as in `FailureMessageOf<'fee_insufficient'>`. */
 export type FailureMessageOf<N extends FailureName> = N extends FailureName
   ? { readonly type: N } & ((typeof failures)[N] extends FailureTable<infer D> ? Readonly<D> : never)
   : never;
 
-/** BOLT 4 does not list the failure's code, or the data does not fit the code. */
+/** A failure whose code is not in BOLT 4, or whose data does not match its code. */
 export interface UnknownFailure {
   readonly type: 'unknown';
   readonly code: number;

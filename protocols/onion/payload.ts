@@ -144,8 +144,8 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
 export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodeMaybeKeysend(bytes).currentPathKey;
 
 /**
- * Reads the payload of a forwarding node of a blinded path. Throws `OnionPayloadError` if it lacks the encrypted data
- * or has any record but that and the path key (BOLT 4, "`payload` format").
+ * Reads the payload of a forwarding node in a blinded path. Throws `OnionPayloadError` unless it contains only the
+ * encrypted data and, optionally, the path key (BOLT 4, "`payload` format").
  */
 export function decodeBlindedForwardPayload(bytes: Uint8Array): BlindedForwardPayload {
   const payload = decodeOnly(bytes, BLINDED_FORWARD_TYPES);

@@ -29,7 +29,7 @@ const flag: Codec<boolean> = {
   write: (writer, value) => u8.write(writer, Number(value)),
 };
 
-/** The funding output names a channel. A node has a spliced channel watched once for each funding. */
+/** A channel is identified by its funding outpoint. A spliced channel is registered once per funding output. */
 const funding = struct({ txid, outputIndex: u16 });
 
 /** A tower needs these facts to punish any commitment that the peer has revoked. They never change. */
@@ -57,7 +57,9 @@ const channelCover = struct({
   secrets: u16Array(secretKey),
 });
 
-/** A stranger may name any output as the funding of a channel with the node. The basepoint tells the two apart. */
+/**
+ * An attacker can claim another channel's outpoint as its funding output. The basepoint distinguishes the two channels.
+ */
 const channelStanding = struct({ funding, revocationBasepoint: point, ...progress, isOpen: flag });
 
 export type ChannelCover = ValueOf<typeof channelCover>;

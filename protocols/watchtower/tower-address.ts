@@ -4,7 +4,7 @@ import { hexOf } from '../hex.ts';
 /** lnd's towers listen at this port by default, and so do Runnel's. */
 export const TOWER_PORT = 9911;
 
-/** A tower is reached by this address. At a tower of Runnel the key is also the invitation. */
+/** A tower URI. At a Runnel watchtower, its key also grants the client access. */
 export interface TowerAddress extends NodeAddress {
   readonly publicKey: Uint8Array;
 }

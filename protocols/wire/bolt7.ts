@@ -6,7 +6,7 @@ import { record } from './tlv.ts';
 import { bytes32, limitMsat, point, shortChannelId, signature, u16, u32, u8 } from './types.ts';
 
 /**
- * Reads and writes an array after a byte that says how it is encoded. Only 0 (plain) is still in use (BOLT 7, "Query
+ * Reads and writes an array prefixed by its encoding type. Only type 0 (uncompressed) is still in use (BOLT 7, "Query
  * Messages").
  */
 function encoded<T>(item: Codec<T>): Codec<readonly T[]> {

@@ -135,10 +135,7 @@ export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] 
 
 const dependent = named.filter(([, { dependsOn }]) => dependsOn !== undefined);
 
-/**
- * Lists the features that are set without another one on which they depend. BOLT 1 closes the connection over any of
- * them.
- */
+/** Lists the features that are set without one of their dependencies. BOLT 1 requires disconnecting in that case. */
 export function missingDependencies(features: Uint8Array): { feature: FeatureName; dependency: FeatureName }[] {
   return dependent.flatMap(([feature, { dependsOn: dependency }]) => {
     if (dependency === undefined || !hasFeature(features, feature) || hasFeature(features, dependency)) return [];

@@ -76,8 +76,8 @@ export const point = checked(bytes(33), (value) => {
 });
 
 /**
- * This codec also checks that the point lies on the curve, which takes 8 µs. It is for points with which we compute, so
- * that later arithmetic never meets a malformed one.
+ * A compressed point that is also checked to be on the curve, which takes 8 µs. Use it for points in key derivation, so
+ * that later arithmetic cannot fail.
  */
 export const curvePoint: Codec<Uint8Array> = {
   read(reader) {

@@ -20,7 +20,7 @@ function openId(data: Ids): bigint | undefined {
   return data.isZeroConf === true && data.confirmation === undefined ? undefined : data.shortChannelId;
 }
 
-/** Returns the id under which this node routes over the channel. No other channel of this node has it. */
+/** Returns the short channel id that our router uses for the channel. It is unique among our channels. */
 export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.localAlias;
 
 /** Returns the real ids from before the channel's splices, which payers and invoices may still have. */
@@ -47,8 +47,8 @@ export const inboundIdOf = (channel: {
   channel.value.announcement === 'announced' ? channel.data.shortChannelId : peersIdOf(channel.data);
 
 /**
- * Returns the real ids and our alias, which no other channel has. The peer's alias is not among them: the peer may
- * choose any number, also the id of another channel.
+ * Returns the ids that uniquely identify the channel: its real ids and our alias. The peer's alias is excluded, since
+ * the peer could choose the id of another channel.
  */
 export const uniqueIdsOf = (data: Ids): bigint[] =>
   [data.shortChannelId, data.localAlias, ...formerIdsOf(data)].filter((id) => id !== undefined);

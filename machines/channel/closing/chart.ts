@@ -28,7 +28,10 @@ const earlyClosing = {
   ],
 } as const;
 
-/** A splice must be locked first (BOLT 2, "Closing Initiation: shutdown"). */
+/**
+ * We may send shutdown only after all our updates are signed and any pending splice is locked (BOLT 2, "Closing
+ * Initiation: shutdown").
+ */
 const mayShutDown = and([online, 'hasNothingToSign', stateIn({ funding: 'single' })]);
 
 /** HTLCs may still be removed, but this node adds none. */

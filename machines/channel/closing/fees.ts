@@ -89,8 +89,8 @@ function possibleFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the scripts that the transaction pays to. A side without a balance has no output; this does not depend on the
- * fee.
+ * Returns the output scripts to assume when estimating the closing fee. A side is omitted if its balance before fees is
+ * dust.
  */
 function scriptsPaid(channel: NegotiatedChannel): Uint8Array[] {
   const limitMsat = toMsat(closingDustLimit(channel));

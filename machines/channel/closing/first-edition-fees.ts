@@ -20,10 +20,7 @@ export const firstClosingRules: ClosingRules = {
   request: (channel, feeSatoshis, signer) => closingAtLimit(channel, feeSatoshis, channel[signer].dustLimitSatoshis),
 };
 
-/**
- * Returns the fee of a mutual close at the chosen feerate, or the nearest one that propagates and that the opener can
- * pay.
- */
+/** Returns the closing fee at the chosen feerate, clamped between the minimum relay fee and what the opener can pay. */
 function idealClosingFee(channel: NegotiatedChannel): Sat {
   return clamp(closingFeeAt(channel, channel.closing.feeratePerKw), possibleFees(channel));
 }

@@ -18,9 +18,9 @@ import { remoteScript, withRemoteScript } from './transaction.ts';
 export const MAX_FORMER_SCRIPTS = 20;
 
 /**
- * Checks the script that the peer wants to be paid to. It must have an allowed form, and be the one that the peer
- * committed to when the channel was opened. Only `option_simple_close` lets the peer change it or name an `OP_RETURN`
- * (BOLT 2, "Closing Initiation: shutdown").
+ * Checks the peer's shutdown script. It must have an allowed form, and match the upfront shutdown script if there is
+ * one. Only `option_simple_close` allows an `OP_RETURN`, or a change of script during the close (BOLT 2, "Closing
+ * Initiation: shutdown").
  */
 export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8Array): Verdict {
   const committed = channel.remote.upfrontShutdownScript;

@@ -139,7 +139,7 @@ export interface AffordabilityOptions {
   readonly feeratePerKw?: number;
   /** The number of additional HTLC outputs to include in the fee. */
   readonly spareHtlcs?: number;
-  /** The opener need not pay for the outputs of these HTLCs. */
+  /** Selects HTLCs whose outputs are left out of the fee calculation. */
   readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
 }
 

@@ -46,7 +46,7 @@ export function previousRemoteCommitment(channel: NegotiatedChannel, htlcs: Htlc
   return request(channel, htlcs, 'remote', remoteRevocations, point, 'previous');
 }
 
-/** Returns our latest commitment, or the next one, which the peer's next commitment_signed is for. */
+/** Returns our latest commitment, or with `next`, the commitment that the peer will sign next. */
 export function localCommitment(
   channel: NegotiatedChannel,
   htlcs: HtlcRows,
@@ -106,7 +106,7 @@ function request(
       remoteFundingPubkey: theirs.fundingPubkey,
       localIsOpener: ownerIsOpener,
       dustLimitSatoshis: mine.dustLimitSatoshis,
-      // Each side sets the delay of the other's own outputs (BOLT 2, "The open_channel Message").
+      // Each side's `to_self_delay` applies to the other side's commitment (BOLT 2, "The open_channel Message").
       toSelfDelay: theirs.toSelfDelay,
       openerPaymentBasepoint: (ownerIsOpener ? mine : theirs).paymentBasepoint,
       accepterPaymentBasepoint: (ownerIsOpener ? theirs : mine).paymentBasepoint,

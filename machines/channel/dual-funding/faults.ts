@@ -25,7 +25,7 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
     return `expected you to contribute about ${minFundingSatoshis} sat or more, got ${openerSat}`;
-  // An opener below its reserve cannot pay for the output of any HTLC, so nobody could use the channel.
+  // An opener below its reserve cannot pay the commitment fee for any HTLC, so the channel would be unusable.
   const minSat =
     reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
   if (openerSat > minSat) return undefined;

@@ -51,7 +51,7 @@ export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy
 export const signedOpenings = (data: ChannelData): Splice[] =>
   isOpeningTogether(data) ? attemptsOf(data).filter(hasSigned) : [];
 
-/** All attempts to open a channel pay to this script. */
+/** Returns the script of the funding output, which is the same for all RBF attempts. */
 export const fundingScriptOf = ({ local, remote }: Pick<NegotiatedChannel, 'local' | 'remote'>): Uint8Array =>
   fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey;
 

@@ -152,7 +152,7 @@ function knownCommitments(
   { localPoint }: ChannelContext['environment'],
 ): readonly KnownCommitment[] {
   const { localCommitmentNumber, remoteCommitmentNumber, remoteRevocations } = channel;
-  // A channel that was rebuilt from a backup has only its keys.
+  // A channel restored from a backup has only keys, so none of its commitments can be rebuilt.
   if (channel.localSignatures === undefined && (channel.isRecovered || !channel.localReady)) return [];
   // After a reorg has removed a locked splice, only the peer may still have a commitment on the previous funding
   // output.

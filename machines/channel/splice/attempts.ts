@@ -37,7 +37,9 @@ export const withAttempt = (data: Attempts, attempt: Splice, fields: Partial<Spl
 export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Splice): boolean =>
   remoteSignatures !== undefined || (signsFirst && localSignatures !== undefined);
 
-/** Returns the capacity to which the contributions of an attempt are added. */
+/**
+ * Returns the capacity before an attempt's contributions: the current capacity for a splice, and 0 for a dual funding.
+ */
 export const capacityBefore = (data: ChannelData): Sat => (isOpeningTogether(data) ? 0n : data.fundingSatoshis);
 
 /**

@@ -146,7 +146,10 @@ const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boole
   shortChannelId !== data.shortChannelId &&
   (data.splices !== undefined || data.formerFundings?.some((each) => each.shortChannelId === shortChannelId) === true);
 
-/** Keeps the signatures for a splice until it is locked (BOLT 7, "The announcement_signatures Message"). */
+/**
+ * Stores the peer's announcement_signatures for a splice until that splice is locked (BOLT 7, "The
+ * announcement_signatures Message").
+ */
 function deferAnnouncement({ data }: ChannelContext, message: MessageOf<'announcement_signatures'>): Step {
   const { shortChannelId, nodeSignature, bitcoinSignature } = message;
   const splice = splicesOf(data).find((each) => shortChannelIdOf(each) === shortChannelId);

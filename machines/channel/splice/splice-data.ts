@@ -76,7 +76,7 @@ export interface Splice {
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly remoteSignatures: SpliceSignatures | undefined;
   readonly confirmation: Confirmation | undefined;
-  /** The last splice_locked of this node, or of the peer, names this splice. */
+  /** Whether our latest splice_locked, and the peer's, refer to this splice. */
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
   /** The peer has locked the splice, but a reorg has undone the confirmations on which our own lock was based. */

@@ -40,7 +40,10 @@ export const withEstimate = (feeratePerKw: number): Estimated =>
 
 export const estimateOf = ({ feeEstimatePerKw }: Estimated): number => feeEstimatePerKw ?? MIN_ESTIMATE_PER_KW;
 
-/** Up to this feerate a channel has room for all the HTLCs that BOLT 2 allows. */
+/**
+ * Returns the highest feerate that we expect from an honest opener. Up to this feerate, the fee exposure limit allows
+ * the maximum number of HTLCs.
+ */
 const ordinaryFeerate = (data: Estimated): number => ORDINARY_MULTIPLE * estimateOf(data);
 
 /** Returns the highest feerate that this node proposes by itself. */
@@ -74,7 +77,7 @@ export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
   toMsat(commitmentFee('anchors', ordinaryFeerate(data), MAX_HTLCS)) + policy.maxDustHtlcExposureMsat;
 
-/** An update adds an HTLC of this amount, or sets this feerate. */
+/** The update to check: either a new HTLC's amount or a new feerate. */
 export interface Update {
   readonly amountMsat?: Msat;
   readonly feeratePerKw?: number;

@@ -229,8 +229,8 @@ function removalViolation(
 }
 
 /**
- * Checks the peer's feerate. Only the opener may send one, within our bounds, and it must be able to pay it on our
- * commitment (BOLT 2, "Updating Fees: update_fee").
+ * Checks the peer's update_fee. The peer must be the opener, the feerate must be within our limits, and the peer must
+ * be able to pay the resulting fee on our commitment (BOLT 2, "Updating Fees: update_fee").
  */
 function feeUpdateViolation(
   channel: NegotiatedChannel,
