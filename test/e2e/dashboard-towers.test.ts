@@ -84,7 +84,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.seesHeading('alice cheats bob');
     await visitor.clicks('option', 'attic (tower)');
     await visitor.sees('bob is killed, and alice stops its node');
-    await visitor.sees(/^bob is back, finds \d+ sat from the penalty/);
+    await visitor.sees(/^bob is back, finds [\d\s]+ sat from the penalty/);
     await visitor.sees(/punished A peer of bob cheated in block \d+/);
     expect(await visitor.accessibilityProblems()).toEqual([]);
     if (pictures !== undefined) {

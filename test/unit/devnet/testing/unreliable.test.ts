@@ -89,7 +89,7 @@ describe('an unreliable node', () => {
     for (const label of labels) await alice.invoice({ label });
     const heard = await until(events, (event) => 'label' in event && event.label === 'd');
     expect(heard).toMatchObject(labels.map((label) => ({ label })));
-    expect(mesh.story()).toContain('tells the event `invoice open` late');
+    expect(mesh.story()).toContain('sends the event `invoice open` late');
   });
 
   it('breaks a stream, and the event is lost', async () => {

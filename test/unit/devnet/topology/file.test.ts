@@ -158,7 +158,7 @@ channels:
     ['nodes: [a, b]\nchannels:\n  - [a, c]', 'line 3: channels[0].to: c is not among the nodes'],
     ['nodes:\n  - a\n  - a', 'line 3: nodes[1]: expected each name once'],
     ['nodes: [ann, Ann]', 'expected each name once'],
-    [channel('capacity_sat: 5000'), 'line 4: channels[0].capacitySat: b takes at least'],
+    [channel('capacity_sat: 5000'), 'line 4: channels[0].capacitySat: b accepts at least'],
     [channel('pushMsat: 1\n    push_msat: 2'), 'pushMsat is given twice'],
     [channel('policies: { a: {}, A: {} }'), 'expected each side once'],
     ['nodes: [chain]', 'a cluster itself uses'],

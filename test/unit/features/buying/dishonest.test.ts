@@ -215,8 +215,8 @@ describe('a provider that lies or stalls', () => {
     const street = await Street.create();
     await street.giveBalance();
     for (const [from, to, words] of [
-      [/"lsp_balance_sat":"\d+"/, '"lsp_balance_sat":"999999"', 'another lsp_balance_sat'],
-      [/"channel_expiry_blocks":\d+/, '"channel_expiry_blocks":1', 'another channel_expiry_blocks'],
+      [/"lsp_balance_sat":"\d+"/, '"lsp_balance_sat":"999999"', 'a different lsp_balance_sat'],
+      [/"channel_expiry_blocks":\d+/, '"channel_expiry_blocks":1', 'a different channel_expiry_blocks'],
       [/_total_sat":"\d+"/g, '_total_sat":"1"', 'not for the price of 1 sat'],
       [/"fee_total_sat":"\d+"/, '"fee_total_sat":"-1"', 'bad payment.bolt11.fee_total_sat'],
       [/"invoice":"\w+"/, '"invoice":"lnbc1"', 'no LSP sells'],

@@ -393,7 +393,7 @@ describe('no route', () => {
     );
     const limited = refusal(ask(graph, local, 'erin'));
     expect(limited.cause).toBe('every route costs more than the fee limit, 50 sat');
-    expect(limited.message).toContain('fees of at least 60 sat (the limit is 50)');
+    expect(limited.message).toContain('fees of at least 60 sat (the limit is 50 sat)');
     expect(limited.message).toContain('1 beyond the fee limit');
   });
 
