@@ -67,9 +67,7 @@ export function trimThreshold(
   return dustLimitSatoshis + htlcTransactionFee(format, feeratePerKw, direction);
 }
 
-/**
- * Returns whether an HTLC is too small for an output in a commitment of this feerate whose owner has this dust limit.
- */
+/** Returns whether an HTLC is trimmed, given the commitment's feerate and its owner's dust limit. */
 export function isTrimmed(
   format: CommitmentFormat,
   feeratePerKw: number,

@@ -31,7 +31,7 @@ export interface StaticChannel extends Pick<
   readonly remote: SideParameters;
 }
 
-/** Returns whether the channel has a funding outpoint that this node has agreed to. Until then it may be forgotten. */
+/** Returns whether the channel needs a static backup, which is the case once we have agreed to a funding outpoint. */
 export const isStatic = (data: ChannelData): boolean =>
   isOpeningTogether(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 

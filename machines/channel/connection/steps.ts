@@ -66,8 +66,8 @@ function resume(
 }
 
 /**
- * Returns whether neither side has a second commitment or a splice yet. Until then channel_ready is sent again (BOLT 2,
- * "Message Retransmission").
+ * Returns whether channel_ready must be retransmitted, because both sides are still on their first commitment and there
+ * was no splice (BOLT 2, "Message Retransmission").
  */
 const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
   data.localCommitmentNumber === 0 &&

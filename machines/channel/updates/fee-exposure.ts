@@ -121,7 +121,10 @@ export function exposureViolation(
   return must(false, 'fee_exposure', `at most ${limitMsat} msat in a commitment's fee and dust`, gotMsat);
 }
 
-/** Returns whether received HTLCs must be failed back, so that they do not pile up until the limit is reached. */
+/**
+ * Returns whether the fee exposure is near its limit. New incoming HTLCs are then failed back, so that the limit is not
+ * reached.
+ */
 export const isNearExposureLimit = (channel: NegotiatedChannel, policy: DustLimit, htlcs: HtlcRows): boolean =>
   exposureMsat(channel, htlcs, {}) > ownLimitMsat(channel, policy, {});
 

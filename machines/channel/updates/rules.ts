@@ -131,9 +131,9 @@ const isNewToPeer = ({ direction, state }: StateSums): boolean =>
   direction === 'offered' && stageOf(state, 'local') === 'before';
 
 /**
- * Returns whether the peer repeats an HTLC that it has already added. Such a message is ignored until the peer has
- * acknowledged our commitment with the HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). Our channel_reestablish says
- * that we have it, so no peer needs to repeat it, but some may.
+ * Returns whether update_add_htlc repeats an HTLC that we already have. Such a repeat must be ignored until the peer
+ * has acknowledged the commitment with that HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). Our channel_reestablish
+ * makes the repeat unnecessary, but some peers may still send it.
  */
 function repeatsAdd(htlcs: HtlcTable, { id }: MessageOf<'update_add_htlc'>): boolean {
   const state = htlcs.get('received', id)?.state;
