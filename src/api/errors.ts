@@ -104,12 +104,16 @@ const known: readonly {
     code: /^budget_exceeded$/,
     message: /of the payer's .* a day/,
     kind: 'forbidden',
-    hint: 'raise the daily limit (`budget.perDaySat` or `perHostDaySat`), or wait until earlier payments are 24 hours old',
+    hint:
+      'raise the daily limit (`budget.perDaySat` or `perHostDaySat`), or wait until ' +
+      'earlier payments are 24 hours old',
   },
   {
     code: /^budget_exceeded$/,
     kind: 'forbidden',
-    hint: 'a lower --max-fee reserves less of the budget; the owner of the node can create a token with a larger budget',
+    hint:
+      'a lower --max-fee reserves less of the budget; the owner of the node can ' +
+      'create a token with a larger budget',
   },
   {
     code: /^(peer_unreachable|peer_refused|peer_identity_mismatch)$/,

@@ -217,7 +217,7 @@ describe('a payee without coins', () => {
     const api = nodeApi(payee.node);
     expect((await mesh.outcome(api.invoice({ amountMsat: 250_000_000n }))).reserveWarning).toBeUndefined();
     expect((await mesh.outcome(api.invoice({ amountMsat: 250_000_001n }))).reserveWarning).toMatch(
-      /at most 250000 sat/,
+      /at most 250\u202f000 sat/,
     );
     for (const [amountMsat, hold] of [[250_000_001n], [250_000_000n], [200_000_000n, {}], [60_000_000n]] as const) {
       await mesh.outcome(mesh.pay(payer, payee, amountMsat, hold));

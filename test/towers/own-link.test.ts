@@ -62,7 +62,7 @@ describe('the link to an own tower', () => {
       towers: [{ state: 'away', uncovered: { numChannels: 1, balanceSat: 100_021n } }],
       cover: {
         covered: false,
-        text: expect.stringMatching(/^Since .* no tower is known to watch 1 channel with 100021 sat/),
+        text: expect.stringMatching(/^Since .* no tower is known to watch 1 channel with 100\u202f021 sat/),
       },
     });
     const { sent } = mesh.world.towers;

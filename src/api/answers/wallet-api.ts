@@ -60,7 +60,9 @@ export function walletApi(
       const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
       if (maxTotalSat !== undefined && sentSat + feeSat > maxTotalSat) {
         node.wallet.release(reference);
-        const message = `amount and fee would be ${formatSat(sentSat + feeSat)}, more than the ${formatSat(maxTotalSat)} allowed`;
+        const message =
+          `amount and fee would be ${formatSat(sentSat + feeSat)}, more than the ` +
+          `${formatSat(maxTotalSat)} allowed`;
         throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was sent; estimate the fee again' });
       }
       const more = await send(built, amountSat === undefined, label);

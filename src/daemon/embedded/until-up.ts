@@ -51,7 +51,9 @@ export async function untilUp(
     const isWaiting = startup.startsWith('waits for');
     if (stalledMs < timeoutMs + (isWaiting ? 0 : STALLING_PEERS_MS)) continue;
     const alarm = isWaiting ? undefined : alarms.find(({ code }) => code === 'chain_away');
-    const message = `the node has made no progress for ${stalledMs / 1_000} s: it ${startup}${alarm ? `; ${alarm.message}` : ''}`;
+    const message =
+      `the node has made no progress for ${stalledMs / 1_000} s: it ` +
+      `${startup}${alarm ? `; ${alarm.message}` : ''}`;
     const hint =
       `${CAUSES[chainBackend]}; raise \`chainTimeoutSeconds\` to wait longer, or set \`waitForChain: false\` not to ` +
       'wait';

@@ -201,7 +201,10 @@ function coveredText(towers: ChannelCover['towers']): string {
 function exposedText(all: readonly TowerStanding[], channel: LiveChannel): string {
   const who = all.length === 0 ? 'No tower watches this channel' : 'No tower is known to watch this channel';
   if (hasLostState(channel))
-    return `${who}, and this node has lost its latest state: keep this node online until the peer has closed the channel`;
+    return (
+      `${who}, and this node has lost its latest state: keep this node online until ` +
+      'the peer has closed the channel'
+    );
   if (channel.data.remoteRevocations === 0) return `${who}; the peer has not revoked a commitment yet`;
   return `${who}: keep this node online${all.length === 0 ? '' : ', and see `runnel towers`'}`;
 }

@@ -225,7 +225,9 @@ function refusal(node: ApiNode, channel: LiveChannel, isForced: boolean): ApiErr
     // Only a dual funding is stored before this node has a commitment.
     case 'confirming':
       return new ApiError('conflict', 'channel_opening', 'the peer has not signed yet, so there is nothing to close', {
-        hint: `the node aborts the open and releases our UTXOs if the peer does not sign within ${SIGNING_MINUTES} minutes`,
+        hint:
+          'the node aborts the open and releases our UTXOs if the peer does not sign ' +
+          `within ${SIGNING_MINUTES} minutes`,
       });
     case 'fallenBehind':
       return new ApiError('refused', 'channel_fallen_behind', `this node cannot close the channel: ${text}`, {

@@ -45,7 +45,10 @@ function textOf(learnt: Finding, nameOf: NodeName): string {
       return `${where} ${what}${how}`;
     }
     case 'nodeFailed':
-      return `${where} does not forward${isPermanent === true ? ', and reports that the failure is permanent' : ' for now'}`;
+      return (
+        `${where} does not ` +
+        `forward${isPermanent === true ? ', and reports that the failure is permanent' : ' for now'}`
+      );
     case 'held': {
       const delay = `held the HTLC for ${(heldMs / 1_000).toFixed(1)} s`;
       return isSuspicion === true

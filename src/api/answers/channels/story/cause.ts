@@ -242,5 +242,8 @@ function spendWords({ after, peer }: Scene, { depth, blockHeight }: FundingSpent
     ahead: `a commitment of ${peer} that is newer than our stored state`,
     unknown: 'an unrecognized spend of the funding output',
   };
-  return `block ${blockHeight} confirmed ${kind === undefined ? 'a transaction that this node watched for' : spends[kind]}`;
+  return (
+    `block ${blockHeight} confirmed ` +
+    `${kind === undefined ? 'a transaction that this node watched for' : spends[kind]}`
+  );
 }
