@@ -61,7 +61,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   unconfirmed: {
     topic: 'Fees and transactions',
     meaning: 'A transaction has waited 36 blocks for its first confirmation.',
-    see: `${closingFees} and [a splice that does not end](../operating/splicing.md#if-a-splice-does-not-end)`,
+    see: `${closingFees} and [a stuck splice](../operating/splicing.md#if-a-splice-is-stuck)`,
   },
   deadline_missed: {
     topic: 'Fees and transactions',
@@ -99,7 +99,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     topic: 'Channels',
     meaning:
       'A peer has not finished signing a splice for 5 minutes, or has locked a splice that a reorg has removed. The channel takes no payments meanwhile.',
-    see: '[a splice that does not end](../operating/splicing.md#if-a-splice-does-not-end)',
+    see: '[a stuck splice](../operating/splicing.md#if-a-splice-is-stuck)',
   },
   peer_cheated: {
     topic: 'Channels',
@@ -116,7 +116,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     topic: 'Channels',
     meaning:
       "A transaction that this node cannot explain, or a commitment that it had revoked itself, has spent a channel's funding output, or the funding transaction is gone for good.",
-    see: '[a funding that never confirms](../operating/channels.md#if-the-funding-never-confirms)',
+    see: '[a funding transaction that never confirms](../operating/channels.md#if-the-funding-transaction-never-confirms)',
   },
   channel_frozen: {
     topic: 'Channels',
@@ -131,7 +131,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   provider_cheated: {
     topic: 'Channels',
     meaning: 'A provider has not delivered a channel that this node bought, or has closed it within the lease.',
-    see: '[dishonest providers](../operating/buying-liquidity.md#what-a-dishonest-provider-can-cost)',
+    see: '[dishonest LSPs](../operating/buying-liquidity.md#what-a-dishonest-lsp-can-cost)',
   },
   inbound_low: {
     topic: 'Channels',
@@ -154,7 +154,7 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     topic: 'Backups',
     meaning:
       'The database, or the log in PostgreSQL, may lack the latest state of a channel. So the node does not force close it.',
-    see: '[channels in doubt](../operating/backup.md#channels-in-doubt)',
+    see: '[unverified state](../operating/backup.md#channels-with-unverified-state)',
   },
   payment_damaged: {
     topic: 'Backups',
