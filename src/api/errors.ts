@@ -132,7 +132,7 @@ const known: readonly {
   },
   {
     code: /^(insufficient_funds|fee_reserve|open_failed)$/,
-    message: /are the change of a dual funding/,
+    message: /becomes spendable once a dual-funded channel confirms/,
     kind: 'refused',
     hint:
       'wait for the funding transaction to confirm, or deposit more; `runnel pending` shows it, and `runnel bumpfee` ' +

@@ -3,7 +3,7 @@ import type { Msat } from '../../protocols/units.ts';
 
 export interface ReceivedAmounts {
   readonly receivedMsat?: Msat | undefined;
-  /** A provider deducted this from the payment, as the price of a channel. */
+  /** An LSP deducted this from the payment, as the price of a channel. */
   readonly liquidityFeeMsat?: Msat | undefined;
 }
 

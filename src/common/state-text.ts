@@ -19,7 +19,7 @@ export function renderChanges(
 }
 
 /** The chart's names of these states would mislead: a force close may be wanted, and lost state does not catch up. */
-const LIFECYCLE_WORDS: Readonly<Record<string, string>> = { failed: 'force closing', fallenBehind: 'state lost' };
+const LIFECYCLE_WORDS: Readonly<Record<string, string>> = { failed: 'force closing', fallenBehind: 'data loss' };
 
 /** Names the state of a channel's lifecycle for people. JSON has the chart's own names. */
 export const lifecycleText = (state: string): string =>

@@ -48,11 +48,13 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     clock: options.clock,
     featuresOf: (nodeId) => peers.features(nodeId),
     reconnect(nodeId, reason) {
-      parts.peerLog(nodeId)?.info({ peer: nodeId }, `renewing the connection: ${reason}`);
+      parts.peerLog(nodeId)?.info({ peer: nodeId }, `reconnecting: ${reason}`);
       peers
         .disconnect(nodeId, reason)
         .then(() => peers.connect(nodeId))
-        .catch((error: unknown) => options.logger.debug({ peer: nodeId, err: error }, 'the peer is not back yet'));
+        .catch((error: unknown) =>
+          options.logger.debug({ peer: nodeId, err: error }, 'could not reconnect to the peer yet'),
+        );
     },
     gaveUp: () => dispatcher.submit({ to: 'payments', event: { type: 'continueQueued' } }),
   });
@@ -77,7 +79,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
         .peerLog(channel.nodeId)
         ?.info(
           { peer: channel.nodeId },
-          `a ${isOpeningTogether(channel.data) ? 'replacement' : 'splice'} has failed: ${reason}`,
+          `${isOpeningTogether(channel.data) ? 'an RBF attempt' : 'a splice'} has failed: ${reason}`,
         );
       parts.splicer.failed(channel, reason);
     },
@@ -186,7 +188,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       parts.moneyFeed,
     ],
     onDiscarded(error) {
-      logger.error({ err: error }, 'a turn was discarded: nothing of it was written or sent');
+      logger.error({ err: error }, 'a turn was discarded: nothing was written or sent');
       for (const channelIndex of channels.takeReloaded())
         dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
       endings.update();
@@ -198,10 +200,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
     // The turn is on disk, but some of its messages were not sent. After a restart, they are retransmitted from the
     // stored state.
     onReleaseFailed(error) {
-      logger.error(
-        { err: error },
-        'a turn is on disk, but part of it could not be sent or done: the node cannot go on',
-      );
+      logger.error({ err: error }, 'a turn was committed, but some of its effects failed: the node must stop');
       onFatal(error);
     },
   };
@@ -229,27 +228,29 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     onCurrent() {
       endings.update();
       parts.doubts.watch(feed.height);
-      reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'the fee reserve was not looked at'));
+      reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'could not check the fee reserve'));
       funding.watch(feed.height);
       parts.spliceAlarms.watch(feed.height);
       parts.dualFundings
         .watch(feed.height)
-        .catch((error: unknown) => logger.warn({ err: error }, 'the dual fundings were not looked at'));
+        .catch((error: unknown) => logger.warn({ err: error }, 'could not check the pending dual-funded channels'));
       parts.trustedFundings
         .watch(feed.height)
         .catch((error: unknown) =>
-          logger.warn({ err: error }, 'the fundings of zero-conf channels were not looked at'),
+          logger.warn({ err: error }, 'could not check the funding transactions of zero-conf channels'),
         );
       for (const feature of Object.values(parts.features)) feature.chainCurrent?.();
       streamAlarms.update(feed.height);
       peerStreams.blockConnected();
       streamFunder
         .resume()
-        .catch((error: unknown) => logger.warn({ err: error }, 'the fundings of stream channels were not looked at'));
+        .catch((error: unknown) =>
+          logger.warn({ err: error }, 'could not check the funding transactions of stream channels'),
+        );
       fees
         .update(feed.height)
         .catch((error: unknown) =>
-          logger.debug({ err: error }, 'the chain gave no feerate: those of the channels stay as they are'),
+          logger.debug({ err: error }, 'no fee estimate is available: the feerates of the channels are unchanged'),
         )
         .finally(() => parts.feeEstimate.refresh());
     },

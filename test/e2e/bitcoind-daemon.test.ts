@@ -201,7 +201,7 @@ describe.skipIf(bitcoind === undefined)('a daemon on a real bitcoind', () => {
       const chain = await Bitcoind.start({ network: 'signet' });
       try {
         const daemon = daemons.start('grace', chain, '--network', 'signet');
-        await daemon.says('bitcoind still downloads the chain, and is at block 0');
+        await daemon.says('bitcoind is still downloading the chain, and is at block 0');
         await daemon.keepsQuietAbout(' ready');
         await chain.halt();
         await daemon.says('cannot be reached');

@@ -320,8 +320,11 @@ describe('a chain that stands still', () => {
     expect(await client.getinfo()).toMatchObject({
       syncedToChain: false,
       alarms: [
-        { code: 'chain_old', message: expect.stringMatching(/forwards no HTLC.*connected to no other node/) },
-        { code: 'cannot_broadcast', message: expect.stringMatching(/punish a cheater.*connected to no other node/) },
+        {
+          code: 'chain_old',
+          message: expect.stringMatching(/not accept or forward HTLCs.*connected to no other node/),
+        },
+        { code: 'cannot_broadcast', message: expect.stringMatching(/punish a breach.*connected to no other node/) },
       ],
     });
     expect(await daemon.stop()).toBe(0);

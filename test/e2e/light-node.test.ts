@@ -66,6 +66,6 @@ describe.skipIf(bitcoind === undefined)('light nodes', () => {
     const { onchain } = await (await woken.client()).balance();
     expect(onchain.confirmedSat).toBeGreaterThan(990_000n);
     expect(liar.lies()).toBeGreaterThan(liesBefore);
-    expect(woken.log).toMatch(/its filter of block \d+ is false/);
+    expect(woken.log).toMatch(/its filter of block \d+ is invalid/);
   });
 });

@@ -156,7 +156,7 @@ describe('a forwarder', () => {
     await mineUntil(mesh, 'the deadline nears', () => mesh.chain.height >= upstreamExpiry - 25);
     const withdrawal = { address: addressOf(other), amountSat: 500_000n, feeratePerKw: 300 };
     const risk =
-      /this spends the fee reserve: the wallet has 0 of the 215060 sat.*could steal HTLCs of 400\u202f000 sat$/;
+      /this spends the fee reserve: the wallet has 0 sat of the 215\u202f060 sat.*could steal HTLCs of 400\u202f000 sat$/;
     expect((await mesh.outcome(api.estimatefee({ action: 'withdraw', ...withdrawal }))).reserveWarning).toMatch(risk);
     const { txid, reserveWarning } = await mesh.outcome(api.withdraw(withdrawal));
     expect(reserveWarning).toMatch(risk);
@@ -247,6 +247,6 @@ describe('a payee without coins', () => {
     expect((await mesh.outcome(api.close(close))).reserveWarning).toContain(risk);
     await mineUntil(mesh, 'it has expired', () => mesh.chain.height >= expiry + 10);
     const lost = payee.node.alarms.list().find(({ code }) => code === 'money_lost');
-    expect(lost?.message).toMatch(/an on-chain claim needs UTXOs for its fee, and the wallet has 0 of/);
+    expect(lost?.message).toMatch(/an on-chain claim needs UTXOs for its fee, and the wallet has 0 sat of/);
   });
 });

@@ -220,7 +220,10 @@ describe('a channel with zero-fee commitments', () => {
     opener.crash();
     await closeByForce(pair, accepter);
     const alarm = accepter.node.alarms.list().find(({ code }) => code === 'no_fee_coins');
-    expect([alarm?.message, mesh.chain.hasUnconfirmed]).toEqual([expect.stringMatching(/deposit one coin of/), false]);
+    expect([alarm?.message, mesh.chain.hasUnconfirmed]).toEqual([
+      expect.stringMatching(/deposit a single UTXO of/),
+      false,
+    ]);
     await mesh.chain.setFees({ estimate: 6_000 });
     await mineAbove(mesh);
     await mineAbove(mesh);

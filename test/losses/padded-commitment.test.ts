@@ -1,5 +1,6 @@
 /** The rows of security.md about a peer that pads our commitment, pins its own, or fills our wallet with small UTXOs. */
 import { describe, expect, it } from 'vitest';
+import { formatSat } from '../../src/common/amounts.ts';
 import { expiryOf, hold, Holder } from '../harness/crashes/flows.ts';
 import { channelOf, openBetween, settled } from '../harness/endings/endings.ts';
 import { copyOf, pinOwnCommitment } from '../harness/endings/zero-fee.ts';
@@ -237,7 +238,7 @@ describe('a node that cannot pay for the largest commitment', () => {
       await mesh.mine(1);
       return node.node.alarms.list().find(({ code }) => code === 'fee_reserve_low')?.message;
     };
-    expect(await refuse()).toMatch(/has 60000 of the 215060 sat.*deposit at least 155740 sat/);
+    expect(await refuse()).toMatch(/has 60\u202f000 sat of the 215\u202f060 sat.*deposit at least 155\u202f740 sat/);
     for (let blocks = 0; blocks < 144; blocks++) await node.node.reserve.update();
     expect(alarms(node)).toEqual([]);
     expect(await refuse()).toBeDefined();
@@ -254,7 +255,7 @@ describe('a node that cannot pay for the largest commitment', () => {
     await withCoins(mesh, node, [60_000n, 60_000n, 60_000n]);
     expect(await pays(mesh, payer, node, 300_000_000n)).toBe('failed');
     await mesh.mine(1);
-    expect(node.node.alarms.list()[0]?.message).toMatch(/too small.*deposit at least 89470 sat in one payment/);
+    expect(node.node.alarms.list()[0]?.message).toMatch(/too small.*deposit at least 89\u202f470 sat in one payment/);
     mesh.chain.fund([{ script: node.node.wallet.newAddress().script, amountSat: 89_470n }]);
     await mesh.everybodySees();
     await mesh.runFor(3_600_000);
@@ -288,7 +289,7 @@ describe('a node that cannot pay for the largest commitment', () => {
     const [payer, node] = [mesh.named('payer'), mesh.named('node')];
     await openBetween(mesh, payer, node, 1_000_000n, 0n);
     await withCoins(mesh, node, [neededSat]);
-    expect(node.node.reserve.neededFor(900_000_000n)).toContain(`${neededSat} sat in confirmed`);
+    expect(node.node.reserve.neededFor(900_000_000n)).toContain(`${formatSat(neededSat)} in confirmed`);
     expect(await pays(mesh, payer, node, 900_000_000n)).toBe('succeeded');
   });
 });

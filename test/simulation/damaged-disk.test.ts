@@ -121,7 +121,7 @@ describe('a node whose files are not the latest', { timeout: 60_000 }, () => {
       /lacks its last changes/,
     ],
     ['no write-ahead log', () => ({ ...killed(), 'runnel.db-wal': undefined }), /lacks its last changes/],
-    ['a lone copy of its main file', () => ({ 'runnel.db': killed()['runnel.db'] }), /copied alone/],
+    ['a lone copy of its main file', () => ({ 'runnel.db': killed()['runnel.db'] }), /copied from a running node/],
     [
       'an earlier database',
       () => ({ ...history.earlier.stopped, 'last-commit': killed()['last-commit'] }),
@@ -184,7 +184,7 @@ describe('a node whose files are the latest', { timeout: 60_000 }, () => {
       { channelId: string },
     ];
     const estimate = await history.mesh.outcome(api().estimatefee({ action: 'close', channel, force: true }));
-    expect(estimate.doubtWarning).toContain('did not stop in order');
+    expect(estimate.doubtWarning).toContain('did not shut down cleanly');
     for (const place of [0, 1]) await forceClose(place);
     await history.mesh.runFor(1_000);
     expect(channels().map(hasBroadcast)).toEqual([true, true]);

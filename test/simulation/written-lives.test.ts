@@ -50,7 +50,7 @@ describe('a written life', { timeout: 120_000 }, () => {
       ],
       { coinsSat: [100_000] },
     );
-    expect(story).toMatch(/split a coin[^]*bob spends htlc of 600\d\d sat \(alice\)/);
+    expect(story).toMatch(/split a UTXO[^]*bob spends htlc of 600\d\d sat \(alice\)/);
   });
 
   it('keeps a splice out in the books when a reorg replaces the splice after it by a commitment', async () => {

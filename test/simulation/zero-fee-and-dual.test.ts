@@ -145,7 +145,7 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
     expect([story, feesSat]).toEqual([expect.stringContaining('erin withholds its tx_signatures'), 0]);
   });
 
-  it('costs us only the fee of taking our coins back if it keeps its signatures', async () => {
+  it('costs us only the fee of reclaiming our UTXOs if it keeps its signatures', async () => {
     const { story, feesSat, lostSat } = await played(
       [
         [0, { kind: 'hideFunding', owner }],
@@ -154,7 +154,7 @@ describe('a dishonest peer in a dual funding', { timeout: 120_000 }, () => {
       ],
       { members },
     );
-    expect(story).toMatch(/block +6 +bob warn: taking our coins back/);
+    expect(story).toMatch(/block +6 +bob warn: reclaiming our UTXOs/);
     expect([feesSat > 0, feesSat < 600, lostSat]).toEqual([true, true, 0]);
   });
 });

@@ -16,7 +16,7 @@ const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK 
 const lostMark = (cause?: unknown): StorageError =>
   new StorageError(
     'storage_io',
-    `${cause instanceof Error ? `${cause.message}: ` : ''}SQLite has taken back all that was written since the mark`,
+    `${cause instanceof Error ? `${cause.message}: ` : ''}SQLite has rolled back all writes since the mark`,
     {},
     { cause },
   );

@@ -76,7 +76,7 @@ export class CountedDatabase extends RecordingDatabase {
     try {
       this.#file.note(number);
     } catch (error) {
-      this.#fail(toStorageError(error, this.path, 'noting the last commit of'));
+      this.#fail(toStorageError(error, this.path, 'recording the last commit of'));
     }
   }
 

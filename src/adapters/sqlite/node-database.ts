@@ -96,10 +96,10 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (last.database_id === null) return noted === undefined || noted.number === 0 ? undefined : 'suspect';
   if (noted?.databaseId !== last.database_id) {
     if (last.is_running === 0 || hasLog || existsSync(commitPathOf(path))) return 'suspect';
-    throw behind(path, 'it was copied alone from a node that was running');
+    throw behind(path, 'it was copied from a running node without its write-ahead log');
   }
   if (last.number < noted.number)
-    throw behind(path, `its last commit has the number ${last.number}, and the node had come to ${noted.number}`);
+    throw behind(path, `its last commit is number ${last.number}, but the node had reached ${noted.number}`);
   // The commit file may lag after a crash, but after a clean shutdown it must match the database.
   if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
   return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';

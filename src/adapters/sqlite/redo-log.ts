@@ -58,7 +58,7 @@ function unshortened(statement: Statement, lastPieces: Map<string, readonly stri
 export function redo(database: Database, statements: readonly Statement[]): void {
   const difference = runAgain(database, statements);
   if (difference === undefined) return;
-  throw damagedError(database.path, `its redo log does not fit it: ${difference}`);
+  throw damagedError(database.path, `its redo log does not match the database: ${difference}`);
 }
 
 /** Replays and commits the redo log of a crashed process, and then removes the log. */

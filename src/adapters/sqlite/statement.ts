@@ -73,7 +73,7 @@ export class CachedStatement {
   #row(values: unknown): Record<string, SqlValue> {
     const row: Record<string, SqlValue> = {};
     if (!Array.isArray(values))
-      throw new StorageError('storage_io', `the driver gave a row that is no array: ${this.#sql}`);
+      throw new StorageError('storage_io', `the driver returned a row that is not an array: ${this.#sql}`);
     for (const [index, column] of this.#columns.entries()) row[column.name] = this.#value(values[index], column);
     return row;
   }
@@ -86,7 +86,7 @@ export class CachedStatement {
       if (Number.isSafeInteger(number)) return number;
       throw new StorageError(
         'storage_misuse',
-        `column ${column.name} holds ${value}, which a number cannot: ${this.#sql}`,
+        `column ${column.name} holds ${value}, which is not a safe integer: ${this.#sql}`,
       );
     }
     if (value === null || typeof value === 'number' || typeof value === 'string') return value;

@@ -84,7 +84,7 @@ export async function ask<T>(
   const result = schema.safeParse(await rpc.call(method, params));
   if (result.success) return result.data;
   const problems = result.error.issues.map(({ path, message }) => `${path.join('.') || 'answer'}: ${message}`);
-  const message = `the chain backend's answer to ${method} is not bitcoind's: ${problems.join('; ')}`;
+  const message = `the chain backend's response to ${method} is not a valid bitcoind response: ${problems.join('; ')}`;
   throw new ChainAnswerError(message, { method });
 }
 
@@ -97,8 +97,10 @@ export async function fetchBlock(rpc: ChainRpc, hash: string, height: number): P
   const transactions = provenTransactions(raw);
   const header = transactions && readHeader(raw.subarray(0, HEADER_BYTES));
   if (transactions === undefined || header?.hash !== hash) {
-    const cause = 'if this lasts, it has left Bitcoin for another proof of work, as Bitcoin Knots has';
-    throw new ChainAnswerError(`the chain backend's bytes of block ${hash} are not that block: ${cause}`, { hash });
+    const cause = 'if this persists, the backend follows a fork with another proof of work, such as Bitcoin Knots';
+    throw new ChainAnswerError(`the chain backend's data for block ${hash} does not match its hash: ${cause}`, {
+      hash,
+    });
   }
   return { height, hash, previousHash: header.previousHash, transactions };
 }

@@ -54,7 +54,7 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
       if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: await takesZeroFee(rpc, program) };
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
       onLack?.(place);
-      await wait('behind', `bitcoind still downloads the chain, and is at ${place}`);
+      await wait('behind', `bitcoind is still downloading the chain, and is at ${place}`);
     } catch (error) {
       if (!mayPass(error)) throw error;
       onLack?.(error.message);

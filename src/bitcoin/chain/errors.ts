@@ -38,7 +38,7 @@ export class ChainBehindError extends ChainUnavailableError {
   constructor(tipHeight: number, height: number) {
     super(
       `waiting: the chain backend is at block ${tipHeight}, and this node has seen block ${height} already ` +
-        '(if this lasts, the backend is on another chain than before, which needs a data folder of its own: --datadir)',
+        '(if this persists, the backend is on another chain than before, which needs a data folder of its own: --datadir)',
       { tipHeight, height },
     );
   }
@@ -73,7 +73,7 @@ export class BackendTooOldError extends RunnelError {
     super(
       'chain_backend_too_old',
       `bitcoind is version ${text(version)}, but version ${text(least)} or later is needed: ` +
-        'earlier ones do not relay a transaction together with the one that pays for it',
+        'earlier versions do not support package relay',
       { version, least },
     );
   }
@@ -85,7 +85,7 @@ export class BlockPrunedError extends RunnelError {
     super(
       'chain_block_pruned',
       `bitcoind has pruned block ${height} (${hash}), which this node has not seen yet. Start it once with -prune=0 -reindex, ` +
-        'which downloads the blocks again, or name another bitcoind that has them; then let it keep more (a larger ' +
+        'which downloads the blocks again, or use another bitcoind that has them; then let it keep more (a larger ' +
         'prune=)',
       { hash, height },
     );
@@ -120,7 +120,7 @@ export class BroadcastRejectedError extends RunnelError {
   readonly reason: string;
 
   constructor(txid: DisplayTxid, reason: string, options?: ErrorOptions) {
-    super('broadcast_rejected', `the chain backend refused transaction ${txid}: ${reason}`, { txid, reason }, options);
+    super('broadcast_rejected', `the chain backend rejected transaction ${txid}: ${reason}`, { txid, reason }, options);
     this.txid = txid;
     this.reason = reason;
   }
@@ -157,7 +157,7 @@ export class ReorgTooDeepError extends RunnelError {
   constructor(hash: string, height: number, limit: number) {
     super(
       'chain_reorg_too_deep',
-      `more than ${limit} blocks up to ${hash} (height ${height}) have left the best chain: look at the chain backend`,
+      `a reorg has removed more than ${limit} blocks up to ${hash} (height ${height}): check the chain backend`,
       { hash, height, limit },
     );
   }

@@ -61,7 +61,7 @@ class FollowingEnded extends Error {
   readonly reason: Error;
 
   constructor(reason: unknown) {
-    super('following the chain has ended');
+    super('the chain follower has stopped');
     this.reason = toError(reason);
   }
 }

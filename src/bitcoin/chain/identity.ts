@@ -58,7 +58,7 @@ export async function checkIdentity(
       },
     );
     if (blake2b !== undefined) refuse(`Bitcoin Knots has another proof of work from block ${blake2b.height} on`);
-    if ('reduced_data' in deployments) refuse('Bitcoin Knots enforces BIP 110, and so refuses the blocks of Bitcoin');
+    if ('reduced_data' in deployments) refuse('Bitcoin Knots enforces BIP 110, and so rejects the blocks of Bitcoin');
   }
 
   const known = network === 'signet' && challenge !== DEFAULT_SIGNET_CHALLENGE ? undefined : KNOWN_BLOCKS[network];

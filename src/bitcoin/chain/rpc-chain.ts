@@ -287,7 +287,7 @@ export class RpcChain implements Chain {
 function perKw(btcPerKvb: number): number {
   const satPerKvb = btcToSat(btcPerKvb);
   if (satPerKvb === undefined || satPerKvb < 0n) {
-    throw new ChainAnswerError(`the chain backend's feerate of ${btcPerKvb} BTC/kvB is none`);
+    throw new ChainAnswerError(`the chain backend's feerate of ${btcPerKvb} BTC/kvB is invalid`);
   }
   return Number((satPerKvb + 3n) / 4n);
 }

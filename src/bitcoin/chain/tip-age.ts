@@ -89,7 +89,7 @@ export class TipAge {
     }
     if (this.#tasks.isStopped) return;
     const problem = this.isOld
-      ? `the last block is of ${localTime(this.#tipTimeMs)}, and ${this.#reason()}`
+      ? `the last block is from ${localTime(this.#tipTimeMs)}, and ${this.#reason()}`
       : undefined;
     if (problem !== this.#said) onChange(problem);
     this.#said = problem;
@@ -100,6 +100,6 @@ export class TipAge {
   #reason(): string {
     if (this.#connections === undefined) return 'bitcoind does not answer';
     if (this.#connections === 0) return 'bitcoind is connected to no other node';
-    return 'none of the nodes that bitcoind is connected to has told it of another';
+    return 'bitcoind has received no newer block from its peers';
   }
 }

@@ -50,7 +50,9 @@ export function parseDescriptor(given: string, chainName: string): Descriptor {
   const expressions = keys.split(',');
   const needed = Number(threshold ?? 1);
   if (needed < 1 || needed > expressions.length || expressions.length > MAX_KEYS)
-    throw wrong(`at most ${MAX_KEYS} keys, of which one to all must sign, got ${needed} of ${expressions.length}`);
+    throw wrong(
+      `at most ${MAX_KEYS} keys, and a threshold from 1 to the number of keys, got ${needed} of ${expressions.length}`,
+    );
   const branches = expressions.map((expression) => branchOf(expression, type ?? 'wsh', chainName));
   return {
     scriptAt(index) {
@@ -106,7 +108,7 @@ function extendedKey(key: string, type: string, chainName: string): HDKey {
  */
 function stepsOf(path: string): number[] {
   const receiving = path.replace(/\/\*\*$/, '/0/*').replace(/<([0-9]+)(?:;[0-9]+)+>/, '$1');
-  if (/['hH]/.test(path)) throw wrong('no hardened step after the key, since only a private key can take one');
+  if (/['hH]/.test(path)) throw wrong('no hardened step after the key, since hardened derivation needs a private key');
   if (!/^(\/[0-9]{1,9}){0,8}\/\*$/.test(receiving))
     throw wrong('a path after the key that ends in /*, such as /0/* or /<0;1>/*, so that each address is a new one');
   return receiving.split('/').slice(1, -1).map(Number);

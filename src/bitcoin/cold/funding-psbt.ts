@@ -11,6 +11,7 @@ import { REPLACEABLE } from '../../../machines/onchain/claim.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { isPsbt } from '../../common/input/psbt-text.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import { asVersion0 } from './psbt-version-2.ts';
@@ -38,7 +39,7 @@ const KEY_WEIGHT = 34;
 const COMPLETE_SIGHASHES = [Transaction.SIGHASH_DEFAULT, Transaction.SIGHASH_ALL];
 /** A sequence with this bit sets no relative lock (BIP 68). */
 const NO_RELATIVE_LOCK = 0x8000_0000;
-const MALLEABLE = 'another sighash type than ALL, so others could change the txid';
+const MALLEABLE = 'a sighash type other than ALL, so others could change the txid';
 
 export const psbtError = (message: string): RunnelError => new RunnelError('invalid_psbt', message);
 
@@ -47,11 +48,13 @@ export const psbtError = (message: string): RunnelError => new RunnelError('inva
  */
 export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   if (!isPsbt(bytes))
-    throw psbtError('expected an unsigned PSBT, got a transaction, which does not say what its coins are: save a PSBT');
+    throw psbtError(
+      'expected an unsigned PSBT, got a transaction, which does not describe the UTXOs that it spends: save a PSBT',
+    );
   const { data } = parse(bytes);
   const transaction = Transaction.fromBuffer(data.getTransaction());
   if (transaction.ins.length === 0)
-    throw psbtError('the PSBT has no inputs: let the wallet choose coins, as `walletcreatefundedpsbt` does');
+    throw psbtError('the PSBT has no inputs: let the wallet select UTXOs, as `walletcreatefundedpsbt` does');
   const coins = transaction.ins.map(({ hash, index: outputIndex }, place): OutsideCoin => {
     const input = data.inputs[place] ?? {};
     const txid = displayTxid(hash);
@@ -59,19 +62,19 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
     if (input.partialSig ?? input.tapKeySig ?? input.tapScriptSig ?? input.finalScriptWitness ?? input.finalScriptSig)
       throw psbtError(`expected an unsigned PSBT, but ${name} is signed: sign only the PSBT that this node returns`);
     if (!COMPLETE_SIGHASHES.includes(input.sighashType ?? Transaction.SIGHASH_ALL))
-      throw psbtError(`${name} asks for ${MALLEABLE}: make the PSBT with the usual type`);
+      throw psbtError(`${name} asks for ${MALLEABLE}: make the PSBT with SIGHASH_ALL`);
     const parent = input.nonWitnessUtxo && transactionOf(input.nonWitnessUtxo);
-    if (parent && parent.getId() !== txid) throw psbtError(`the PSBT shows another transaction for ${name}`);
+    if (parent && parent.getId() !== txid) throw psbtError(`the PSBT has the wrong previous transaction for ${name}`);
     const output = parent ? parent.outs[outputIndex] : input.witnessUtxo;
     if (output === undefined)
-      throw psbtError(`the PSBT does not say what ${name} spends: make it in the wallet that has the coin`);
+      throw psbtError(`the PSBT does not say what ${name} spends: make it in the wallet that owns the UTXO`);
     if (!isNativeSegwit(output.script))
-      throw psbtError(`${name} is not native segwit, so its signature would change the txid: choose other coins`);
+      throw psbtError(`${name} is not native segwit, so its signature would change the txid: choose other UTXOs`);
     const leastWitnessWeight = output.script[0] === 0 ? witnessWeight(input.witnessScript) : TAPROOT_WITNESS_WEIGHT;
     return { txid, outputIndex, script: output.script, amountSat: output.value, leastWitnessWeight };
   });
   const feeSat = sumOf(coins.map(({ amountSat }) => amountSat)) - sumOf(transaction.outs.map(({ value }) => value));
-  if (feeSat < 0n) throw psbtError(`the PSBT pays ${-feeSat} sat more than its inputs have`);
+  if (feeSat < 0n) throw psbtError(`the PSBT pays ${formatSat(-feeSat)} more than its inputs have`);
   return { bytes, transaction, coins, feeSat };
 }
 
@@ -82,14 +85,14 @@ export function placesIn(
   isOwn: (script: Uint8Array) => boolean,
 ): number[] {
   const own = [...transaction.outs.entries()].filter(([, { script }]) => isOwn(script));
-  const paid = own.length === 0 ? 'nothing' : `${own.map(([, { value }]) => value).join(' and ')} sat`;
+  const paid = own.length === 0 ? 'nothing' : own.map(([, { value }]) => formatSat(value)).join(' and ');
   return capacitiesSat.map((amountSat) => {
     const at = own.findIndex(([, { value }]) => value === amountSat);
     const [[place] = []] = at === -1 ? [] : own.splice(at, 1);
     if (place !== undefined) return place;
     throw psbtError(
-      `expected for each channel an output with its capacity to an address of \`runnel newaddress\`, and found none ` +
-        `for ${amountSat} sat: the PSBT pays ${paid} to this node`,
+      `expected one output per channel that pays its capacity to an address from \`runnel newaddress\`, and found none ` +
+        `for ${formatSat(amountSat)}: the PSBT pays ${paid} to this node`,
     );
   });
 }
@@ -165,7 +168,7 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
     throw psbtError('the signatures have changed the txid: do not broadcast this transaction, and cancel the opening');
   const sighashes = transaction.ins.flatMap(({ witness }, place) => sighashesIn(witness, unsigned.coins[place]));
   if (!sighashes.every((sighash) => COMPLETE_SIGHASHES.includes(sighash)))
-    throw psbtError(`a signature has ${MALLEABLE}: do not broadcast this transaction, and sign with the usual type`);
+    throw psbtError(`a signature has ${MALLEABLE}: do not broadcast this transaction, and sign with SIGHASH_ALL`);
   return transaction;
 }
 

@@ -20,7 +20,7 @@ class PsbtMap {
 
   constructor(reader: Reader) {
     for (let key = item.read(reader); key.length > 0; key = item.read(reader)) {
-      if (this.#entries.has(hexOf(key))) throw new Error(`the key ${hexOf(key)} stands twice`);
+      if (this.#entries.has(hexOf(key))) throw new Error(`the key ${hexOf(key)} appears twice`);
       this.#entries.set(hexOf(key), [key, item.read(reader)]);
     }
   }

@@ -47,7 +47,7 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
     if (!(commitmentNumber < latestLocalCommitment)) {
       throw new KeysError(
         'commitment_not_superseded',
-        `the secret of commitment ${commitmentNumber} stays: the latest valid commitment is ${latestLocalCommitment}`,
+        `the secret of commitment ${commitmentNumber} must not be revealed: the latest valid commitment is ${latestLocalCommitment}`,
         { channelIndex: this.channelIndex, commitmentNumber, latestLocalCommitment },
       );
     }
@@ -117,7 +117,7 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
     if (commitmentNumber >= lowestUnrevoked) return;
     throw new KeysError(
       'commitment_revoked',
-      `commitment ${commitmentNumber} is revoked, never to be signed: the lowest that is not is ${lowestUnrevoked}`,
+      `commitment ${commitmentNumber} is revoked and must not be signed: the lowest unrevoked commitment is ${lowestUnrevoked}`,
       { channelIndex: this.channelIndex, commitmentNumber, lowestUnrevoked },
     );
   }

@@ -20,7 +20,7 @@ export function normalizeMnemonic(words: string): string {
   if (!validateMnemonic(mnemonic, wordlist)) {
     throw new KeysError(
       'invalid_mnemonic',
-      'the words are no BIP39 mnemonic: one is not in the English list, or the checksum is wrong',
+      'the words are not a BIP39 mnemonic: a word is not in the English list, or the checksum is wrong',
     );
   }
   return mnemonic;

@@ -89,7 +89,7 @@ function faultIn(words: readonly string[]): string {
   const wrong = words.flatMap((word, index) => (known.has(word) ? [] : [{ word, number: index + 1 }]));
   const [first, ...others] = wrong;
   if (first === undefined) {
-    return 'all 24 words are in the BIP 39 list, but their checksum is wrong: one is another word, or the order is wrong';
+    return 'all 24 words are in the BIP 39 list, but their checksum is wrong: check for a wrong word or a wrong order';
   }
   const similar = similarWords(first.word, wordlist);
   const advice = similar.length === 0 ? '' : ` (is it ${similar.join(' or ')}?)`;

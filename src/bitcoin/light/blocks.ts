@@ -24,7 +24,7 @@ export function askForBlock(peer: Peer, network: BitcoinNetwork, { height, hash 
     const coinbase = transactions?.[0];
     // A block without its witnesses has its header's root too, but would hide the preimages in them.
     const isStripped = coinbase?.hasWitnesses() === false && witnessCommitmentOf(coinbase) !== undefined;
-    if (transactions === undefined || isStripped) throw new PeerLie(`its block ${hash} is not that block`);
+    if (transactions === undefined || isStripped) throw new PeerLie(`its block ${hash} does not match its hash`);
     const { signetChallenge } = network;
     if (signetChallenge !== undefined && !hasSignetSolution(signetChallenge, header, transactions))
       throw new PeerLie(`its block ${hash} lacks the signet's signature`);
@@ -59,7 +59,7 @@ export class BlockSource {
     const { network, store, race, peers } = this.#options;
     const able = (): Peer[] => peers().filter((peer) => hasHeight(peer, store, ref.height) && peer.keeps(ref.height));
     const block = await race.run(able, (peer) => askForBlock(peer, network, ref));
-    if (block === undefined) throw new ChainUnavailableError(`no Bitcoin peer has given block ${ref.height}`);
+    if (block === undefined) throw new ChainUnavailableError(`no Bitcoin peer has delivered block ${ref.height}`);
     return block;
   }
 }

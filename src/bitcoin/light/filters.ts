@@ -54,7 +54,7 @@ export class FilterBatch {
     const to = Math.min(upTo, from + BATCH_BLOCKS - 1);
     // Bitcoin Core disconnects whoever asks for the filter of a block that it lacks.
     const able = peers.filter((peer) => peer.hasFilters && hasHeight(peer, store, to));
-    // Liars could otherwise hold up the line for headers, and be the only witnesses meanwhile.
+    // Otherwise misbehaving peers could stall the queue for header sync, and be our only source of filters meanwhile.
     const lacksWitness = peers.some((peer) => peer.hasFilters && peer.isInLine && !able.includes(peer));
     // More peers may be there when the next block is read.
     if (able.length < LEAST_WITNESSES || lacksWitness) return new FilterBatch(race, from, []);
@@ -90,17 +90,17 @@ export class FilterBatch {
     if (!this.#isDisputed(i) || this.#isJudging) return;
     this.#isJudging = true;
     const scripts = transactions.flatMap(({ outs }) => outs.map(({ script }) => script));
-    const liars = new Set<Claim>();
+    const disproved = new Set<Claim>();
     const check = async (claim: Claim): Promise<void> => {
       const [filter] = await this.#askFilters(claim, i, i + 1).catch(() => []);
       if (filter === undefined || hasAll(filter, hash, scripts)) return;
-      liars.add(claim);
-      claim.peer.end(`its filter of block ${height} is false`, true);
+      disproved.add(claim);
+      claim.peer.end(`its filter of block ${height} is invalid`, true);
     };
     await Promise.all(this.#claims.map(check));
     this.#isJudging = false;
-    if (liars.size === 0) return;
-    this.#claims = this.#claims.filter((claim) => !liars.has(claim));
+    if (disproved.size === 0) return;
+    this.#claims = this.#claims.filter((claim) => !disproved.has(claim));
     await this.#loadFilters();
   }
 
@@ -140,7 +140,8 @@ export class FilterBatch {
     return peer.ask({ command: 'getcfilters', ...this.#range(start, end) }, (message) => {
       const i = start + filters.length;
       if (message.command !== 'cfilter' || message.blockHash !== this.#blockHashes[i]) return undefined;
-      if (hashOf(message.filter) !== filterHashes[i]) throw new PeerLie('its filter is not the one whose hash it gave');
+      if (hashOf(message.filter) !== filterHashes[i])
+        throw new PeerLie('its filter does not match the filter hash that it sent');
       if ((bytes += message.filter.length) > MAX_REQUEST_BYTES) throw new Error('its filters are too large');
       return start + filters.push(message.filter) === end ? { value: filters } : 'more';
     });

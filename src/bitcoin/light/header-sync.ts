@@ -164,7 +164,8 @@ export class HeaderSync {
   /** Returns the branch without the headers that our chain has gained meanwhile. */
   #onOurChain(branch: Branch): Branch {
     const { store } = this.#options;
-    if (store.heightOf(branch.baseHash) === undefined) throw new Error('our chain has changed under its headers');
+    if (store.heightOf(branch.baseHash) === undefined)
+      throw new Error('our chain changed while it was sending headers');
     const found = branch.headers.findIndex(({ hash }) => store.heightOf(hash) === undefined);
     const known = found === -1 ? branch.headers.length : found;
     const baseHash = branch.headers[known - 1]?.hash ?? branch.baseHash;

@@ -131,8 +131,8 @@ export class LightChain implements Chain {
     const timeMs = this.#headerAt(this.height).time * 1_000;
     const isAlone = this.#pool.ready.length === 0;
     if (clock.now() - timeMs <= (isAlone ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS)) return undefined;
-    const why = isAlone ? 'no Bitcoin peer is connected' : 'no Bitcoin peer has told of another';
-    return `the last block is of ${localTime(timeMs)}, and ${why}`;
+    const why = isAlone ? 'no Bitcoin peer is connected' : 'no Bitcoin peer has announced a newer block';
+    return `the last block is from ${localTime(timeMs)}, and ${why}`;
   }
 
   /** Says why the tip may not be the best one, although it looks new. */
@@ -141,7 +141,7 @@ export class LightChain implements Chain {
     // Where work is cheap, one peer can make an early header. Most peers' clocks then agree with ours.
     const behindSeconds = median(this.#pool.ready.map(({ clockOffsetSeconds }) => clockOffsetSeconds)) ?? 0;
     if (earlyHeader === undefined || behindSeconds < SLOW_CLOCK_SECONDS) return undefined;
-    return `a block was refused, so check this machine's clock: ${earlyHeader}`;
+    return `a block was rejected, so check this machine's clock: ${earlyHeader}`;
   }
 
   /** Says why no transaction can get out, although peers are connected. */
@@ -149,8 +149,8 @@ export class LightChain implements Chain {
     const { ready } = this.#pool;
     if (ready.length === 0 || !ready.every((peer) => this.#relay.isDeaf(peer))) return undefined;
     return ready.some(({ takesTransactions }) => takesTransactions)
-      ? 'no Bitcoin peer has asked for the transaction that it was offered'
-      : 'no Bitcoin peer takes transactions, as a bitcoind with blocksonly does not';
+      ? 'no Bitcoin peer has requested the transaction that we announced'
+      : 'no Bitcoin peer accepts transactions (a bitcoind with blocksonly does not)';
   }
 
   async network(): Promise<string> {
@@ -221,7 +221,7 @@ export class LightChain implements Chain {
   }
 
   async outputAt(): Promise<never> {
-    throw new NeedsFullNodeError('look up an output by its place in a block');
+    throw new NeedsFullNodeError('look up an output by its position in a block');
   }
 
   async unspentOutput(): Promise<never> {
@@ -321,7 +321,7 @@ export class LightChain implements Chain {
     const deaf = ready.filter((peer) => this.#relay.isDeaf(peer));
     // A peer that takes no transactions still gives blocks, so it goes only when its place is needed.
     const isNeeded = ready.length >= this.#pool.wanted && ready.length - deaf.length < WANTED_TAKERS;
-    if (isNeeded && deaf[0] !== undefined) this.#pool.replace(deaf[0], 'it takes no transactions');
+    if (isNeeded && deaf[0] !== undefined) this.#pool.replace(deaf[0], 'it does not accept transactions');
   }
 
   #wake(): void {

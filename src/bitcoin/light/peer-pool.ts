@@ -80,7 +80,7 @@ export class PeerPool {
 
   stop(): void {
     this.#tasks.stop();
-    for (const peer of this.#peers.values()) peer.end('this node stops');
+    for (const peer of this.#peers.values()) peer.end('this node is stopping');
   }
 
   /** Ends all connections, which may be dead. The next upkeep dials without regard to earlier failures. */
@@ -192,7 +192,7 @@ export class PeerPool {
         this.#peers.delete(peer.name);
         if (this.#tasks.isStopped) return;
         this.lastProblem = `${peer.name}: ${reason}`;
-        logger[hasLied ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer is gone');
+        logger[hasLied ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer has disconnected');
         const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
         const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
         const delayMs = Math.max(backoff(beforeMs, LAST_RETRY_MS), FIRST_RETRY_MS);

@@ -159,7 +159,7 @@ export class Peer {
   /** Sends a request. Rejects with `ChainUnavailableError` if the peer goes; one that does not answer is made to go. */
   ask<T>(request: BitcoinMessage, read: AnswerReader<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      if (this.#hasEnded) return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone`));
+      if (this.#hasEnded) return reject(new ChainUnavailableError(`the Bitcoin peer ${this.name} has disconnected`));
       const cancel = this.#limitTime(request.command);
       const question: Question = {
         isLarge: LARGE.has(request.command),
@@ -284,7 +284,7 @@ export class Peer {
   #close(reason: string, hasLied: boolean): void {
     this.#cancelTimer();
     this.#connection.close();
-    const error = new ChainUnavailableError(`the Bitcoin peer ${this.name} is gone: ${reason}`);
+    const error = new ChainUnavailableError(`the Bitcoin peer ${this.name} has disconnected: ${reason}`);
     for (const question of this.#questions) question.fail(error);
     this.#questions.clear();
     this.#options.onEnd(this, reason, hasLied);

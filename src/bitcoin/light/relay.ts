@@ -40,7 +40,7 @@ interface Outgoing {
 interface Watched {
   askedAtMs: number;
   /**
-   * The last spend that each peer showed, by the peer's name. So a liar cannot push out an honest peer's. Spends are
+   * The last spend from each peer, by peer name, so that a misbehaving peer cannot evict another's spend. Spends are
    * kept as bytes, since a parsed transaction can take a hundred times as much memory.
    */
   readonly spends: Map<string, Uint8Array>;
@@ -80,7 +80,7 @@ export class Relay {
   /** Announces transactions, parents first, to half of the peers. The others show whether they were relayed. */
   send(transactions: readonly Transaction[]): void {
     const peers = this.#peers();
-    if (peers.length === 0) throw new ChainUnavailableError('no Bitcoin peer is connected that takes transactions');
+    if (peers.length === 0) throw new ChainUnavailableError('no connected Bitcoin peer accepts transactions');
     const at = this.#turn++ % peers.length;
     const order = [...peers.slice(at), ...peers.slice(0, at)];
     const told = new Set<Peer>();

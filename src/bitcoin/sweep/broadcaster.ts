@@ -154,7 +154,7 @@ export class Broadcaster {
     if (reason === before?.reason) return;
     this.#logger.warn(
       { txid, reason },
-      kind === 'unrelayed' ? 'a transaction is not relayed' : 'the chain refused a transaction',
+      kind === 'unrelayed' ? 'a transaction is not relayed' : 'the chain backend rejected a transaction',
     );
   }
 }

@@ -1,4 +1,5 @@
 import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Outpoint } from '../wallet/records.ts';
@@ -210,12 +211,12 @@ export class CoinSupply {
         if (built.feeSat > budgetSat) throw new BudgetExceededError(built.feeSat, budgetSat);
         return { feeratePerKw, ...built };
       });
-      logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a coin for the fees of closed channels');
+      logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a UTXO to pay the fees of force closes');
       return true;
     } catch (error) {
       // An error here must not prevent the broadcast of the round's other transactions.
       if (!(error instanceof BudgetExceededError || error instanceof WalletError))
-        logger.error({ err: error }, 'could not split a coin for the fees of closed channels');
+        logger.error({ err: error }, 'could not split a UTXO to pay the fees of force closes');
       return false;
     }
   }
@@ -255,7 +256,7 @@ export function checkKeptCoins(
   // Check the UTXOs that remain, instead of subtracting the fee from the reserve. UTXOs that are uneconomical at the
   // reserve's feerate may still be able to pay this fee.
   if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
-  const message = `the fee and the claims of the HTLCs in flight need ${feeSat + othersSat + ownSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`;
+  const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
 

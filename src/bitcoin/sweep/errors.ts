@@ -1,10 +1,12 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
+import { minPerVbyte } from '../../common/feerates.ts';
 
 /** The fee of a transaction would exceed its budget. The details hold `feeSat` and `budgetSat`. */
 export class BudgetExceededError extends RunnelError {
   constructor(feeSat: Sat, budgetSat: Sat) {
-    super('fee_budget_exceeded', `a fee of ${feeSat} sat is more than the ${budgetSat} sat that may be paid`, {
+    super('fee_budget_exceeded', `a fee of ${formatSat(feeSat)} exceeds the budget of ${formatSat(budgetSat)}`, {
       feeSat,
       budgetSat,
     });
@@ -14,7 +16,7 @@ export class BudgetExceededError extends RunnelError {
 /** The requested feerate is too low to fee-bump the transaction. The details contain `leastFeeratePerKw`. */
 export class FeeTooLowError extends RunnelError {
   constructor(txid: DisplayTxid, leastFeeratePerKw: number) {
-    const message = `${txid} pays nearly as much already: expected a feerate of at least ${leastFeeratePerKw} sat/kw`;
+    const message = `${txid} cannot be fee-bumped at this feerate: expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}`;
     super('fee_too_low', message, { txid, leastFeeratePerKw });
   }
 }

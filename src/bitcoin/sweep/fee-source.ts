@@ -27,7 +27,7 @@ export class FeeSource {
         this.#known.set(target, await this.#chain.feeratePerKw(target));
       } catch (error) {
         if (error instanceof ChainUnavailableError) return undefined;
-        this.#logger.debug({ err: error, target }, 'the chain has no feerate estimate');
+        this.#logger.debug({ err: error, target }, 'the chain backend has no feerate estimate');
       }
     }
     this.#askedAt = height;

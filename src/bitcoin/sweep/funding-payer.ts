@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { AlarmCode } from '../../common/alarms/alarms.ts';
 import type { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { BroadcastRejectedError } from '../chain/errors.ts';
 import { packageOf } from '../chain/packages.ts';
@@ -91,28 +92,28 @@ export class FundingPayer {
     const deadline = Math.min(...channels.map((each) => each.deadline));
     const stakeSat = sumOf(channels.map(({ valueAtStakeSat }) => valueAtStakeSat));
     const alarm = (code: AlarmCode, trouble: string): void => {
-      const message = `HTLCs of ${stakeSat} sat need the funding ${txid} in a block below ${deadline}, but ${trouble}`;
+      const message = `HTLCs of ${formatSat(stakeSat)} need the funding transaction ${txid} to confirm before block ${deadline}, but ${trouble}`;
       if (isUrgent(deadline, height))
         for (const { channelIndex } of channels) alarms.raise(code, channelIndex, message);
     };
     const left = blocksLeft({ deadline, height });
-    if ((left ?? 1) < 1) alarm('deadline_missed', 'no block has taken it yet');
+    if ((left ?? 1) < 1) alarm('deadline_missed', 'it is still unconfirmed');
     const waiting = wallet.waitingPackage(txid);
     if (waiting === undefined)
       return alarm(
         'unconfirmed',
-        "this node's wallet cannot pay for it: if another wallet made it, spend its change there",
+        "this node's wallet cannot fee-bump it: if another wallet created it, spend its change there (CPFP)",
       );
 
     const sinceHeight = this.#since.get(txid) ?? height;
     this.#since.set(txid, sinceHeight);
     const mostSat = budgetSat(stakeSat, false);
     if (Math.max(mostFeerate(waiting, mostSat), waiting.feeratePerKw) < estimateFor(estimates, left))
-      alarm('fee_budget_exceeded', 'that would cost more than they are worth');
+      alarm('fee_budget_exceeded', 'the fee would cost more than the HTLCs are worth');
     const task = { haste: { height, deadline, sinceHeight }, estimates, alarm };
     const refusal = await this.#raise(txid, mostSat, task);
     if (refusal === undefined) return;
-    alarm('broadcast_rejected', `the chain refuses its child: ${refusal}`);
+    alarm('broadcast_rejected', `its CPFP transaction was rejected: ${refusal}`);
     // A mempool may reject a long chain but accept a package of one parent and one child. So we fee-bump the oldest
     // ancestors first, one generation per block.
     const shareSat = mostSat / BigInt(waiting.numAncestors + 1);
@@ -160,10 +161,13 @@ export class FundingPayer {
     const { txid, feeSat, bumpedTxid } = bump;
     try {
       await this.#broadcast(bump.transaction);
-      logger.info({ txid, feeSat, bumpedTxid }, 'raised the fee of a funding on which HTLCs depend');
+      logger.info({ txid, feeSat, bumpedTxid }, 'fee-bumped a funding transaction on which HTLCs depend');
       return undefined;
     } catch (error) {
-      logger.warn({ txid, err: error }, 'the chain has not taken the child of a funding on which HTLCs depend');
+      logger.warn(
+        { txid, err: error },
+        'could not broadcast the CPFP transaction for a funding transaction on which HTLCs depend',
+      );
       if (!(error instanceof BroadcastRejectedError)) return undefined;
       if (!wallet.isBuiltOn(txid)) wallet.undoBump(bump);
       return error.reason;

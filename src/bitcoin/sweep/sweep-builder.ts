@@ -14,6 +14,7 @@ import { remainderSat } from '../../../machines/onchain/claim.ts';
 import { inputSighashes } from '../../../machines/onchain/input-sighashes.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
@@ -145,7 +146,7 @@ export class SweepBuilder {
     // and makes it more expensive to exceed the feerate of a tiny pin.
     if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
-    const message = `the fee needs ${funded.coins.length} coins, which is more than nodes relay in this transaction: deposit one coin of ${funded.feeSat} sat or more`;
+    const message = `the fee needs ${funded.coins.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
 }

@@ -1,6 +1,7 @@
 import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
@@ -57,7 +58,8 @@ const STUCK_BLOCKS = 3;
 /** A batch is broken up into single claims after a conflicting transaction has outbid it for this many blocks. */
 const OUTBID_BLOCKS = 2;
 
-const TOO_EXPENSIVE = 'to get a transaction of a closed channel into a block in time would cost more than it is worth';
+const TOO_EXPENSIVE =
+  'confirming a transaction of a closed channel before its deadline would cost more than it is worth';
 
 /** The dry run of a fee bump. `amountSat` is the value that depends on the transaction. */
 export interface RaiseEstimate extends BuiltSweep {
@@ -331,13 +333,17 @@ export class SweepPlanner {
       return 'made';
     } catch (error) {
       if (error instanceof WalletError && error.code === 'insufficient_funds') {
-        this.#alarm('no_fee_coins', job, `too few coins for the fees of a closed channel: ${error.message}`);
+        this.#alarm(
+          'no_fee_coins',
+          job,
+          `not enough on-chain funds for the fees of a closed channel: ${error.message}`,
+        );
         return 'no_coins';
       }
       if (error instanceof BudgetExceededError) return 'too_expensive';
       logger.error(
         { err: error, claims: job.claims.map(({ claim }) => outpointKey(claim.outpoint)) },
-        'could not make a transaction that collects money from closed channels',
+        'could not build a sweep transaction',
       );
       return 'failed';
     }
@@ -359,10 +365,7 @@ export class SweepPlanner {
       return { ...built, feeratePerKw: effectiveFeerate(job, built.feeSat, built.transaction.weight()) };
     });
     for (const { key } of details.claimed) this.#since.note(key, height);
-    logger.info(
-      { txid: sweep.txid, feeSat: sweep.feeSat, replaces: replaced?.txid },
-      'made a transaction that collects money from a closed channel',
-    );
+    logger.info({ txid: sweep.txid, feeSat: sweep.feeSat, replaces: replaced?.txid }, 'built a sweep transaction');
     return sweep;
   }
 
@@ -390,7 +393,7 @@ export class SweepPlanner {
       const sweep = this.#options.book.takerOf(key);
       if (sweep !== undefined) this.#urgent.add(sweep.txid);
       if ((blocksLeft({ height, deadline: claim.deadline }) ?? 1) > 0 || this.#postponed.has(key)) continue;
-      const message = `no block holds our spend of ${key} (${claim.amountSat} sat) yet: the peer can take it by now`;
+      const message = `our sweep of ${key} (${formatSat(claim.amountSat)}) is unconfirmed past its deadline: the peer can now spend that output`;
       this.#options.alarms.raise('deadline_missed', channelIndex, message);
     }
   }

@@ -203,7 +203,7 @@ export class Sweeper {
     try {
       this.#planner.raise(bump.ownTxid, feeratePerKw, roundOf(swapped, this.#last.estimates));
     } catch (error) {
-      this.#logger.warn({ err: error, txid: bump.commitment.getId() }, "a rival commitment's fee was not raised");
+      this.#logger.warn({ err: error, txid: bump.commitment.getId() }, 'could not fee-bump the conflicting commitment');
     }
     await this.update(swapped);
     if (this.#last?.request === swapped) await this.update(request);
@@ -216,7 +216,7 @@ export class Sweeper {
       } catch (error) {
         this.#logger.error(
           { err: error },
-          'could not collect all money from closed channels; the next block starts another attempt',
+          'could not sweep all outputs of closed channels; retrying at the next block',
         );
       }
     }
@@ -308,7 +308,7 @@ export class Sweeper {
       this.#alarms.raise(
         'unconfirmed',
         first.channelIndex,
-        `no block has taken transaction ${txid} of a closed channel for ${height - firstHeight} blocks`,
+        `transaction ${txid} of a closed channel has been unconfirmed for ${height - firstHeight} blocks`,
       );
     }
   }
@@ -318,7 +318,7 @@ export class Sweeper {
     if (rejection === undefined) return;
     const blocks = height - rejection.sinceHeight;
     if (blocks < (isUrgent ? URGENT_PATIENCE_BLOCKS : PATIENCE_BLOCKS)) return;
-    const fate = rejection.kind === 'unrelayed' ? 'not been relayed' : 'been refused';
+    const fate = rejection.kind === 'unrelayed' ? 'not been relayed' : 'been rejected';
     const message = `a closed channel's transaction has ${fate} for ${blocks} blocks: ${rejection.reason}`;
     this.#alarms.raise('broadcast_rejected', channelIndex, message);
   }

@@ -1,5 +1,6 @@
 import coinSelect from 'coinselect';
 import { toMsat, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { WalletError } from './errors.ts';
 import type { Coin } from './records.ts';
 
@@ -161,7 +162,7 @@ function insufficientFunds(
   const neededSat = amountSat + feeFor(transactionWeight(Math.max(coins.length, 1), lengths), feeratePerKw);
   return new WalletError(
     'insufficient_funds',
-    `the wallet can spend ${availableSat} sat now, and needs ${neededSat} sat (${amountSat} sat and the fee)`,
+    `the wallet can spend ${formatSat(availableSat)} now, and needs ${formatSat(neededSat)} (${formatSat(amountSat)} and the fee)`,
     { neededSat, amountSat, availableSat },
   );
 }
@@ -186,7 +187,7 @@ function countSize(count: number): number {
 function toMsatNumber(amountSat: Sat): number {
   const msat = toMsat(amountSat);
   if (msat <= 2n ** 52n) return Number(msat);
-  throw new WalletError('invalid_amount', `${amountSat} sat are more than one transaction can send`, {
+  throw new WalletError('invalid_amount', `${formatSat(amountSat)} is more than one transaction can send`, {
     amountSat,
   });
 }

@@ -3,6 +3,8 @@ import { equals } from 'uint8arrays/equals';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
+import { minPerVbyte } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import { BudgetExceededError } from '../sweep/errors.ts';
 import type { FundedInputs, FundsRequest, SplitRequest } from '../sweep/sweep-wallet.ts';
@@ -28,10 +30,9 @@ import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.
 
 /** Error messages for a transaction that has no output for CPFP to spend. */
 const NO_CHANGE =
-  'has no change that could pay a higher fee: wait until feerates fall, or ask the receiver to spend it with a ' +
+  'has no change output for a fee bump: wait until feerates fall, or ask the receiver to spend it with a ' +
   'higher fee';
-const NOTHING_OF_CLOSE =
-  'pays nothing to this wallet that could pay a higher fee: only the receiver can spend it with a higher fee';
+const NOTHING_OF_CLOSE = 'pays nothing to this wallet that CPFP could spend: only the receiver can fee-bump it';
 
 export interface FeeBumperOptions {
   readonly store: WalletStore;
@@ -120,8 +121,11 @@ export class FeeBumper {
     // Fee-bumping the child also raises the package feerate of its parent.
     const [child] = children;
     if (child !== undefined && this.#paid(child) === undefined) {
-      const why = `the change of ${txid} is spent by ${child}, which has inputs of others, as a splice has`;
-      throw new WalletError('not_bumpable', `${why}: raise the fee of that one, which pays for both`, { txid, child });
+      const why = `the change of ${txid} is spent by ${child}, which also has inputs from outside this wallet (a splice, for example)`;
+      throw new WalletError('not_bumpable', `${why}: fee-bump that child transaction, which speeds up both`, {
+        txid,
+        child,
+      });
     }
     if (child !== undefined) return this.#bump(child, feeratePerKw, isByOwner);
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
@@ -131,7 +135,8 @@ export class FeeBumper {
   split({ coin, pieces, feeratePerKw, leastFeeSat }: SplitRequest): PaidTransaction {
     const { store, addresses, signer } = this.#options;
     const output = store.output(coin);
-    if (output === undefined) throw new TypeError(`${coin.txid}:${coin.outputIndex} is none of the wallet's outputs`);
+    if (output === undefined)
+      throw new TypeError(`${coin.txid}:${coin.outputIndex} is not one of the wallet's outputs`);
     const { script } = addresses.payout();
     const weight = transactionWeight(1, Array<number>(pieces).fill(script.length));
     const parent = store.transaction(coin.txid)?.blockHeight === undefined ? this.#paid(coin.txid) : undefined;
@@ -139,7 +144,7 @@ export class FeeBumper {
     const leastSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), leastFeeSat(weight));
     const amountSat = (output.amountSat - leastSat) / BigInt(pieces);
     if (amountSat < CHANGE_DUST_SAT) {
-      const message = `a coin of ${output.amountSat} sat cannot pay a fee of ${leastSat} sat`;
+      const message = `a UTXO of ${formatSat(output.amountSat)} cannot pay a fee of ${formatSat(leastSat)}`;
       throw new WalletError('insufficient_funds', message, { neededSat: leastSat, availableSat: output.amountSat });
     }
     const outputs = Array.from({ length: pieces }, () => ({ script, amountSat }));
@@ -172,7 +177,11 @@ export class FeeBumper {
     if (conflicted) throw new WalletError('not_bumpable', `another transaction replaced ${txid}`, { txid });
     const own = this.#paid(txid);
     if (own !== undefined) return own;
-    throw new WalletError('not_bumpable', `${txid} has inputs of others: only its sender can raise the fee`, { txid });
+    throw new WalletError(
+      'not_bumpable',
+      `${txid} has inputs from outside this wallet: only its sender can raise the fee`,
+      { txid },
+    );
   }
 
   /** Returns undefined if some inputs belong to others, unless the transaction is a channel's mutual close. */
@@ -252,7 +261,7 @@ export class FeeBumper {
       const limit = dustLimit(paying.script);
       if (amountSat < limit) {
         const neededSat = limit - amountSat;
-        const message = `${txid} sends ${neededSat} sat too little to pay this fee: name a lower feerate`;
+        const message = `${txid} is ${formatSat(neededSat)} short of paying this fee: choose a lower feerate`;
         throw new WalletError('insufficient_funds', message, { neededSat });
       }
       const feeOutput = { script: paying.script, amountSat };
@@ -290,7 +299,7 @@ export class FeeBumper {
     return transaction.ins.map(({ hash, index }) => {
       const outpoint = { txid: displayTxid(hash), outputIndex: index };
       const output = store.output(outpoint);
-      if (output === undefined) throw new TypeError(`${outpoint.txid}:${index} is none of the wallet's outputs`);
+      if (output === undefined) throw new TypeError(`${outpoint.txid}:${index} is not one of the wallet's outputs`);
       return { ...outpoint, ...output, script: addresses.scriptAt(output) };
     });
   }
@@ -326,7 +335,7 @@ function valueOf(transaction: Transaction): Sat {
 function tooLow(txid: DisplayTxid, leastFeeratePerKw: number): WalletError {
   return new WalletError(
     'fee_too_low',
-    `${txid} pays nearly as much already: expected a feerate of at least ${leastFeeratePerKw} sat/kw`,
+    `${txid} cannot be fee-bumped at this feerate: expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}`,
     { txid, leastFeeratePerKw },
   );
 }

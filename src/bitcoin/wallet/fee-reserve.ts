@@ -1,5 +1,6 @@
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { maxOf, minOf, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { feeFor, INPUT_WEIGHT, largestFirst, sumOf } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
 import type { FeeReserve } from './types.ts';
@@ -66,18 +67,18 @@ export function reserveCoins(
 /** Returns the warning for the owner while the reserve is too small. */
 export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): string | undefined {
   if (availableSat >= neededSat) return undefined;
-  return `the wallet has ${availableSat} of the ${neededSat} sat that it needs for fees when channels close`;
+  return `the wallet has ${formatSat(availableSat)} of the ${formatSat(neededSat)} that it needs for fees when channels close`;
 }
 
 /** Builds the error for a payment that would use the reserve. `sendableSat` is the most that can be sent instead. */
 export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = false): WalletError {
   const advice = hasChange
-    ? 'deposit more, or wait until a block holds the change of earlier transactions,'
+    ? 'deposit more, or wait until the change of earlier transactions confirms,'
     : 'deposit more';
   return new WalletError(
     'fee_reserve',
-    `the wallet keeps ${reserveSat} sat to pay fees when channels close (10000 sat for each up to 100000 sat, or what the HTLCs in flight need): ` +
-      `${sendableSat > 0n ? `at most ${sendableSat} sat` : 'nothing'} can be sent now; ${advice} to send more`,
+    `the wallet keeps ${formatSat(reserveSat)} to pay fees when channels close (${formatSat(RESERVE_PER_CHANNEL_SAT)} per channel up to ${formatSat(MAX_RESERVE_SAT)}, or more if the HTLCs in flight need it): ` +
+      `${sendableSat > 0n ? `at most ${formatSat(sendableSat)}` : 'nothing'} can be sent now; ${advice} to send more`,
     { reserveSat, sendableSat },
   );
 }

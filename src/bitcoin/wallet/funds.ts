@@ -1,4 +1,5 @@
 import { maxOf, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { FundedInputs, FundsRequest } from '../sweep/sweep-wallet.ts';
 import {
   CHANGE_DUST_SAT,
@@ -139,7 +140,7 @@ function insufficientFunds(shortage: Shortage, coins: readonly Coin[]): WalletEr
   const availableSat = sumOf(coins);
   return new WalletError(
     'insufficient_funds',
-    `the fee needs ${neededSat} sat in confirmed coins, and the wallet has ${availableSat} sat: deposit more`,
+    `the fee needs ${formatSat(neededSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`,
     { neededSat, availableSat },
   );
 }

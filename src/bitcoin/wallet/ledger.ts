@@ -92,8 +92,8 @@ export class Ledger {
       return;
     throw new WalletError(
       'block_out_of_order',
-      `the wallet stands at block ${tip.height} (${tip.hash ?? 'hash unknown'}): ` +
-        `block ${height} that ${distance === 1 ? 'builds on' : 'is'} ${hash} does not follow`,
+      `the wallet is at block ${tip.height} (${tip.hash ?? 'hash unknown'}): ` +
+        `block ${height} that ${distance === 1 ? 'builds on' : 'is'} ${hash} is out of order`,
       { tipHeight: tip.height, tipHash: tip.hash, height, hash },
     );
   }

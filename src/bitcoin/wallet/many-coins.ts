@@ -1,5 +1,7 @@
 /** Helps a wallet that has more UTXOs than one transaction can spend. */
 import type { Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
+import { perVbyte } from '../../common/feerates.ts';
 import {
   CHANGE_DUST_SAT,
   largestFirst,
@@ -36,7 +38,7 @@ export function withSendable(
   const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
   const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
   if (sendableSat <= 0n) return error;
-  const message = `${error.message}: up to ${sendableSat} sat can be sent at once, at ${feeratePerKw} sat/kw`;
+  const message = `${error.message}: up to ${formatSat(sendableSat)} can be sent at once, at ${perVbyte(feeratePerKw)}`;
   return new WalletError(error.code, message, { ...error.details, sendableSat });
 }
 
@@ -61,12 +63,12 @@ export function selectMerge(
   const changeSat = netSat(coins, [], feeratePerKw);
   if (coins.length >= 2 && changeSat >= CHANGE_DUST_SAT)
     return { coins, changeSat, feeSat: sumOf(coins) - changeSat, numLeft: wanted.length - coins.length };
-  const below = belowSat === undefined ? '' : ` below ${belowSat} sat`;
+  const below = belowSat === undefined ? '' : ` below ${formatSat(belowSat)}`;
   const beside =
-    reserveSat === 0n ? '' : `, beside the coins that hold the ${reserveSat} sat which the wallet keeps for fees`;
+    reserveSat === 0n ? '' : `, apart from the UTXOs that cover the fee reserve of ${formatSat(reserveSat)}`;
   throw new WalletError(
     'nothing_to_merge',
-    `nothing to merge: expected at least two confirmed coins${below} that are worth the fee at ${feeratePerKw} sat/kw${beside}`,
+    `nothing to merge: expected at least two confirmed UTXOs${below} that are worth the fee at ${perVbyte(feeratePerKw)}${beside}`,
     { feeratePerKw, reserveSat },
   );
 }

@@ -41,13 +41,13 @@ export class Parents {
     const kept = row?.raw ? Transaction.fromBuffer(row.raw) : undefined;
     const transaction = kept ?? (row?.block_height ? await fromBlock(txid, row.block_height, chain) : undefined);
     if (transaction === undefined)
-      throw new WalletError('unknown_transaction', `no block holds the transaction ${txid} any more`, { txid });
+      throw new WalletError('unknown_transaction', `the transaction ${txid} is no longer confirmed`, { txid });
     const raw = withoutWitnesses(transaction);
     if (raw.length <= MAX_BYTES) return raw;
-    const advice = 'send that coin to an address of this wallet first';
+    const advice = 'send its UTXO to an address of this wallet first';
     throw new WalletError(
       'transaction_too_large',
-      `the transaction ${txid} is too large to show to the peer: ${advice}`,
+      `the transaction ${txid} is too large to send to the peer in tx_add_input: ${advice}`,
     );
   }
 }

@@ -19,7 +19,7 @@ export async function checkRelayed(
   const enough = perVbyte(Math.ceil(floor / SHOWN_STEP_PER_KW) * SHOWN_STEP_PER_KW);
   throw new WalletError(
     'invalid_feerate',
-    `expected at least ${enough}, which the Bitcoin peers relay now, got ${perVbyte(feeratePerKw)}: name a higher feerate, or none`,
+    `expected at least ${enough}, which the Bitcoin peers relay now, got ${perVbyte(feeratePerKw)}: choose a higher feerate, or omit it to use the estimate`,
     { feeratePerKw },
   );
 }

@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { type DisplayTxid, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
 import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
@@ -149,7 +150,7 @@ export class ReserveRule {
     const reserveSat = this.htlcNeedSat();
     const leftSat = this.worthSat([...left, { amountSat: changeSat }], keptFunds(this.enforcement()).singlesSat);
     if (leftSat >= reserveSat) return;
-    const message = `this fee would leave ${leftSat} of the ${reserveSat} sat that the HTLCs in flight may need for their claims: name a lower feerate, deposit more, or wait until they have ended`;
+    const message = `this fee would leave ${formatSat(leftSat)} of the ${formatSat(reserveSat)} that the HTLCs in flight may need for their claims: choose a lower feerate, deposit more, or wait until the HTLCs are resolved`;
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
   }
 
@@ -158,7 +159,7 @@ export class ReserveRule {
     const isShort = error.code === 'insufficient_funds' || error.code === 'fee_reserve';
     const awaitedChangeSat = isShort ? (this.#options.awaitedChangeSat?.() ?? 0n) : 0n;
     if (awaitedChangeSat === 0n) return error;
-    const message = `${error.message}; ${awaitedChangeSat} sat more are the change of a dual funding, and can be spent once a block holds it`;
+    const message = `${error.message}; another ${formatSat(awaitedChangeSat)} of change becomes spendable once a dual-funded channel confirms`;
     return new WalletError(error.code, message, { ...error.details, awaitedChangeSat });
   }
 

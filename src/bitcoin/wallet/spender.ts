@@ -1,6 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { maxOf, sumOf as total, type Sat } from '../../../protocols/units.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
@@ -125,7 +126,7 @@ export class Spender {
       if (amountSat < limit)
         throw new WalletError(
           'dust_output',
-          `${amountSat} sat are too little for an output: expected at least ${limit} sat`,
+          `${formatSat(amountSat)} is below the dust limit: expected at least ${formatSat(limit)}`,
           {
             amountSat,
             limit,
@@ -133,7 +134,7 @@ export class Spender {
         );
     }
     if (this.#options.reservations.references().includes(reference)) {
-      throw new WalletError('reservation_exists', `coins are reserved under '${reference}' already`, { reference });
+      throw new WalletError('reservation_exists', `UTXOs are already reserved under '${reference}'`, { reference });
     }
   }
 

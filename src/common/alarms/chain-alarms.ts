@@ -6,16 +6,16 @@ const KEY = 'chain';
 /** The consequence of each chain problem, for each kind of daemon. */
 const consequences = {
   node: {
-    waiting: 'the node waits for its chain and cannot see the deadlines of HTLCs',
-    away: 'the chain does not answer, so the node cannot see the deadlines of HTLCs',
-    old: 'the chain has no new blocks, so the node accepts and forwards no HTLC',
-    cannotBroadcast: 'the node cannot broadcast, so it could neither punish a cheater nor claim an HTLC in time',
+    waiting: 'the node is waiting for its chain backend and cannot monitor HTLC deadlines',
+    away: 'the chain backend is unavailable, so the node cannot monitor HTLC deadlines',
+    old: 'the chain has no new blocks, so the node does not accept or forward HTLCs',
+    cannotBroadcast: 'the node cannot broadcast, so it could neither punish a breach nor claim an HTLC in time',
   },
   tower: {
-    waiting: 'the tower waits for its chain and cannot see a cheater',
-    away: 'the chain does not answer, so the tower cannot see a cheater',
-    old: 'the chain has no new blocks, so the tower may not see a cheater',
-    cannotBroadcast: 'the tower cannot broadcast, so it could not punish a cheater',
+    waiting: 'the tower is waiting for its chain backend and cannot detect a breach',
+    away: 'the chain backend is unavailable, so the tower cannot detect a breach',
+    old: 'the chain has no new blocks, so the tower may miss a breach',
+    cannotBroadcast: 'the tower cannot broadcast, so it could not punish a breach',
   },
 } as const;
 

@@ -10,7 +10,7 @@ const MAX_CHARACTERS = 65_536;
  * many. `JSON.parse` names the place in some versions of Node.js only.
  */
 export function jsonFault(text: string): string {
-  const general = 'it is cut, or a bracket, comma or colon is missing';
+  const general = 'it is cut short, or a bracket, comma or colon is missing';
   if (text.length > MAX_CHARACTERS) return general;
   let previous = '';
   for (let at = 0; ;) {
@@ -34,6 +34,6 @@ export function jsonFault(text: string): string {
 function unexpected(rest: string): string {
   const [first = ''] = rest;
   if (/[“”„‟«»]/.test(first)) return `expected straight quotes ("), got ${first}`;
-  if (/["'‘’`\\\p{L}]/u.test(first)) return 'expected names and texts in double quotes, which some shells remove';
+  if (/["'‘’`\\\p{L}]/u.test(first)) return 'expected keys and strings in double quotes, which some shells remove';
   return `unexpected ${JSON.stringify(first)}`;
 }

@@ -57,7 +57,7 @@ export function termsOfLink(text: string, way: Way, { isAmountOpen }: { readonly
   const warnings = [
     fault,
     isContradictory ? `the link contradicts itself: ${said}${due}` : undefined,
-    requiresMore(link) ? 'the link requires what this node does not know (req-…)' : undefined,
+    requiresMore(link) ? 'the link requires a parameter that this node does not support (req-…)' : undefined,
   ];
   return {
     amountMsat: paid?.price === undefined ? amountMsat : undefined,
@@ -76,7 +76,7 @@ function amountOf(amounts: readonly string[], way: Way): { readonly amountMsat?:
   const amountMsat = BigInt(whole + decimals.padEnd(11, '0'));
   if (way === 'chain' && amountMsat % 1_000n !== 0n)
     return {
-      fault: `the link asks for ${formatMsat(amountMsat)}, but the chain has only whole sat. Name an amount`,
+      fault: `the link asks for ${formatMsat(amountMsat)}, but on-chain amounts must be whole sat. Specify an amount`,
     };
   return amountMsat === 0n ? {} : { amountMsat };
 }

@@ -21,12 +21,12 @@ const KINDS = {
   request: {
     form: /^lnr1[a-z0-9]+$/,
     name: 'an invoice request (lnr1…)',
-    advice: 'its maker wants to pay you, and `runnel sendinvoice` takes the money',
+    advice: 'its issuer wants to pay you, and `runnel sendinvoice` collects the payment',
   },
   proof: {
     form: /^lnp1[a-z0-9]+$/,
     name: 'a payer proof (lnp1…)',
-    advice: 'it tells of a payment that is made, and `runnel decode` checks it',
+    advice: 'it proves a completed payment, and `runnel decode` checks it',
   },
   address: {
     form: /^₿?[a-z0-9._+-]{1,64}@[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63}){1,20}$/,
@@ -101,14 +101,17 @@ function hasWholeRecords(code: string): boolean {
 }
 
 const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
-  [/^(?:lnurl[a-z]|keyauth):/i, 'an LNURL that is not for paying: open it in a wallet that knows it'],
-  [/^mail1[0-9a-z]{28}/i, 'a mail address, which takes no money: `runnel message` writes to it'],
+  [/^(?:lnurl[a-z]|keyauth):/i, 'an LNURL that is not for paying: open it in a wallet that supports it'],
+  [/^mail1[0-9a-z]{28}/i, 'a mail address, which cannot receive payments: `runnel message` writes to it'],
   [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
   [
     /^[^\s@:/]{1,64}@[^\s@:/]{1,253}$/,
-    'no Lightning address: that has a domain such as example.com, and only a to z, digits and . _ - + (punycode for others)',
+    'not a Lightning address, which has a domain such as example.com, and only a to z, digits and . _ - + (punycode for others)',
   ],
-  [/^bitcoin:.*[?&]req-/i, 'a link that requires what this node does not know (req-…): ask the payee for an invoice'],
+  [
+    /^bitcoin:.*[?&]req-/i,
+    'a link that requires a parameter that this node does not support (req-…): ask the payee for an invoice',
+  ],
   [
     /^bitcoin:|^(?:bc|tb|bcrt)1[0-9a-z]{8,87}$|^[123mn][1-9a-km-zA-HJ-NP-Z]{25,34}$/i,
     'a bitcoin address without an invoice: `runnel withdraw` pays it on chain',

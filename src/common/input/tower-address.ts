@@ -15,7 +15,8 @@ export function readTowerAddress(text: string): TowerAddress {
     throw invalid('expected <key>@<host>:<port>, as `runnel tower invite` or `lncli tower info` prints it');
   if (!/^[0-9a-f]{66}$/i.test(key)) throw invalid(`expected 66 hex digits before the @, got ${key.length} characters`);
   const publicKey = bytesOf(key.toLowerCase());
-  if (!secp256k1.isPublicKey(publicKey)) throw invalid('the digits before the @ are no public key: one may be wrong');
+  if (!secp256k1.isPublicKey(publicKey))
+    throw invalid('the digits before the @ are not a valid public key: check for a typo');
   const address = fromHostPort(place) ?? fromHostPort(`${place}:${TOWER_PORT}`);
   if (address === undefined || address.port === 0)
     throw invalid(

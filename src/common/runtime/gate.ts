@@ -3,7 +3,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
 /** Thrown for a message or response that will never be sent, because the commits that it depends on may be lost. */
 export class GateClosedError extends RunnelError {
   constructor(code = 'leadership_lost', cause = 'this daemon stopped leading') {
-    super(code, `${cause} before the outcome was safe, so the outcome is unknown`);
+    super(code, `${cause} before the commit was durable, so the outcome is unknown`);
   }
 }
 

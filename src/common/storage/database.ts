@@ -79,7 +79,7 @@ class Rehearsed<T> extends Error {
   readonly result: T;
 
   constructor(result: T) {
-    super('this transaction was only rehearsed');
+    super('this transaction was a dry run');
     this.result = result;
   }
 }

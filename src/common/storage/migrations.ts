@@ -73,6 +73,6 @@ function appliedNames(database: Database, component: string): Uint8Array[] {
   const sql = 'SELECT sequence, CAST(name AS BLOB) AS bytes FROM migrations WHERE component = ? ORDER BY sequence';
   const rows = database.all<{ sequence: number; bytes: Uint8Array }>(sql, component);
   const missing = rows.findIndex(({ sequence }, at) => sequence !== at);
-  if (missing >= 0) throw damagedError(database.path, `its table migrations lacks number ${missing} of ${component}`);
+  if (missing >= 0) throw damagedError(database.path, `its migrations table lacks number ${missing} of ${component}`);
   return rows.map((row) => row.bytes);
 }

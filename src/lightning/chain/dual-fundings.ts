@@ -96,7 +96,7 @@ export class DualFundings {
     await this.#reclaim(channel, height).catch((error: unknown) =>
       this.#options.logger.warn(
         { err: error },
-        `the coins in the funding of channel ${nameOf(channel)} are not free yet`,
+        `could not yet reclaim our UTXOs from the funding transaction of channel ${nameOf(channel)}`,
       ),
     );
   }
@@ -144,7 +144,10 @@ export class DualFundings {
     // never sign.
     const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
     const txid = first.getId();
-    logger.warn({ txid }, `taking our coins back from the funding of channel ${nameOf(channel)}, since ${reason}`);
+    logger.warn(
+      { txid },
+      `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
+    );
     // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
     // confirm.
     if (wasInBlock) wallet.reserveCoins(coins.slice(1), spliceReference(channel.index));
@@ -189,7 +192,7 @@ function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMemp
   if (lifecycle === 'failed') return 'the channel has failed';
   if (!signedOpenings(data).some(hasPeerInputs)) return undefined;
   if (waited >= STALLED_BLOCKS) return `it has not confirmed within ${STALLED_BLOCKS} blocks`;
-  return isInMempool || waited < MISSING_BLOCKS ? undefined : 'the mempool lacks it';
+  return isInMempool || waited < MISSING_BLOCKS ? undefined : 'it is not in the mempool';
 }
 
 const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>

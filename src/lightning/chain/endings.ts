@@ -84,31 +84,31 @@ export interface EndingsOptions {
 const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDetails>> = {
   revoked: {
     code: 'peer_cheated',
-    message: 'the peer broadcast a commitment that it had revoked: the node is taking all of the money',
+    message: 'the peer broadcast a revoked commitment: the node is claiming all channel funds as a penalty',
   },
   ownRevoked: {
     code: 'funding_lost',
-    message: 'a block holds a commitment that this node had revoked: the peer may take all of the money',
+    message: 'a commitment that this node had revoked has confirmed: the peer can claim all channel funds as a penalty',
     advice:
-      "find out whether an old copy of this node's data folder is running, or who else has its keys, and stop that",
+      'check whether another node is running on an old copy of this data folder, and stop it; otherwise find out who else has the keys',
   },
   unknown: {
     code: 'funding_lost',
-    message: 'a transaction that this node cannot explain has spent the funding: find out who else has the keys',
+    message: 'an unrecognised transaction has spent the funding output: find out who else has the keys',
   },
   ahead: {
     code: 'state_lost',
     message:
-      'this node has lost the latest state of the channel: the peer closed it, which pays us our balance without the HTLCs',
+      'this node has lost the latest state of the channel: the peer has force closed it, so we recover our balance but no HTLCs in flight',
     advice:
-      'keep the node running: it sweeps our balance, and this alarm ends when the close is final; never start the node on an old copy of its data folder',
+      'keep the node running: it sweeps our balance, and this alarm clears when the close is final; never start the node on an old copy of its data folder',
   },
   orphaned: {
     code: 'funding_lost',
     message:
-      'a reorg has removed the funding from the chain, and it has not come back: the channel takes no payments, and money received over it may be lost',
+      'a reorg has removed the funding transaction, and it has not confirmed again: the channel cannot carry payments, and funds received over it may be lost',
     advice:
-      'wait: the channel goes on once its funding is in a block again; only if the coins of the funding were spent otherwise is the channel lost',
+      'wait: the channel resumes once its funding transaction confirms again; the channel is lost only if the funding inputs were double-spent',
   },
   replaced: {
     code: 'funding_lost',
@@ -118,7 +118,7 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
   },
   stuck: {
     code: 'close_stuck',
-    message: 'the closing transaction of the peer is locked or cannot be relayed, so it will not confirm',
+    message: 'the closing transaction of the peer is timelocked or cannot be relayed, so it will not confirm',
   },
   unrelayable: {
     code: 'cannot_broadcast',
@@ -133,9 +133,9 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
 };
 
 const FROZEN =
-  'a fault in this node has frozen the channel until the next start: it takes no payments, but still claims its HTLCs on chain and punishes a breach';
+  'an internal error has frozen the channel until the next start: it cannot carry payments, but still claims its HTLCs on chain and punishes a breach';
 const HALTED =
-  'a fault in this node has frozen the channel, and it cannot be stored: it ignores blocks until the next start';
+  'an internal error has frozen the channel, and its state cannot be stored: it ignores blocks until the next start';
 
 /**
  * Drives on-chain resolution. After each block, and after each turn that changes a closing channel, it passes all
@@ -308,7 +308,7 @@ export class Endings {
     const fault = isEnded ? undefined : this.#options.channels.faultOf(index);
     if (fault === undefined) alarms.clear('channel_frozen', key);
     else {
-      const message = `channel ${nameOf(channel)}: ${fault.isHalted ? HALTED : FROZEN}; the fault: ${fault.reason}`;
+      const message = `channel ${nameOf(channel)}: ${fault.isHalted ? HALTED : FROZEN}; the error: ${fault.reason}`;
       alarms.raise('channel_frozen', key, { message, channelIndex: index });
     }
     for (const { code } of Object.values(alarming)) if (code !== due?.code) alarms.clear(code, key);

@@ -11,6 +11,7 @@ import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle } from '..
 import { packageOf, packagesOf } from '../../bitcoin/chain/packages.ts';
 import { WalletError, type Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { holdsCoins, spliceReference } from '../channels/splicing/own-coins.ts';
@@ -94,8 +95,9 @@ export class Funding {
         submit(channelIndex, { ...made, outputIndex: outputIndexes[place] ?? 0 });
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
+      // The reason is also sent to the peer in an `error`, which must be ASCII.
       for (const channelIndex of requests.keys())
-        submit(channelIndex, { type: 'fundingUnavailable', reason: error.message });
+        submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(error.message) });
     }
   }
 
@@ -124,7 +126,10 @@ export class Funding {
         if (channelsOf(reference).includes(channelIndex) || reference === spliceReference(channelIndex))
           wallet.release(reference);
     } catch (error) {
-      this.#options.logger.warn({ err: error }, 'the coins of a failed opening stay reserved until the next start');
+      this.#options.logger.warn(
+        { err: error },
+        'the UTXOs of a failed channel open stay reserved until the next start',
+      );
     }
   }
 
@@ -152,8 +157,11 @@ export class Funding {
     chain.broadcast(transaction).then(announced, (error: unknown) => {
       const fields = { txid: transaction.getId(), err: error };
       if (error instanceof ChainUnavailableError)
-        logger.warn(fields, 'the chain is away: the funding transaction is offered again with the next block');
-      else logger.error(fields, 'the chain refused the funding transaction');
+        logger.warn(
+          fields,
+          'the chain backend is unavailable: the funding transaction is rebroadcast with the next block',
+        );
+      else logger.error(fields, 'the chain backend rejected the funding transaction');
     });
   }
 
@@ -286,7 +294,7 @@ export class Funding {
         const why = isRefusal || error instanceof ChainUnavailableError ? { reason: error.message } : { err: error };
         logger[level](
           { txid: txids.at(-1), ...why },
-          `${isRefusal ? 'the chain refused a waiting transaction' : 'a waiting transaction was not broadcast'}: it is offered again with each block`,
+          `${isRefusal ? 'the chain backend rejected a transaction' : 'a transaction could not be broadcast'}: it is rebroadcast with each block`,
         );
       },
     );

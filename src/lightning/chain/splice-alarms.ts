@@ -65,7 +65,7 @@ export class SpliceAlarms {
       const waited = height - (this.#waiting.get(channel.index)?.sinceHeight ?? height);
       if (splice === undefined || waited < PATIENCE_BLOCKS) continue;
       this.#options.alarms.raise('unconfirmed', keyOf(channel), {
-        message: `channel ${nameOf(channel)}: no block has taken the splice ${displayTxid(splice.funding.txid)} for ${waited} blocks`,
+        message: `channel ${nameOf(channel)}: the splice ${displayTxid(splice.funding.txid)} has been unconfirmed for ${waited} blocks`,
         advice: waitingAdvice(channel, splice, this.#options.peers),
         channelIndex: channel.index,
       });
@@ -94,7 +94,7 @@ export class SpliceAlarms {
     const { channels, alarms, wallet } = this.#options;
     const channel = channels.get(channelIndex);
     if (channel === undefined) return;
-    const message = `channel ${nameOf(channel)} takes no payments: ${whyStalled(channel, wallet)}`;
+    const message = `channel ${nameOf(channel)} cannot carry payments: ${whyStalled(channel, wallet)}`;
     alarms.raise('splice_stalled', keyOf(channel), { message, channelIndex });
   }
 
@@ -112,14 +112,14 @@ const keyOf = ({ index }: LiveChannel): string => `splice-${index}`;
 
 function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet']): string {
   if (hasDeferredLock(channel.data))
-    return 'a reorg has removed a splice that both sides have locked, and it has to get its confirmations again';
+    return 'a reorg has removed a splice that both sides have locked, and it must confirm again';
   if (matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single'))
-    return "this node has signed a splice, and the peer's signatures have not come; the peer can broadcast it at any time, so it cannot be given up";
+    return "this node has signed a splice, and the peer's signatures have not arrived; the peer can broadcast it at any time, so it cannot be aborted";
   const unsigned = 'the peer has not finished signing a splice';
   if (!isWithoutCoins(channel)) return unsigned;
   return areCoinsFree(channel, wallet)
-    ? `${unsigned}; its coins were freed after ${SIGNING_MINUTES} minutes, but it can be finished only while they stay unspent`
-    : `${unsigned}, and the wallet has used its coins since; if the peer has signed, only a force close ends this`;
+    ? `${unsigned}; its UTXOs were released after ${SIGNING_MINUTES} minutes, but the splice can complete only while they stay unspent`
+    : `${unsigned}, and the wallet has since spent its UTXOs; if the peer has signed, only a force close resolves this`;
 }
 
 /**
@@ -133,10 +133,10 @@ function waitingSplice(channel: LiveChannel): Splice | undefined {
 
 function waitingAdvice(channel: LiveChannel, splice: Splice, peers: SpliceAlarmsOptions['peers']): string {
   if (!hasViableSplice(channel.data))
-    return `the splice can never confirm, since a block has spent one of its coins otherwise. It limits no payments, but unless the peer replaces it, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
+    return `the splice can never confirm, since one of its inputs was double-spent. Payments are not affected, but unless the peer replaces it, only \`runnel close ${nameOf(channel)} --force\` can close the channel`;
   const why = whyNotReplaceable(channel, splice, peers);
   if (why === undefined)
-    return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments go on`;
-  const meanwhile = channel.lifecycle === 'normal' ? 'Payments go on, but a' : 'The';
-  return `wait, since this node cannot replace it: ${why}. ${meanwhile} cooperative close waits for the splice; if it never confirms, only \`runnel close ${nameOf(channel)} --force\` ends the channel`;
+    return `replace it with \`runnel bumpfee ${displayTxid(splice.funding.txid)}\` while the peer is online, or wait until feerates fall: payments continue meanwhile`;
+  const meanwhile = channel.lifecycle === 'normal' ? 'Payments continue, but a' : 'The';
+  return `wait, since this node cannot replace it: ${why}. ${meanwhile} cooperative close waits for the splice; if it never confirms, only \`runnel close ${nameOf(channel)} --force\` can close the channel`;
 }

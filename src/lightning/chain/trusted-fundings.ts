@@ -8,6 +8,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import { failureWords } from '../channels/entry-words.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -75,11 +76,11 @@ export class TrustedFundings {
     if (isMissing) {
       const mempool =
         chain.light === undefined ? ' and not in the mempool' : ', and a light node cannot see the mempool';
-      const message = `channel ${nameOf(channel)}: its funding is in no block${mempool}, so it takes no payments`;
+      const message = `channel ${nameOf(channel)}: its funding transaction is unconfirmed${mempool}, so the channel cannot carry payments`;
       alarms.raise('funding_missing', key, { message, channelIndex: index });
     }
     if (lifecycle === 'abandoned' && losesBalance(data)) {
-      const message = `channel ${nameOf(channel)}: ${data.failure && failureWords(data.failure)}; our balance of ${data.toLocalMsat} msat is lost`;
+      const message = `channel ${nameOf(channel)}: ${data.failure && failureWords(data.failure)}; our balance of ${formatMsat(data.toLocalMsat)} is lost`;
       alarms.raise('funding_lost', key, { message });
     }
   }
@@ -97,7 +98,7 @@ export class TrustedFundings {
     }
     // For our own funding transactions, `UnconfirmedWatch` raises this alarm.
     if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
-      const message = `channel ${nameOf(channel)}: no block has taken the peer's funding for ${waited} blocks`;
+      const message = `channel ${nameOf(channel)}: the peer's funding transaction has been unconfirmed for ${waited} blocks`;
       const advice = 'ask the peer to raise the fee of its funding transaction, or wait until feerates fall';
       alarms.raise('unconfirmed', keyOf(channel), { message, advice, channelIndex: index });
     }

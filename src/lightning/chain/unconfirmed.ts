@@ -9,7 +9,7 @@ export const PATIENCE_BLOCKS = 36;
 
 /** Waiting cannot help a zero-fee commitment, which no node relays by itself at any feerate. */
 const ZERO_FEE_ADVICE =
-  'this commitment pays no fee, so it needs a CPFP transaction: if the wallet has no confirmed funds, send some to an address of `runnel newaddress`, and the node makes that transaction by itself; otherwise raise its fee with `runnel bumpfee <txid>`';
+  'this commitment pays no fee, so it needs a CPFP transaction: if the wallet has no confirmed funds, send some to an address from `runnel newaddress`, and the node builds the CPFP transaction automatically; otherwise raise its fee with `runnel bumpfee <txid>`';
 
 const isZeroFee = ({ outs }: Transaction): boolean => outs.some(({ script }) => equals(script, SHARED_ANCHOR_SCRIPT));
 
@@ -44,7 +44,7 @@ export class UnconfirmedWatch {
     for (const [txid, since] of this.#since) {
       if (height - since < PATIENCE_BLOCKS) continue;
       this.#alarms.raise('unconfirmed', txid, {
-        message: `no block has taken transaction ${txid} for ${height - since} blocks`,
+        message: `transaction ${txid} has been unconfirmed for ${height - since} blocks`,
         ...(zeroFee.has(txid) && { advice: ZERO_FEE_ADVICE }),
       });
     }

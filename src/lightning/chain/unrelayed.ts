@@ -10,7 +10,7 @@ interface UnrelayedWatchOptions {
 }
 
 const ADVICE =
-  'raise its fee with `runnel bumpfee <txid>`, or wait: it is offered again with each block; do not pay a second time, since it may still confirm';
+  'raise its fee with `runnel bumpfee <txid>`, or wait: it is rebroadcast with each block; do not pay a second time, since it may still confirm';
 
 /**
  * Warns the owner of a light node about transactions that do not seem to propagate. Such a transaction is never

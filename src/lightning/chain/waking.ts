@@ -82,7 +82,7 @@ export class Waking {
    */
   currentHeight(): number {
     if (!this.isChainOld) return this.#parts.feed.height;
-    throw new RunnelError('chain_old', 'this node lacks the latest blocks, so it cannot tell when this would expire');
+    throw new RunnelError('chain_old', 'this node lacks the latest blocks, so it cannot compute an expiry height');
   }
 
   /** After a system sleep, resolves with true once the node has caught up with the chain, or with false on timeout. */
@@ -160,7 +160,7 @@ export class Waking {
     const { channels, dispatcher, feed, peers, discovery } = this.#parts;
     switch (effect.type) {
       case 'endLinks':
-        logger.info(`${effect.reason}: the node reads the chain, and then connects to its peers again`);
+        logger.info(`${effect.reason}: the node catches up with the chain, and then reconnects to its peers`);
         peers.suspend();
         discovery?.suspend();
         chain.refresh?.();

@@ -48,7 +48,7 @@ export class FeeEstimate {
         this.#feeratePerKw = await boundingEstimate(chain);
         for (const channel of channels.all()) this.#tell(channel);
       } catch (error) {
-        logger.debug({ err: error }, 'the chain gave no feerate: the bounds of the channels stay as they are');
+        logger.debug({ err: error }, 'no fee estimate is available: the feerate limits of the channels are unchanged');
       }
     }
     this.#isAsking = false;

@@ -27,6 +27,7 @@ import {
 import { paysSingles } from '../../bitcoin/wallet/singles.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
@@ -257,7 +258,7 @@ export class FeeReserve {
     const { neededSat, singlesSat } = this.#withPayment(amountMsat).reduce((a, b) =>
       b.neededSat < a.neededSat ? b : a,
     );
-    return `${neededSat} sat in confirmed UTXOs${singlesSat.length > 0 ? ` (${sumOf(singlesSat)} sat in a single one)` : ''}`;
+    return `${formatSat(neededSat)} in confirmed UTXOs${singlesSat.length > 0 ? ` (${formatSat(sumOf(singlesSat))} in a single UTXO)` : ''}`;
   }
 
   /** Returns the additional reserve needed to forward these accepted HTLCs over a new channel. */
@@ -291,16 +292,16 @@ export class FeeReserve {
     if (refusal !== undefined && (refusal.blocksLeft-- === 0 || this.#isMet(refusal))) this.#refusal = undefined;
     if (warning === undefined) {
       if (this.#refusal === undefined) return alarms.clear('fee_reserve_low', 'wallet');
-      const message = `the node has refused an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
+      const message = `the node has rejected an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
       return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
     }
     // The alarm is serious for a node with public channels, which is expected to forward and needs UTXOs to do so.
     const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
     const effect = isMild
-      ? `the node takes at most ${this.maxUnbackedSat} sat at a time, and could lose a payment that stays in flight`
-      : 'a channel that has to be closed may not get into a block in time, and the node refuses HTLCs beyond channel.max_unbacked_sat';
+      ? `the node accepts at most ${formatSat(this.maxUnbackedSat)} at a time, and could lose a payment that stays in flight`
+      : 'a force close may not confirm in time, and the node rejects HTLCs beyond channel.max_unbacked_sat';
     const hasZeroFee = [...channels.all()].some(({ data }) => !formatRulesOf(data).hasFeerate);
-    const more = hasZeroFee ? '; without coins it cannot force close a channel with zero-fee commitments' : '';
+    const more = hasZeroFee ? '; without UTXOs it cannot force close a channel with zero-fee commitments' : '';
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
   }
 
@@ -313,12 +314,12 @@ export class FeeReserve {
     const wallet = this.#options.wallet();
     const availableSat = wallet.availableForFeesSat();
     const depositSat = neededSat - availableSat + feeOf(INPUT_WEIGHT, this.#feeratePerKw);
-    const has = `the wallet has ${availableSat} of the ${neededSat} sat that it may need to enforce it`;
-    if (paysSingles(wallet.reserve.utxos(), singlesSat)) return `${has}: deposit at least ${depositSat} sat`;
-    const advice = `deposit at least ${maxOf(depositSat, sumOf(singlesSat))} sat in one payment`;
+    const has = `the wallet has ${formatSat(availableSat)} of the ${formatSat(neededSat)} that it may need to enforce the HTLC`;
+    if (paysSingles(wallet.reserve.utxos(), singlesSat)) return `${has}: deposit at least ${formatSat(depositSat)}`;
+    const advice = `deposit at least ${formatSat(maxOf(depositSat, sumOf(singlesSat)))} in one payment`;
     return availableSat < neededSat
       ? `${has}: ${advice}`
-      : `the wallet's UTXOs are too small to enforce it in a zero-fee channel: run \`runnel consolidate\`, or ${advice}`;
+      : `the wallet's UTXOs are too small to enforce the HTLC in a zero-fee channel: run \`runnel consolidate\`, or ${advice}`;
   }
 
   #atStake(accepted?: readonly AcceptedHtlc[]): HtlcAtStake[] {

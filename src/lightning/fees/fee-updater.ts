@@ -79,7 +79,7 @@ export class FeeUpdater {
     const isWanted = !isNear(wanted, feeratePerKw);
     const isRefused = isWanted && refusedFeeratePerKw !== undefined && isNear(wanted, refusedFeeratePerKw);
     if (isRefused) {
-      const message = `channel ${nameOf(channel)}: the peer refuses ${perVbyte(refusedFeeratePerKw)} for its commitments, which stay at ${perVbyte(feeratePerKw)}`;
+      const message = `channel ${nameOf(channel)}: the peer rejects ${perVbyte(refusedFeeratePerKw)} for its commitments, which stay at ${perVbyte(feeratePerKw)}`;
       this.#alarms.raise('feerate_refused', index, message);
     }
     const isPutOff = this.#isPutOff(`commitment ${index}`, isRefused, height);

@@ -110,7 +110,7 @@ export function createPayments(options: NodeOptions, earlier: Earlier): PaymentH
   });
   database.migrate('books', booksMigrations);
   for (const hash of payments.damagedPayments().map((each) => hexOf(each))) {
-    const message = `the record of the payment ${hash} is damaged, so the node cannot say how that payment ends`;
+    const message = `the record of the payment ${hash} is damaged, so the node cannot determine its outcome`;
     alarms.raise('payment_damaged', hash, { message });
   }
   return payments;

@@ -58,7 +58,9 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
     if (transactions.some(isWithheld))
-      return Promise.reject(new WithheldError('this commitment may be old: see the alarm state_unconfirmed'));
+      return Promise.reject(
+        new WithheldError('this commitment may be revoked, so it is withheld: see the alarm state_unconfirmed'),
+      );
     if (gate.isOpen) return send();
     return gate.through(send).catch((error: unknown) => {
       throw error instanceof GateClosedError ? new ChainUnavailableError(error.message) : error;

@@ -23,9 +23,9 @@ describe('a JSON body', () => {
     ['in Latin-1', Buffer.from('{"description":"Käse"}', 'latin1'), 'the body is not UTF-8 (line 1 has letters in'],
     ['with a comma too many', '{\n  "description": "a",\n}', 'line 3, column 1: expected no comma before }'],
     ['with turned quotes', '{“description”: “a”}', 'line 1, column 2: expected straight quotes ("), got “'],
-    ['without quotes', '{description: a}', 'line 1, column 2: expected names and texts in double quotes'],
-    ['with quotes of Python', "{'description': 'a'}", 'line 1, column 2: expected names and texts in double quotes'],
-    ['that is cut', '{"description": "a"', 'it is cut, or a bracket, comma or colon is missing'],
+    ['without quotes', '{description: a}', 'line 1, column 2: expected keys and strings in double quotes'],
+    ['with quotes of Python', "{'description': 'a'}", 'line 1, column 2: expected keys and strings in double quotes'],
+    ['that is cut', '{"description": "a"', 'it is cut short, or a bracket, comma or colon is missing'],
     ['with a line break in a text', '{"description": "a\nb"}', 'line 1, column 17:'],
     ['within a text', JSON.stringify('{"description":"a"}'), 'expected a JSON object as the body, got a text'],
   ])('%s is refused with the cause', async (_, body, message) => {

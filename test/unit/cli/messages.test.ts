@@ -20,7 +20,7 @@ const pendingWith = (changes: object): string =>
 
 it('does not call the balance of a restored channel 0, nor speak to its peer', () => {
   const text = pendingWith({ state: 'fallenBehind', closing: undefined, reason });
-  expect(text).toContain('with bob: state lost');
+  expect(text).toContain('with bob: data loss');
   expect(text).toContain('asks the peer to force close it');
   expect(text.match(/(?<=ours, not yet in the wallet +)\w+/g)).toEqual(['unknown', 'unknown']);
 });

@@ -135,7 +135,7 @@ describe('other verbs', () => {
   it('close does not suggest a force close of a channel in doubt without a warning', async () => {
     const ifForced = { delayBlocks: 144, feeSat: 3_470n };
     await start({ close: async () => ({ ...exampleOutput('close'), ifForced, doubt: 'unconfirmed' }) });
-    expect((await runnel('close', '103x1x0')).stdout).toMatch(/--force[^]*Warning: the node did not stop in order/);
+    expect((await runnel('close', '103x1x0')).stdout).toMatch(/--force[^]*Warning: the node did not shut down cleanly/);
   });
 
   it('close says what a close by force has begun, and what it would cost', async () => {

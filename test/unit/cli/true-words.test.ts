@@ -51,7 +51,7 @@ it('shows a channel as paused while a reorg has its funding out of the chain, an
   expect(await said('channel', bob.nodeId)).toContain('paused until its funding confirms');
   expect(await said('keysend', bob.nodeId, '5')).toContain('or the channels are quiescent');
   const pending = await said('pending');
-  expect(pending).toContain('What to do: wait: the channel goes on once its funding is in a block again');
+  expect(pending).toContain('What to do: wait: the channel resumes once its funding transaction confirms again');
   expect(pending).not.toContain('no other channel');
   await mesh.mine(1);
   await mesh.runFor(1_000);

@@ -47,7 +47,7 @@ it.each<[Record<string, boolean>, RegExp]>([
 it.each<[Sync, RegExp]>([
   [{ text: 'downloads headers', height: 7, percent: 3, secondsLeft: 60 }, /^warning.*wait/],
   [{ text: 'downloads headers', height: 7, percent: 3 }, /^failed/],
-  [{ text: 'waits for Bitcoin peers: the last block is of yesterday' }, /^failed.*yesterday.*clock/],
+  [{ text: 'waits for Bitcoin peers: the last block is from yesterday' }, /^failed.*yesterday.*clock/],
 ])('judges a sync: %j', async (sync, expected) => {
   expect((await findings({}, sync)).chain).toMatch(expected);
 });

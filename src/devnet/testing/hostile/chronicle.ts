@@ -12,7 +12,7 @@ import type { Verdict } from './verdict/verdict.ts';
 
 /** These lines of the mesh's story are many, and say little. */
 const ROUTINE =
-  /^\w+ (debug:|warn: the chain refused a transaction|sends (?!error|warning|update_)|sends (error|warning)( to \w+)?$|starts its process 1$)/;
+  /^\w+ (debug:|warn: the chain backend rejected a transaction|sends (?!error|warning|update_)|sends (error|warning)( to \w+)?$|starts its process 1$)/;
 const BLOCK = /^block ([0-9]+)$/;
 /** A block without transactions is told if it asks this much more or less than the last one that was. */
 const NOTABLE_CHANGE = 1.5;

@@ -140,7 +140,7 @@ describe("a node's database", () => {
     const copy = folderWith().path;
     copyFileSync(path, copy);
     database.close();
-    expect(() => openNodeDatabase(copy, 1_024)).toThrow('copied alone from a node that was running');
+    expect(() => openNodeDatabase(copy, 1_024)).toThrow('copied from a running node without its write-ahead log');
   });
 
   it('is trusted, unverified or refused by how its last commit compares with the noted one', () => {

@@ -129,7 +129,7 @@ describe('the redo log of an earlier version', () => {
 
   it('is damage if a statement has another outcome, but not if the log cannot be read', () => {
     const database = inMemory('CREATE TABLE t (a, b)');
-    expect(() => redo(database, [{ ...insert(1, 'x'), outcome: 2 }])).toThrow(/does not fit/);
+    expect(() => redo(database, [{ ...insert(1, 'x'), outcome: 2 }])).toThrow(/does not match the database/);
     mkdirSync(`${path}-redo`);
     expect(thrownBy(() => readRedoLog(path, 7))?.code).toBe('storage_io');
   });

@@ -39,7 +39,7 @@ describe('the last block of a chain', () => {
     await pass(3);
     expect([tipAge.isOld, said]).toEqual([
       true,
-      [expect.stringMatching(/^the last block is of \d{4}-.*none of the nodes/)],
+      [expect.stringMatching(/^the last block is from \d{4}-.*no newer block/)],
     ]);
     await pass(600);
     expect(said).toHaveLength(1);

@@ -39,7 +39,11 @@ describe("an outside wallet's PSBT", () => {
     ['a taproot signature', draftOf(P2TR, { tapKeySig: filled(1, 64) }), /is signed/],
     ['a final witness', draftOf(P2WPKH, { finalScriptWitness: Uint8Array.of(1, 1, 1) }), /is signed/],
     ['a final scriptSig', draftOf(P2WPKH, { finalScriptSig: Uint8Array.of(0) }), /is signed/],
-    ['the wrong previous transaction', draftOf(P2WPKH, { nonWitnessUtxo: parent.toBuffer() }), /another transaction/],
+    [
+      'the wrong previous transaction',
+      draftOf(P2WPKH, { nonWitnessUtxo: parent.toBuffer() }),
+      /wrong previous transaction/,
+    ],
     ['no UTXO', new Psbt().addInput({ hash: filled(3), index: 0 }).toBuffer(), /does not say what/],
     ['more out than in', draftOf(P2WPKH, {}, { paidSat: 1_001n }), /pays 1 sat more/],
     ['version 1 with 20 bytes', draftOf(program(0x51, 20)), /not native segwit/],
@@ -104,7 +108,7 @@ describe("an outside wallet's PSBT", () => {
     it("has the sighash type of each of a script's signatures checked, but not of the script or its control block", () => {
       const [all, none] = [filled(1, 65), filled(2, 65)];
       expect(signedWith([all, none, none])).not.toThrow();
-      expect(signedWith([all, none, all, all])).toThrow(/another sighash type/);
+      expect(signedWith([all, none, all, all])).toThrow(/sighash type other than ALL/);
     });
   });
 });

@@ -114,9 +114,9 @@ describe('a PSBT of version 2 (BIP 370)', () => {
 
   it.each([
     [version2(signed(base64)), /is signed/],
-    [version2(draft, number(3, 0x81)), /another sighash type than ALL/],
+    [version2(draft, number(3, 0x81)), /a sighash type other than ALL/],
     [version2(draftOf(coinAt(Uint8Array.of(0xa9, 20, ...new Uint8Array(20), 0x87)), payments)), /not native segwit/],
-    [version2(draft, number(0x0f, 1)), /stands twice/],
+    [version2(draft, number(0x0f, 1)), /appears twice/],
     [version2(draft, number(0x12, 500_000_000)), /out of range/],
     [version2(draft).subarray(0, -9), /cut short/],
     [Buffer.from('70736274ff01fb040300000000', 'hex'), /expected version 0 or 2, got 3/],
@@ -140,14 +140,14 @@ describe('a draft', () => {
   it('is refused if it asks for a signature that lets others change the txid', () => {
     const sighashType = Transaction.SIGHASH_ALL | Transaction.SIGHASH_ANYONECANPAY;
     const open = draft.clone().updateInput(0, { sighashType });
-    expect(() => readUnsigned(open.toBuffer())).toThrow(/another sighash type than ALL/);
+    expect(() => readUnsigned(open.toBuffer())).toThrow(/a sighash type other than ALL/);
   });
 
   it('is not completed by such a signature', () => {
     const ecdsa = finished(base64);
     const [signature, key] = ecdsa.ins[0]!.witness as [Uint8Array, Uint8Array];
     ecdsa.setWitness(0, [Uint8Array.of(...signature.slice(0, -1), 0x81), key]);
-    expect(() => signedTransaction(unsigned, ecdsa.toBuffer())).toThrow(/another sighash type than ALL/);
+    expect(() => signedTransaction(unsigned, ecdsa.toBuffer())).toThrow(/a sighash type other than ALL/);
 
     const taproot = readUnsigned(draftOf(coinAt(Uint8Array.of(0x51, ...FUNDING.slice(1))), payments).toBuffer());
     const signedWith = (...sighash: number[]) => {
@@ -156,7 +156,7 @@ describe('a draft', () => {
       return () => signedTransaction(taproot, transaction.toBuffer());
     };
     for (const complete of [signedWith(), signedWith(1)]) expect(complete).not.toThrow();
-    for (const open of [signedWith(2), signedWith(0x81)]) expect(open).toThrow(/another sighash type than ALL/);
+    for (const open of [signedWith(2), signedWith(0x81)]) expect(open).toThrow(/a sighash type other than ALL/);
   });
 
   describe('with a coin of a multisig wallet', () => {

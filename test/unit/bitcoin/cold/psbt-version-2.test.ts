@@ -47,7 +47,7 @@ describe('a PSBT of version 2', () => {
     ['a height that is a time', psbtOf([height(500_000_000)]), 'out of range'],
     ['a time that is a height', psbtOf([time(499_999_999)]), 'out of range'],
     ['a height beside a time', psbtOf([height(5), time(500_000_000)]), 'and another a time'],
-    ['a key twice', psbtOf([[...height(5), ...height(5)]]), 'stands twice'],
+    ['a key twice', psbtOf([[...height(5), ...height(5)]]), 'appears twice'],
     ['an unsigned transaction', psbtOf([[]], { global: field(0, [1]) }), 'must not have'],
     ['another version', psbtOf([[]], { version: 1 }), 'expected version 0 or 2'],
     ['a field that is too long', psbtOf([field(0x12, [5, 0, 0, 0, 0])]), /byte/],

@@ -63,7 +63,7 @@ describe('seed words', () => {
     [
       'two swapped',
       WORDS.replace('area pilot', 'pilot area'),
-      'all 24 words are in the BIP 39 list, but their checksum is wrong: one is another word, or the order is wrong',
+      'all 24 words are in the BIP 39 list, but their checksum is wrong: check for a wrong word or a wrong order',
     ],
   ])('are refused where there are %s', (_, text, message) => {
     expect(() => wordsIn(text)).toThrow(expect.objectContaining({ code: 'invalid_mnemonic', message }));

@@ -113,7 +113,7 @@ it("is not ready on a fork that has changed its proof of work, and leaves it for
   honest.isDown = () => true;
   world.start({ network: { ...BITCOIN_NETWORKS.regtest, name: 'main' } });
   await world.runFor(30_000);
-  expect([world.light.height, world.light.lack]).toEqual([TIP_HEIGHT + 8, expect.stringMatching(/last block is of/)]);
+  expect([world.light.height, world.light.lack]).toEqual([TIP_HEIGHT + 8, expect.stringMatching(/last block is from/)]);
 
   // A later header has 164 bytes, and the hash of its first 80 shows no work.
   const next = last!.header;

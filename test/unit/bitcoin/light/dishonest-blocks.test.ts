@@ -208,7 +208,7 @@ describe('false headers', () => {
     await world.runFor(1_000);
     world.truth.mine(1);
     await world.until('the light chain says what it lacks', () =>
-      /has given block 126/.test(world.light.absence ?? ''),
+      /has delivered block 126/.test(world.light.absence ?? ''),
     );
     world.truth.mine(3);
     await world.expectTruth();

@@ -93,7 +93,7 @@ describe('a peer that the owner has not named', () => {
     const deaf = Array.from({ length: 8 }, () => world.peer());
     for (const peer of deaf) peer.tampering = greeting({ relay: false });
     await started(world, seeded);
-    expect(world.light.broadcastProblem).toMatch(/takes transactions/);
+    expect(world.light.broadcastProblem).toMatch(/accepts transactions/);
     const insert = "INSERT INTO bitcoin_addresses VALUES (?, ?, 'test', 0, 1)";
     for (let count = 0; count < 6; count++) world.peer();
     for (const { host, port } of world.network.addresses.slice(8)) world.database.run(insert, host, port);
@@ -150,7 +150,7 @@ it('says that it cannot broadcast while no peer asks for what it is offered', as
   expect(world.light.broadcastProblem).toBeUndefined();
   await world.outcome(world.light.broadcast(world.payment()));
   await world.runFor(62_000);
-  expect(world.light.broadcastProblem).toMatch(/no Bitcoin peer has asked for the transaction/);
+  expect(world.light.broadcastProblem).toMatch(/no Bitcoin peer has requested the transaction/);
   peers[1]!.ignores = () => false;
   await world.outcome(world.light.broadcast(world.payment()));
   await world.runFor(62_000);

@@ -47,7 +47,7 @@ describe('a refusal of a package', () => {
     const { broadcaster, refuse, lines } = broadcasting();
     for (const [index, reason] of ['dust', 'dust', 'mempool full'].entries()) await refuse(child, reason, 100 + index);
     expect(broadcaster.rejectionOf('child')?.sinceHeight).toBe(100);
-    expect(lines).toEqual(Array(2).fill('warn: the chain refused a transaction'));
+    expect(lines).toEqual(Array(2).fill('warn: the chain backend rejected a transaction'));
   });
 
   it('is forgotten once the package is taken, or is offered no more', async () => {

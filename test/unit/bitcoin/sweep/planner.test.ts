@@ -22,6 +22,11 @@ import {
   weighing,
 } from '../../../harness/sweep/fakes.ts';
 
+const tooLow = (shown: string, leastFeeratePerKw: number) =>
+  expect.objectContaining({
+    message: expect.stringContaining(`at least ${shown}`),
+    details: expect.objectContaining({ leastFeeratePerKw }),
+  });
 const NO_UTXOS = new WalletError('insufficient_funds', 'too little');
 const TOO_EXPENSIVE = new BudgetExceededError(2n, 1n);
 const claimsOf = (count: number, members: object = {}) =>
@@ -328,7 +333,7 @@ describe("the owner's feerate", () => {
       undefined,
       undefined,
     ]);
-    expect(() => planner.raise(txid, 1_000, round)).toThrow('at least 1253 sat/kw');
+    expect(() => planner.raise(txid, 1_000, round)).toThrow(tooLow('5.1 sat/vB', 1_253));
     world.refuse = ({ budgetSat }) => budgetSat !== 100_000n && TOO_EXPENSIVE;
     expect(planner.estimateRaise(txid, 1_001, round)).toMatchObject({ feeSat: 1_001n, amountSat: 100_000n });
     expect(planner.raise(txid, 1_001, round)).toMatchObject({ sweep: { feeratePerKw: 1_001 }, replaced: { txid } });
@@ -338,7 +343,7 @@ describe("the owner's feerate", () => {
     const bump = commitmentOf(1);
     const raise = (feeratePerKw: number) =>
       planning().planner.raise(bump.ownTxid, feeratePerKw, roundWith([], [commitmentOf(2), bump]));
-    expect(() => raise(300)).toThrow('at least 553 sat/kw');
+    expect(() => raise(300)).toThrow(tooLow('2.3 sat/vB', 553));
     expect(raise(301)).toMatchObject({ sweep: { claimed: [{ key: keyOf(1) }] }, replaced: undefined });
   });
 });

@@ -98,7 +98,7 @@ describe('a sweep whose fee the wallet pays', () => {
     ],
   ])('%s has a largest weight (BIP 431)', (_, claim, job, weight) => {
     expect(funding([weight], { claim, job }).build().transaction.version).toBe(3);
-    expect(funding([weight + 1], { claim, job }).build).toThrow('more than nodes relay');
+    expect(funding([weight + 1], { claim, job }).build).toThrow('too large to relay');
     expect(funding([weight + 1], { job }).build().transaction.version).toBe(2);
   });
 

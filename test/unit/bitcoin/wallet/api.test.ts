@@ -128,10 +128,10 @@ describe("the wallet's API", () => {
       immatureSat: 5_000_000_000n,
       reservedSat: 0n,
       reservedForFeesSat: 150_000n,
-      warning: 'the wallet has 100000 of the 150000 sat that it needs for fees when channels close',
+      warning: 'the wallet has 100\u202f000 sat of the 150\u202f000 sat that it needs for fees when channels close',
     });
     expect(render('balance', balance)).toContain(
-      'the wallet has 100000 of the 150000 sat that it needs for fees when channels close. Deposit more',
+      'the wallet has 100\u202f000 sat of the 150\u202f000 sat that it needs for fees when channels close. Deposit more',
     );
     await expect(api.withdraw({ address: payee.address, amountSat: 1_000n })).rejects.toMatchObject({
       code: 'fee_reserve',

@@ -209,7 +209,7 @@ describe('a withdrawal whose change a splice spends', () => {
     rig.wallet.recordTransaction(splice);
     rig.undo();
     expect(() => rig.wallet.bumpTransaction(txid, 5_000)).toThrow(
-      `the change of ${txid} is spent by ${splice.getId()}, which has inputs of others, as a splice has: raise the fee of that one`,
+      `the change of ${txid} is spent by ${splice.getId()}, which also has inputs from outside this wallet (a splice, for example): fee-bump that child transaction`,
     );
   });
 });
@@ -275,7 +275,7 @@ describe('the mutual close of a channel', () => {
     const refused = failure(() => rig.wallet.bumpTransaction(transaction.getId(), 9_000));
     expect(refused).toMatchObject({
       code: 'not_bumpable',
-      message: expect.stringContaining('only the receiver can spend it'),
+      message: expect.stringContaining('only the receiver can fee-bump it'),
     });
   });
 });
@@ -293,7 +293,9 @@ describe('a transaction whose fee cannot be raised', () => {
     const script = rig.wallet.newAddress().script;
     const theirs = spend([rig.chain.fund()], { outputs: [{ script, value: 20_000n }] });
     rig.send(theirs);
-    expect(failure(() => rig.wallet.bumpTransaction(theirs.getId(), 5_000)).message).toContain('has inputs of others');
+    expect(failure(() => rig.wallet.bumpTransaction(theirs.getId(), 5_000)).message).toContain(
+      'has inputs from outside this wallet',
+    );
     const lost = withdraw(rig, 10_000n);
     const replacement = rig.wallet.bumpTransaction(lost.txid, 5_000);
     expect(code(lost.txid)).toBe('unknown_transaction');

@@ -109,7 +109,7 @@ describe('the reserve for the fees of channels', () => {
     // This needs the confirmed coin and the waiting change, so its own change would wait for the slow transaction.
     const refused = failure(() => pay(wallet, 55_000n));
     expect(refused).toMatchObject({ code: 'fee_reserve' });
-    expect(refused.message).toContain('wait until a block holds the change');
+    expect(refused.message).toContain('wait until the change of earlier transactions confirms');
     pay(wallet, refused.details.sendableSat as bigint);
     expect(wallet.feeReserve().availableSat).toBe(20_000n);
   });
@@ -139,12 +139,12 @@ describe('the reserve for the fees of channels', () => {
     expect(feeReserveWarning(wallet.feeReserve())).toBeUndefined();
     state.channels = 2;
     expect(feeReserveWarning(wallet.feeReserve())).toBe(
-      'the wallet has 12000 of the 20000 sat that it needs for fees when channels close',
+      'the wallet has 12\u202f000 sat of the 20\u202f000 sat that it needs for fees when channels close',
     );
     state.channels = 1;
     rig.send(pay(wallet, 1_000n).transaction);
     expect(feeReserveWarning(wallet.feeReserve())).toBe(
-      'the wallet has 0 of the 10000 sat that it needs for fees when channels close',
+      'the wallet has 0 sat of the 10\u202f000 sat that it needs for fees when channels close',
     );
     rig.mine();
     expect(feeReserveWarning(wallet.feeReserve())).toBeUndefined();

@@ -56,7 +56,7 @@ describe('the single UTXO of a zero-fee channel', () => {
     expect(reserve.leftSat(leaving(SINGLE_SAT))).toBe(SINGLE_SAT + 200_000n);
     expect(reserve.leftSat(leaving(SINGLE_SAT - 1n))).toBe(SINGLE_SAT - 1n);
     expect(() => reserve.checkBump(spending(large), SINGLE_SAT)).not.toThrow();
-    expect(() => reserve.checkBump(spending(large), SINGLE_SAT - 1n)).toThrow('89469 of the 89470 sat');
+    expect(() => reserve.checkBump(spending(large), SINGLE_SAT - 1n)).toThrow('89\u202f469 sat of the 89\u202f470 sat');
     const [job, kept] = [claimJob([htlcClaimOf(OTHER, 50_000n)]), keptFunds(reserve.enforcement(), OTHER)];
     expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n, kept)).not.toThrow();
     expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n, kept)).toThrow('deposit more');

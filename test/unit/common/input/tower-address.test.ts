@@ -19,7 +19,7 @@ describe('the address of a tower', () => {
   it.each([
     ['203.0.113.5:9911', 'expected <key>@<host>:<port>'],
     [`${KEY.slice(1)}@attic`, 'got 65 characters'],
-    [`04${KEY.slice(2)}@attic`, 'no public key'],
+    [`04${KEY.slice(2)}@attic`, 'not a valid public key'],
     [`${KEY}@attic:99999`, 'expected a host and a port'],
   ])('is refused with the cause: %s', (text, cause) => {
     expect(() => readTowerAddress(text)).toThrow(cause);

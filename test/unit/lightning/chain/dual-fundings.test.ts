@@ -94,7 +94,7 @@ function watching(channel: LiveChannel, light?: object) {
     await fundings.watch((world.height = 100 + waited));
     return offeredSat.splice(0);
   }
-  const hasFailed = () => lines.some((line) => line.includes('not free yet'));
+  const hasFailed = () => lines.some((line) => line.includes('could not yet reclaim'));
   const changed = (now: LiveChannel, before: unknown = 'confirming') =>
     fundings.changed(now, fake({ lifecycle: before }));
   return { changed, after, world, wallet, chain, broadcast, recorded, offeredSat, clock, types, hasFailed };

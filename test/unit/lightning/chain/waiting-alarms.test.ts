@@ -129,7 +129,7 @@ describe('a splice', () => {
 
   it.each([
     ['awaitingSignatures', /has not finished signing a splice$/],
-    ['signedFirst', /cannot be given up$/],
+    ['signedFirst', /cannot be aborted$/],
   ])('raises an alarm after five minutes in %s, until it is signed', (state, words) => {
     const { watch, clock, alarms, codes } = watching(signing(state));
     clock.advance(299_999);
@@ -150,7 +150,7 @@ describe('a splice', () => {
   });
 
   it.each([
-    ['at once when its UTXOs were freed', signing('withoutCoins'), ['its coins were freed']],
+    ['at once when its UTXOs were freed', signing('withoutCoins'), ['its UTXOs were released']],
     [
       'at once when a reorg has removed it after both locked it',
       fakeChannel(splice({ isLockDeferred: true })),
@@ -169,7 +169,7 @@ describe('a splice', () => {
 
   it.each([
     ['of ours', fakeChannel(splice()), [/^replace it with/]],
-    ['of the peer', fakeChannel(splice({ isInitiator: false })), [/only the peer .* Payments go on/]],
+    ['of the peer', fakeChannel(splice({ isInitiator: false })), [/only the peer .* Payments continue/]],
     [
       'in a channel that shuts down',
       fakeChannel(splice(), { lifecycle: 'shuttingDown' }),

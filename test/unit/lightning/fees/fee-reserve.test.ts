@@ -203,7 +203,7 @@ describe('the fee reserve', () => {
       250_000_001n,
       true,
       false,
-      /deposit at least 10680 sat, or raise channel.max_unbacked_sat to 250001$/,
+      /deposit at least 10\u202f680 sat, or raise channel.max_unbacked_sat to 250001$/,
     ],
     ['takes one beyond it that adds nothing unbacked', 300_000_000n, 300_000_000n, true, false, undefined],
     ['forwards if it can pay for honest closes', 0n, 1n, true, true, undefined],
@@ -246,10 +246,10 @@ describe('the fee reserve', () => {
     const slots = (maxAcceptedHtlcs: number, index: number, lifecycle = 'normal') =>
       fakeChannel({ local: { ...LOCAL, maxAcceptedHtlcs } }, { index, lifecycle });
     const others = [slots(40, 2), slots(20, 3), slots(50, 4), slots(1, 5, 'confirming')];
-    expect(reserveOf(others).reserve.neededFor(300_000_000n)).toBe('15970 sat in confirmed UTXOs');
+    expect(reserveOf(others).reserve.neededFor(300_000_000n)).toBe('15\u202f970 sat in confirmed UTXOs');
     const { reserve } = reserveOf([...others, receiving(300_000_000n)], 22_030n, [incoming(300_000_000n)]);
     expect([reserve.neededFor(300_000_000n), reserve.receivableMsat(300_000_000n)]).toEqual([
-      '22030 sat in confirmed UTXOs',
+      '22\u202f030 sat in confirmed UTXOs',
       300_000_000n,
     ]);
   });

@@ -86,7 +86,7 @@ describe('a splice that a reorg has removed before the peer locked it', { timeou
     owner.start();
     await mesh.runFor(10_000);
     const { localCommitmentNumber, funding } = channelOf(owner, peer).data;
-    const message = expect.stringMatching(/^channel .* takes no payments: a reorg/);
+    const message = expect.stringMatching(/^channel .* cannot carry payments: a reorg/);
     expect(owner.node.alarms.list()).toMatchObject([{ code: 'splice_stalled', message }]);
     expect(channelOf(owner, peer).isUsable).toBe(false);
     const hash = await mesh.outcome(mesh.pay(peer, owner, 5_000_000n));

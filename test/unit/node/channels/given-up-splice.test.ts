@@ -78,7 +78,7 @@ it(
       false,
       false,
     ]);
-    const message = expect.stringMatching(/^channel .* takes no payments: .*only a force close/);
+    const message = expect.stringMatching(/^channel .* cannot carry payments: .*only a force close/);
     expect(owner.node.alarms.list()).toContainEqual(expect.objectContaining({ code: 'splice_stalled', message }));
     await tell(mesh, owner, peer, { type: 'forceClose' });
     for (let block = 0; block < 30; block++) await mineAbove(mesh);

@@ -32,7 +32,9 @@ describe('the payee of a stream channel', () => {
     };
     await mineNothing(143);
     expect(await its.shown(its.payee, purse)).toMatchObject({ state: 'funding' });
-    expect(its.mesh.problems.splice(0)).toEqual([expect.stringMatching(/payer error: no block .* for 143 blocks/)]);
+    expect(its.mesh.problems.splice(0)).toEqual([
+      expect.stringMatching(/payer error: transaction .* unconfirmed for 143 blocks/),
+    ]);
     await mineNothing(1);
     expect((await its.ask(its.payee, 'streams', { all: true })).streams).toEqual([]);
     await its.mesh.mine(1);
