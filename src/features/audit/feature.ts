@@ -1,5 +1,7 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { ShownChannel } from '../../api/answers/channels/shown-channel.ts';
+import { aliasOf, type ShownChannel } from '../../api/answers/channels/shown-channel.ts';
+import { punisherOf } from '../../api/answers/closing/punisher.ts';
 import { findChannel } from '../../api/answers/refs/find-channel.ts';
 import { ApiError } from '../../api/errors.ts';
 import { feature } from '../../node/feature.ts';
@@ -7,6 +9,7 @@ import type { Node } from '../../node/node.ts';
 import * as contract from './contract.ts';
 import { NO_GOSSIP, type AuditGossip } from './header.ts';
 import { ExportError, makeHeader, type SignedHeader } from './make-header.ts';
+import type { NodeNotes } from './notes.ts';
 import { JournalStories } from './story/stories.ts';
 
 /** Gives the header of an audit file, whose other lines come from `journal`, and tells a channel's story. */
@@ -16,7 +19,10 @@ export const audit = feature({
     const stories = new JournalStories(node.channelStore);
     return {
       api: {
-        journalstory: async ({ channel }) => stories.of(findChannel(node, channel).snapshot.data.channelIndex),
+        journalstory: async ({ channel }) => {
+          const { data } = findChannel(node, channel).snapshot;
+          return stories.of(data.channelIndex, notesOf(node, data));
+        },
         audit: async ({ channel: ref }) => {
           const { header, text, signatures } = await headerOf(node, findChannel(node, ref));
           return {
@@ -47,13 +53,24 @@ async function headerOf(node: Node, { snapshot, htlcs }: ShownChannel): Promise<
       gossip: gossipOf(node, snapshot.data.shortChannelId),
       now: clock.now(),
       software: node.options.version,
+      notes: notesOf(node, snapshot.data),
     });
   } catch (error) {
     if (!(error instanceof ExportError)) throw error;
     const hint =
-      error.code === 'audit_withheld' ? 'export it once the peer is back, or the channel is closed' : undefined;
+      error.code === 'audit_withheld' ? 'export it once the peer has reconnected, or the channel is closed' : undefined;
     throw new ApiError('conflict', error.code, error.message, { ...(hint !== undefined && { hint }) });
   }
+}
+
+function notesOf(node: Node, { remoteNodeId, outputs }: ChannelData): NodeNotes | undefined {
+  const localAlias = node.options.profile.alias || undefined;
+  const remoteAlias = aliasOf(node, hexOf(remoteNodeId));
+  const towerPenalties = outputs.flatMap((row) =>
+    row.spend && punisherOf(row, node.wallet.history) === 'tower' ? [row.spend.txid] : [],
+  );
+  const isEmpty = (localAlias ?? remoteAlias) === undefined && towerPenalties.length === 0;
+  return isEmpty ? undefined : { localAlias, remoteAlias, towerPenalties };
 }
 
 /** The channel's gossip messages, as far as this node keeps them. */

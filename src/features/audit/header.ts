@@ -9,10 +9,11 @@ import { sideParameters } from './data-schema.ts';
 import { checked } from './entry-schema.ts';
 import { AuditError } from './errors.ts';
 import { amount, bytes, count, funding, message, object, text, timeMs } from './field-schema.ts';
+import type { NodeNotes } from './notes.ts';
 
 export const AUDIT_FORMAT = 'runnel-audit';
 /** `versionFor` says which of these a file gets. */
-const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6];
+const READ_VERSIONS: readonly unknown[] = [1, 2, 3, 4, 5, 6, 7];
 
 /**
  * This text is signed with each header, so that the signature can never be valid for a message of the Lightning
@@ -49,6 +50,7 @@ export interface AuditHeader {
   readonly headHash: Uint8Array;
   readonly gossip: AuditGossip;
   readonly withheld: Withheld | undefined;
+  readonly notes?: NodeNotes | undefined;
 }
 
 /** The channel's gossip, as it was signed. */
@@ -71,6 +73,9 @@ export interface Withheld {
 /** A file may name at most this many entries. No channel makes more in its life. */
 const MAX_ENTRIES = 1_000_000_000;
 
+/** A `node_announcement` has 32 bytes for the alias. */
+const alias = z.string().max(32).optional();
+
 const auditHeader = object<AuditHeader>({
   format: z.literal(AUDIT_FORMAT),
   version: count,
@@ -92,6 +97,7 @@ const auditHeader = object<AuditHeader>({
   headHash: bytes(32),
   gossip: object<AuditGossip>({ announcement: message.optional(), updates: z.array(message).max(2) }),
   withheld: object<Withheld>({ firstSequence: count, numEntries: z.int().min(1).max(MAX_ENTRIES) }).optional(),
+  notes: object<NodeNotes>({ localAlias: alias, remoteAlias: alias, towerPenalties: z.array(bytes(32)) }).optional(),
 });
 
 const headerSignatures = object<HeaderSignatures>({ funding: bytes(64), node: bytes(64) });
@@ -134,7 +140,7 @@ export function readHeader(line: string): AuditHeader {
   if (withheld !== undefined && withheld.firstSequence !== firstSequence + numEntries) {
     throw new AuditError(
       'audit_parameters',
-      `expected what is withheld to begin at entry ${firstSequence + numEntries}, got ${withheld.firstSequence}`,
+      `expected the withheld entries to begin at entry ${firstSequence + numEntries}, got ${withheld.firstSequence}`,
     );
   }
   const hash = headerHash(written);
@@ -153,7 +159,7 @@ function parts(line: string): { readonly header: Readonly<Record<string, unknown
     throw notOne(error instanceof Error ? error.message : String(error));
   }
   if (!isObject(value) || !isObject(value.header) || value.header.format !== AUDIT_FORMAT)
-    throw notOne('its first line is no header of one');
+    throw notOne('its first line is not an audit header');
   return { header: value.header, signatures: value.signatures };
 }
 

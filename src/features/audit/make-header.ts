@@ -15,7 +15,8 @@ import {
   type HeaderSignatures,
   type Withheld,
 } from './header.ts';
-import { versionOfJournal } from './version.ts';
+import type { NodeNotes } from './notes.ts';
+import { VERSION_WITH_NOTES, versionOfJournal } from './version.ts';
 import { firstWithPreimage, lastTurnBefore, preimagesNotGiven } from './withheld.ts';
 
 export interface HeaderSources {
@@ -25,6 +26,7 @@ export interface HeaderSources {
   readonly gossip: AuditGossip;
   readonly now: number;
   readonly software: string;
+  readonly notes?: NodeNotes | undefined;
 }
 
 /** Holds a header with its text, which is the part that is signed. */
@@ -47,6 +49,7 @@ export async function makeHeader({
   gossip,
   now,
   software,
+  notes,
 }: HeaderSources): Promise<SignedHeader> {
   const { data } = snapshot;
   const { channelId, funding, remote, channelIndex } = data;
@@ -60,7 +63,7 @@ export async function makeHeader({
     firstSecret === undefined
       ? { sequence: journal.length - 1, hash: journal.hash }
       : lastTurnBefore(store, channelIndex, firstSecret);
-  const version = await versionOfJournal(store, channelIndex, end?.sequence ?? -1);
+  const version = notes ? VERSION_WITH_NOTES : await versionOfJournal(store, channelIndex, end?.sequence ?? -1);
   const firstSequence = store.journalStart(channelIndex);
   if (end === undefined || firstSequence === undefined || end.sequence < firstSequence) {
     throw new ExportError(
@@ -76,13 +79,13 @@ export async function makeHeader({
   const mayBeAhead = withheld !== undefined && data.formerFundings !== undefined;
   return signedHeader(
     { ...data, channelId, funding, remote },
-    { version, gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld },
+    { version, gossip: mayBeAhead ? NO_GOSSIP : gossip, now, software, firstSequence, end, withheld, notes },
     signer,
   );
 }
 
 /** Says which entries are exported, and what the header holds besides. */
-export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'software'> {
+export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'software' | 'notes'> {
   readonly version: number;
   readonly firstSequence: number;
   readonly end: { readonly sequence: number; readonly hash: Uint8Array };
@@ -92,7 +95,7 @@ export interface HeaderFacts extends Pick<HeaderSources, 'gossip' | 'now' | 'sof
 /** Returns the signed header for these entries of a funded channel's journal. */
 export function signedHeader(
   data: ChannelData & Pick<AuditHeader, 'channelId' | 'funding' | 'remote'>,
-  { version, gossip, now, software, firstSequence, end, withheld }: HeaderFacts,
+  { version, gossip, now, software, firstSequence, end, withheld, notes }: HeaderFacts,
   signer: HeaderSources['signer'],
 ): SignedHeader {
   const opened = negotiated(onFirstFunding(data));
@@ -117,6 +120,7 @@ export function signedHeader(
     headHash: end.hash,
     gossip,
     withheld,
+    ...(notes && { notes }),
   };
   const text = encodeJson(header);
   const hash = headerHash(text);

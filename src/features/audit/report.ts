@@ -24,14 +24,14 @@ import type { Checked } from './tally.ts';
  */
 export interface AuditReport {
   readonly holds: boolean;
-  /** What happened up to the last entry that holds, and where the money went. */
+  /** What happened up to the last valid entry, and where the money went. */
   readonly story?: AsJson<ChannelStory>;
   readonly channel?: AuditedChannel;
-  /** A channel with splices or a dual funding has its fundings here, from the opening on, as of the last entry that holds. */
+  /** The funding outputs of a spliced or dual-funded channel, oldest first, as of the last valid entry. */
   readonly fundings?: readonly AuditedFunding[];
   /**
-   * The channel after the last entry that holds. The amounts are those of the node's latest commitment, which the peer
-   * has signed. Once a block holds the transaction that ends the channel, they are what each side gets from it.
+   * The channel after the last valid entry. The amounts are those of the node's latest commitment, which the peer
+   * has signed. Once the closing transaction is confirmed, they are what each side gets from it.
    */
   readonly state?: {
     readonly lifecycle: string;
@@ -102,7 +102,7 @@ export function reportOf(audited: Audited): AuditReport {
   const { fundings } = splices;
   return {
     holds: failure === undefined,
-    ...(facts && { story: asJson(storyOf(facts, failure)) }),
+    ...(facts && { story: asJson(storyOf(facts, header?.notes, failure)) }),
     ...(header && { channel: channelOf({ ...header, ...splices.present }, replay?.data.shortChannelId) }),
     ...(splices.hasContributions && { fundings }),
     ...(replay && failure === undefined && { state: stateOf(replay) }),
@@ -177,20 +177,20 @@ function notChecked(
   { isRecovered, localCommitmentNumber, remoteRevocations, fundingSpend, outputs }: ChannelData,
   isPeerProven: boolean,
 ): string[] {
-  const { firstSequence, withheld, remoteNodeId, chainHash } = header;
+  const { firstSequence, withheld, remoteNodeId, chainHash, notes } = header;
   return [
     ...(isPeerProven
       ? []
       : [
           `that the peer is ${hexOf(remoteNodeId)}, and that the network is ${networkOf(chainHash) ?? 'the one in the header'}: no announcement in the file has a signature of that node, ` +
-            "so whoever made the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
+            "so the author of the file could have invented the peer's keys. Compare it with the peer's own export (runnel audit compare)",
         ]),
-    'that the chain holds the funding transaction and the one that spends it, and at which heights: check this with a block explorer or with a node of your own',
+    'that the funding transaction and the transaction that spends it are confirmed, and at which heights: check this with a block explorer or with a node of your own',
     ...(fundingSpend === undefined
       ? []
       : [
-          'whose commitment ended the channel, whether it was revoked, and who owns each output of the close: ' +
-            "the peer has not signed whose the basepoints, secrets and shutdown scripts are. Compare with the peer's own export",
+          'whose commitment closed the channel, whether it was revoked, and who owns each output of the close: ' +
+            "no signature of the peer says which side owns the basepoints, secrets and shutdown scripts. Compare with the peer's own export",
         ]),
     ...(outputs.some(({ spend }) => spend !== undefined)
       ? [
@@ -198,7 +198,12 @@ function notChecked(
         ]
       : []),
     'facts that the peer has not signed: the times, the requests of the user, and messages of the peer that no later signature covers',
-    'payments too small for an output in the commitments: no signature covers their payment hashes',
+    ...(notes === undefined
+      ? []
+      : [
+          `the aliases of the nodes${notes.towerPenalties.length > 0 ? ', and that a watchtower broadcast the penalty transaction' : ''}: only the node that exported the file vouches for this`,
+        ]),
+    'trimmed HTLCs, which have no output in the commitments: no signature covers their payment hashes',
     `the commitment points that are not revoked yet, from ${localCommitmentNumber} on for the node and from ${remoteRevocations} on for the peer: only their secrets prove them`,
     ...(firstSequence > 0
       ? [
@@ -209,7 +214,7 @@ function notChecked(
     ...(withheld === undefined
       ? []
       : [
-          `${withheld.numEntries} entries from ${withheld.firstSequence} on, which are left out: they hold a preimage that the peer does not have yet`,
+          `${withheld.numEntries} entries from ${withheld.firstSequence} on, which are left out: they contain a preimage that the peer does not have yet`,
         ]),
     ...(isRecovered
       ? ['balances and commitments: the node lost the state of the channel, and restored the channel from a backup']

@@ -1,4 +1,5 @@
 import type { ChannelFailure } from '../../../machines/channel/data.ts';
+import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { momentView } from '../../api/answers/channels/moment-view.ts';
@@ -10,6 +11,7 @@ import { traceJournal } from '../../api/sequence/trace-journal.ts';
 import type { Trace } from '../../api/sequence/trace.ts';
 import type { Output } from '../../features/all/contract.ts';
 import { AuditError } from '../../features/audit/errors.ts';
+import { aliasesOf, isTowerPenalty } from '../../features/audit/notes.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
 import { PathSearch } from '../../lightning/channels/path-search.ts';
 import { Waypoints } from '../../lightning/channels/waypoints.ts';
@@ -21,7 +23,6 @@ const INDEX = 0;
 
 /** A file knows nothing of its node's wallet. */
 const NO_WALLET = {
-  punisherOf: () => undefined,
   gainOf: () => undefined,
   feeOf: () => undefined,
   childOf: () => undefined,
@@ -68,9 +69,17 @@ export class FileApi {
     const ended = hasBegunToEnd(channel.snapshot.value.lifecycle)
       ? await this.#endings.of(this.#file, INDEX, sequence + 1)
       : undefined;
-    const wallet = { ...NO_WALLET, depths: channel.policy };
+    const { notes } = this.#file.header;
+    const punisherOf = (row: OutputRow) => (isTowerPenalty(row, notes) ? ('tower' as const) : undefined);
+    const wallet = { ...NO_WALLET, punisherOf, depths: channel.policy };
     const path = await this.#paths.of(INDEX, moment);
-    const view = momentView(moment, { localPoint, wallet, alias: undefined, ended, path });
+    const view = momentView(moment, {
+      localPoint,
+      wallet,
+      alias: aliasesOf(notes).peer && notes?.remoteAlias,
+      ended,
+      path,
+    });
     const shown = { ...this.#extent, ...view };
     const { failure } = channel.data;
     return failure !== undefined && this.#beginsWith(failure) ? withQuotedFailure(shown, failure) : shown;

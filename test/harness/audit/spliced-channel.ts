@@ -16,9 +16,9 @@ export const out = (amountSat: bigint): SpliceOrder => ({
 });
 
 /** Returns the lines that `runnel audit export` writes. */
-export async function exportOf({ node }: MeshNode): Promise<string[]> {
+export async function exportOf({ node }: MeshNode, channelId?: string): Promise<string[]> {
   const api = nodeApi(node);
-  const channel = (await api.channels({})).channels[0]!.channelId;
+  const channel = channelId ?? (await api.channels({})).channels[0]!.channelId;
   const readPage = (from: number, limit: number) => api.journal({ channel, from, limit });
   let text = '';
   await writeAuditFile(await api.audit({ channel }), readPage, (more) => (text += more));

@@ -8,7 +8,7 @@ import { Mesh, type MeshOptions } from '../../../src/devnet/testing/simulated/me
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import type { Output } from '../../../src/features/all/contract.ts';
 import { apiOfNode } from '../api/api-of.ts';
-import { IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
+import { exportOf, IN, out, SplicedChannel } from '../audit/spliced-channel.ts';
 import { channelOf, isClosed, loseFrom, mineUntil, quiet, tell, usable } from '../endings/endings.ts';
 import { meshFor, playEnding } from '../endings/pair.ts';
 import type { EndingCase } from '../endings/table.ts';
@@ -18,6 +18,8 @@ import { Guarded } from '../towers/guarded.ts';
 export type Moment = Output<'moment'>;
 
 export interface End {
+  /** The audit file as the node exports it. Unlike `auditFile`, it has the node's notes, such as the aliases. */
+  readonly exported: string;
   readonly moments: readonly Moment[];
   readonly auditFile: () => string;
 }
@@ -25,7 +27,8 @@ export interface End {
 /** A life has both ends of a channel, the opener first. A cheater whose node is down is left out. */
 export type Life = End[];
 
-async function endOf({ node }: MeshNode): Promise<End> {
+async function endOf(owner: MeshNode): Promise<End> {
+  const { node } = owner;
   const store = node.channelStore;
   const [index = 0] = store.indexes('ended');
   const { data } = store.load(index)!;
@@ -34,7 +37,8 @@ async function endOf({ node }: MeshNode): Promise<End> {
   const moments: Moment[] = [];
   for (const { entry } of entries)
     moments.push(await api.moment({ channel: hexOf(channelIdOf(data)), sequence: entry.sequence }));
-  return { moments, auditFile: () => `${auditLines(entries, data, node.options.signer).join('\n')}\n` };
+  const exported = `${(await exportOf(owner, hexOf(channelIdOf(data)))).join('\n')}\n`;
+  return { moments, exported, auditFile: () => `${auditLines(entries, data, node.options.signer).join('\n')}\n` };
 }
 
 async function lifeIn(mesh: Mesh, play: () => Promise<unknown>): Promise<Life> {

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { SCID } from '../../../api/contract/examples.ts';
 import { channelRef, count, msat, paymentHash } from '../../../api/fields.ts';
 import { methodForPrograms } from '../../../api/method.ts';
-import { markKinds, parties } from './types.ts';
+import { markKinds, parties, topics } from './types.ts';
 
 const party = z.enum(parties).meta({
   description: '`undecided` while either side may still get the money; `unknown` if the journal cannot say whose it is',
@@ -12,14 +12,14 @@ const party = z.enum(parties).meta({
 const flow = z.object({
   opener: z.enum(['node', 'peer']),
   fundingMsat: msat,
-  accepterMsat: msat.optional().meta({ description: 'Part of a dual funding that the accepter put in' }),
+  accepterMsat: msat.optional().meta({ description: 'Contribution of the accepter to a dual-funded channel' }),
   splices: z.array(
     z.object({
       capacityMsat: msat.meta({ description: 'Capacity after the splice' }),
       moves: z.array(z.object({ party, direction: z.enum(['in', 'out']), amountMsat: msat })),
     }),
   ),
-  end: z.string().meta({ description: 'Names the transaction that ended the channel, or the balances if none has' }),
+  end: z.string().meta({ description: 'Title of the closing transaction, or of the balances if the channel is open' }),
   shares: z.array(
     z.object({
       party,
@@ -31,27 +31,36 @@ const flow = z.object({
 });
 
 const story = z.object({
+  aliases: z
+    .object({ node: z.string().optional(), peer: z.string().optional() })
+    .optional()
+    .meta({ description: 'Names that the story uses for this node and for its peer' }),
   headline: z.string(),
   sentences: z.array(
     z.object({
       text: z.string(),
-      sequence: count.optional().meta({ description: 'Entry that shows what the sentence tells' }),
+      topics: z
+        .array(z.enum(topics))
+        .meta({ description: 'What the sentence is about; `offered` and `received` mean HTLCs' }),
+      sequence: count.optional().meta({ description: 'Journal entry that the sentence describes' }),
       paymentHash: paymentHash.optional(),
     }),
   ),
   caveat: z.string().optional().meta({ description: 'What the journal cannot know about the money' }),
-  flow: flow.optional().meta({ description: 'Where the money came from and went; absent without a funding' }),
+  flow: flow
+    .optional()
+    .meta({ description: 'Where the money came from and went; absent if the channel was never funded' }),
 });
 
 const plot = z.object({
   points: z
     .array(z.object({ sequence: count, localMsat: msat, inHtlcsMsat: msat, remoteMsat: msat }))
-    .meta({ description: 'Balances from each of up to 400 entries on' }),
+    .meta({ description: 'Up to 400 points; the balances of each apply until the next point' }),
   marks: z.array(z.object({ sequence: count, kind: z.enum(markKinds), label: z.string() })),
 });
 
 export const journalstory = methodForPrograms({
-  summary: 'Tell what happened in a channel, and where its money went',
+  summary: 'Summarize what happened in a channel, and where its funds went',
   description:
     'The story is that of `runnel audit verify`. A journal of more than 2,000 entries is read at its checkpoints, ' +
     'and its story then gives the payments as one net amount.',
@@ -64,7 +73,7 @@ export const journalstory = methodForPrograms({
     output: {
       story: {
         headline: 'The channel is being opened',
-        sentences: [{ text: 'This node began to open the channel with 500 000 sat.' }],
+        sentences: [{ text: 'This node began to open the channel with 500 000 sat.', topics: ['opening'] }],
       },
       plot: { points: [{ sequence: 1, localMsat: '500000000', inHtlcsMsat: '0', remoteMsat: '0' }], marks: [] },
     },

@@ -16,7 +16,7 @@ const CAUSES = new Map([
   ['peer_error', ' after the peer sent an error'],
   ['htlc_timed_out', ' because an HTLC had expired'],
   ['fulfilment_deadline', ' to claim an HTLC before its expiry'],
-  ['answer_overdue', ' because the peer did not answer'],
+  ['answer_overdue', ' because the peer did not respond'],
 ]);
 
 function forceClosed(data: ChannelData): string {
@@ -38,25 +38,36 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
   if (ending !== undefined) return ended(facts, ending, payouts);
   const lifecycle = lifecycleOf(snapshot.value);
   if (lifecycle === 'abandoned') {
-    const money = wasUsed(data) ? 'neither side can claim its balance' : 'it never held money';
-    return ['The channel was never funded', `no block held its funding, so it was given up, and ${money}`];
+    const money = wasUsed(data) ? 'neither side can claim its balance' : 'it never held funds';
+    return [
+      'The channel was never funded',
+      `the funding transaction did not confirm, so the channel was abandoned, and ${money}`,
+    ];
   }
   if (hasLostState(snapshot))
-    return ['This node has lost state', 'this node does not know the balances, and waits for the peer to force close'];
+    return [
+      'This node has lost channel data',
+      'this node does not know the balances, and waits for the peer to force close',
+    ];
   if (lifecycle === 'failed' && isOpeningTogether(data) && !isFunded)
-    return ['The opening has failed', 'the channel failed before a block held its funding, so it has never held money'];
+    return [
+      'The opening has failed',
+      'the channel failed before its funding transaction confirmed, so it never held funds',
+    ];
   if (lifecycle === 'failed' && data.localSignatures === undefined)
     return ['The channel has failed', 'the channel failed, and this node has no commitment to broadcast'];
   if (lifecycle === 'failed')
-    return ['This node is force closing the channel', `${forceClosed(data)}; no block holds its commitment yet`];
+    return ['This node is force closing the channel', `${forceClosed(data)}; its commitment is still unconfirmed`];
   if (isBeforeClose(lifecycle)) {
     const headline = lifecycle === 'normal' ? 'The channel is open' : 'The channel is being opened';
-    return isFunded ? [headline] : [headline, 'no block holds its funding yet'];
+    return isFunded ? [headline] : [headline, 'the funding transaction is still unconfirmed'];
   }
   if (lifecycle === 'closing' && data.failure !== undefined)
-    return ['The channel is closing', 'a reorg took the transaction that ended the channel out of its block'];
+    return ['The channel is closing', 'the closing transaction is unconfirmed again after a reorg'];
   const rest =
-    lifecycle === 'closing' ? 'both signed, and no block holds the close yet' : 'the close is not signed yet';
+    lifecycle === 'closing'
+      ? 'the closing transaction is signed but unconfirmed'
+      : 'the closing transaction is not signed yet';
   return ['The channel is closing cooperatively', `${asked(facts)}; ${rest}`];
 }
 
@@ -69,8 +80,8 @@ function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]):
       return [
         'The channel was closed cooperatively',
         hasForceClosed(data)
-          ? `${forceClosed(data)}, but a close that both had signed ${confirmed}`
-          : `${asked(facts)}, and the close that both signed ${confirmed}`,
+          ? `${forceClosed(data)}, but a cooperative closing transaction ${confirmed}`
+          : `${asked(facts)}, and the closing transaction ${confirmed}`,
       ];
     case 'ours':
       return [
@@ -82,31 +93,35 @@ function ended(facts: ChannelFacts, ending: Ending, payouts: readonly Payout[]):
       return hasForceClosed(data) && (formatRulesOf(data).hasFeerate || data.failure?.by === 'local')
         ? [
             'Both sides force closed the channel',
-            `${forceClosed(data)}, but the peer broadcast its commitment too, and the peer's ${confirmed}`,
+            `${forceClosed(data)}, but the peer broadcast its own commitment, which ${confirmed}`,
           ]
         : ['The peer force closed the channel', `the peer force closed the channel, and its commitment ${confirmed}`];
     case 'revoked': {
       const claimedSat = data.outputs.find(({ kind }) => kind === 'revoked_to_local')?.amountSat ?? 0n;
       return [
-        has('punished') ? 'The peer cheated, and was punished' : 'The peer cheated',
+        has('punishedByTower')
+          ? 'The peer cheated, and was punished by a watchtower'
+          : has('punished')
+            ? 'The peer cheated, and was punished'
+            : 'The peer cheated',
         `the peer cheated: its balance was ${sat(data.toRemoteMsat)}, but it broadcast a revoked commitment that ` +
-          `gave it ${sat(toMsat(claimedSat))}, which ${confirmed}`,
+          `gave it ${sat(toMsat(claimedSat))}. That commitment ${confirmed}`,
       ];
     }
     case 'ownRevoked':
       return [
         'This node broadcast a revoked commitment',
-        `a commitment that this node had revoked ${confirmed}, so the peer may take all of it`,
+        `a commitment that this node had revoked ${confirmed}, so the peer can claim all of its funds`,
       ];
     case 'unexplained':
       return [
-        'An unknown transaction ended the channel',
-        `a transaction that this node cannot explain spent the funding, and ${confirmed}`,
+        'An unknown transaction closed the channel',
+        `a transaction that this node does not recognize spent the funding output, and ${confirmed}`,
       ];
   }
 }
 
-/** Tells what became of the HTLCs of a commitment in a block, or of the outputs of a revoked one. */
+/** Tells what became of the HTLCs of a confirmed commitment, or of the outputs of a revoked one. */
 export function outputsSentence(payouts: readonly Payout[]): Omit<Sentence, 'sequence'> | undefined {
   const of = (party: Party, reason: Payout['reason']): Payout[] =>
     payouts.filter((each) => each.party === party && each.reason === reason);
@@ -114,22 +129,34 @@ export function outputsSentence(payouts: readonly Payout[]): Omit<Sentence, 'seq
     group.length > 0 && tell(sat(totalOf(group)));
   const htlcs = (group: readonly Payout[], fate: string): string | false =>
     amount(group, (sum) => `${group.length === 1 ? 'an HTLC' : counted(group.length, 'HTLC')} of ${sum} ${fate}`);
+  const lost = of('peer', 'lost');
   const text = listed([
+    amount(of('node', 'punishedByTower'), (sum) => `a watchtower's penalty transaction claimed ${sum} for this node`),
     ...(['node', 'peer'] as const).flatMap((party) => [
-      amount(of(party, 'punished'), (sum) => `${NAMES[party]} took ${sum} as a penalty`),
+      // A journal does not show whether a node or its watchtower broadcast a penalty transaction.
+      amount(of(party, 'punished'), (sum) => `a penalty transaction claimed ${sum} for ${NAMES[party]}`),
       htlcs(of(party, 'timedOut'), `timed out on chain and went back to ${NAMES[party]}`),
-      htlcs(of(party, 'claimed'), `went to ${NAMES[party]} by a claim on chain`),
+      htlcs(of(party, 'claimed'), `went to ${NAMES[party]}, which revealed the preimage on chain`),
     ]),
-    amount(of('peer', 'escaped'), (sum) => `the peer took ${sum} before a penalty could`),
-    amount(of('undecided', 'punishable'), (sum) => `no block holds the penalty for ${sum} yet`),
+    amount(
+      lost,
+      (sum) =>
+        `this node lost ${sum}, because ${lost.length === 1 ? 'an HTLC' : counted(lost.length, 'HTLC')} that it had fulfilled timed out on chain and went back to the peer`,
+    ),
+    amount(of('peer', 'escaped'), (sum) => `the peer swept ${sum} before a penalty transaction could claim it`),
+    amount(of('undecided', 'punishable'), (sum) => `no penalty transaction for ${sum} is confirmed yet`),
     htlcs(of('undecided', 'inFlight'), 'can still go to either side'),
-    htlcs(of('miners', 'dust'), 'went to the miners, being too small for an output'),
+    htlcs(of('miners', 'dust'), 'went to the miners as dust'),
   ]);
   if (text === '') return undefined;
   const [only, ...more] = payouts.flatMap(({ htlc }) => htlc ?? []);
-  if (only === undefined) return { text: sentence(text) };
+  if (only === undefined) return { text: sentence(text), topics: ['outputs'] };
   const inFlight = `${more.length === 0 ? 'a payment was' : `${more.length + 1} payments were`} in flight at the close`;
-  return { text: sentence(`${inFlight}: ${text}`), ...(more.length === 0 && { paymentHash: hexOf(only.paymentHash) }) };
+  return {
+    text: sentence(`${inFlight}: ${text}`),
+    topics: ['outputs'],
+    ...(more.length === 0 && { paymentHash: hexOf(only.paymentHash) }),
+  };
 }
 
 /** Tells who has how much. `lead` begins the sentence, and `verb` follows "this node". */

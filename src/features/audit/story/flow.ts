@@ -49,7 +49,7 @@ export const wasUsed = ({ nextLocalHtlcId, nextRemoteHtlcId }: ChannelData): boo
 export const hasLostState = ({ value, data }: ChannelSnapshot): boolean =>
   data.isRecovered || lifecycleOf(value) === 'fallenBehind';
 
-/** Returns whose the money is while no block holds the channel's end. */
+/** Returns who owns the funds while no closing transaction is confirmed. */
 export function balancesOf(snapshot: ChannelSnapshot): Payout[] {
   if (hasLostState(snapshot))
     return [{ party: 'unknown', reason: 'other', amountMsat: toMsat(snapshot.data.fundingSatoshis) }];

@@ -12,6 +12,7 @@ import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { confirmedCommitment, takingOf } from '../../../lightning/channels/settlement.ts';
+import { isTowerPenalty, type NodeNotes } from '../notes.ts';
 import type { Party } from './types.ts';
 
 export const END_NAMES = {
@@ -25,7 +26,7 @@ export const END_NAMES = {
 
 export type Ending = keyof typeof END_NAMES;
 
-/** Returns what a block holds as the channel's end, or undefined if none does. */
+/** Returns the kind of the confirmed closing transaction, or undefined if there is none. */
 export function endingOf(data: ChannelData): Ending | undefined {
   const { fundingSpend, ending, outputs } = data;
   if (fundingSpend === undefined) return undefined;
@@ -44,23 +45,25 @@ export function endingOf(data: ChannelData): Ending | undefined {
 export const REASONS = {
   balance: 'balance',
   unswept: 'balance, not swept yet',
-  oldBalance: 'balance in the old state',
+  oldBalance: 'balance in the revoked state',
   rest: 'balance and any HTLCs',
   forfeited: 'balance and penalty',
   inFlight: 'HTLCs in flight',
   timedOut: 'HTLC that timed out',
   claimed: 'HTLC claimed on chain',
+  lost: 'fulfilled HTLC that timed out',
   punished: 'penalty',
-  punishable: 'open to the penalty',
-  escaped: 'taken before the penalty',
-  dust: 'HTLC without an output',
+  punishedByTower: 'penalty, by a watchtower',
+  punishable: 'claimable as a penalty',
+  escaped: 'swept before the penalty',
+  dust: 'trimmed HTLC',
   fee: 'closing fee',
   nodesFee: 'closing fee, paid by this node',
   peersFee: 'closing fee, paid by the peer',
   sweepFees: 'sweep fees, from this node',
-  nodesAnchor: "this node's, to raise the fee",
-  peersAnchor: "the peer's, to raise the fee",
-  sharedAnchor: 'shared, to pay the fee',
+  nodesAnchor: "this node's, for CPFP",
+  peersAnchor: "the peer's, for CPFP",
+  sharedAnchor: 'shared, for CPFP',
   other: 'not in the journal',
 } as const;
 
@@ -77,8 +80,8 @@ type Holder = Omit<Payout, 'amountMsat'>;
 
 const keyOf = ({ txid, outputIndex }: Outpoint): string => `${displayTxid(txid)}:${outputIndex}`;
 
-/** Returns payouts that add up to the capacity, or none if no block holds the channel's end. */
-export function payoutsOf(channel: ChannelData): Payout[] {
+/** Returns payouts that add up to the capacity, or none if no closing transaction is confirmed. */
+export function payoutsOf(channel: ChannelData, notes?: NodeNotes): Payout[] {
   const data = onSpentFunding(channel);
   const { fundingSpend, fundingSatoshis, outputs } = data;
   if (fundingSpend === undefined) return [];
@@ -86,7 +89,11 @@ export function payoutsOf(channel: ChannelData): Payout[] {
   const ending = endingOf(channel);
   const isCommitment = ending !== 'cooperative' && ending !== 'unexplained';
   const holders = isCommitment ? commitmentHolders(data, transaction, ending) : closeHolders(data, transaction, ending);
-  const paid = holders.map((holder, at) => ({ ...holder, amountMsat: toMsat(transaction.outs[at]?.value ?? 0n) }));
+  const paid = holders.map((holder, at): Payout => ({
+    ...holder,
+    reason: holder.swept && isTowerPenalty(holder.swept, notes) ? 'punishedByTower' : holder.reason,
+    amountMsat: toMsat(transaction.outs[at]?.value ?? 0n),
+  }));
   const dust = (isCommitment ? outputs : [])
     .filter(({ kind }) => kind === 'no_output')
     .map(({ htlc, amountSat }): Payout => ({ party: 'miners', reason: 'dust', amountMsat: toMsat(amountSat), htlc }));
@@ -155,18 +162,20 @@ function holderOf(row: OutputRow, last: OutputRow): Holder {
   if (kind.startsWith('revoked'))
     return last.spend === undefined ? { party: 'undecided', reason: 'punishable' } : { ...taker, reason: 'escaped' };
   if (kind !== 'htlc') return { party: 'node', reason: spend === undefined ? 'unswept' : 'balance', swept: row };
+  // We owned a received HTLC from the moment that we fulfilled it, so its timeout is our loss.
+  const timeout = htlc?.direction === 'received' && row.paymentPreimage !== undefined ? 'lost' : 'timedOut';
   // If nobody has taken the peer's HTLC long after its expiry, it counts as the peer's.
   if (spend === undefined)
     return state === 'resolved'
-      ? { party: 'peer', reason: 'timedOut', htlc }
+      ? { party: 'peer', reason: timeout, htlc }
       : { party: 'undecided', reason: 'inFlight', htlc };
-  const reason = takingOf(row) === 'timedOut' ? 'timedOut' : 'claimed';
+  const reason = takingOf(row) === 'timedOut' ? timeout : 'claimed';
   return spend.by === 'us' ? { party: 'node', reason, htlc, swept: last } : { party: 'peer', reason, htlc };
 }
 
 export interface SweepFees {
   readonly amountMsat: Msat;
-  /** The fee of some sweep is not in the amount. One that also spends other coins does not show its fee. */
+  /** The fee of some sweep is not in the amount. One that also spends other UTXOs does not show its fee. */
   readonly isPartial: boolean;
 }
 

@@ -9,8 +9,8 @@ import { settlementOf, takingOf } from '../../../lightning/channels/settlement.t
 import { END_NAMES, endingOf } from './payouts.ts';
 import type { BalancePlot, PlotMark, PlotPoint } from './types.ts';
 
-const MOST_POINTS = 400;
-const MOST_MARKS = 100;
+const MAX_POINTS = 400;
+const MAX_MARKS = 100;
 
 /** Counts HTLCs that have ended in one way. */
 export interface HtlcSum {
@@ -41,15 +41,15 @@ export interface ChannelFacts {
   readonly hasGaps: boolean;
   /** This side asked for a cooperative close. */
   readonly closer: 'node' | 'peer' | undefined;
-  /** Blocks held these transactions, which spend outputs of the channel's end. */
+  /** The confirmed transactions that spend outputs of the closing transaction. */
   readonly spends: readonly Uint8Array[];
   readonly marks: readonly PlotMark[];
 }
 
 /** Notes the facts of a channel's story and the plot of its balances, while its journal is replayed. */
 export class StoryRecord {
-  readonly #points = new Thinned<PlotPoint>(MOST_POINTS);
-  readonly #marks = new Thinned<PlotMark>(MOST_MARKS, ({ label }) => label);
+  readonly #points = new Thinned<PlotPoint>(MAX_POINTS);
+  readonly #marks = new Thinned<PlotMark>(MAX_MARKS, ({ label }) => label);
   readonly #spends: Uint8Array[] = [];
   #point: PlotPoint | undefined;
   #facts: Omit<ChannelFacts, 'spends' | 'marks'> | undefined;
@@ -146,8 +146,8 @@ type Mark = Omit<PlotMark, 'sequence'>;
 
 const ENTERED: Partial<Record<Lifecycle, string>> = {
   failed: 'force close',
-  fallenBehind: 'state lost',
-  abandoned: 'given up',
+  fallenBehind: 'data loss',
+  abandoned: 'abandoned',
 };
 
 const TAKINGS = { claimed: 'HTLC claimed', timedOut: 'HTLC timed out', punished: 'penalty' } as const;

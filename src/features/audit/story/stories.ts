@@ -3,6 +3,7 @@ import type { SegmentedJournals } from '../../../api/sequence/trace-journal.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import { letOthersWork } from '../../../common/runtime/other-work.ts';
 import { ChannelReplay } from '../../../lightning/channels/replay.ts';
+import type { NodeNotes } from '../notes.ts';
 import { StoryRecord } from './record.ts';
 import { storyOf } from './story.ts';
 import type { BalancePlot, ChannelStory } from './types.ts';
@@ -40,7 +41,7 @@ export class JournalStories {
   }
 
   /** Calls that overlap share one reading. Rejects if the journal contradicts itself. */
-  async of(channelIndex: number): Promise<Told> {
+  async of(channelIndex: number, notes?: NodeNotes): Promise<Told> {
     const reading = this.#readingOf(channelIndex);
     const length = this.#journals.journalHead(channelIndex)?.length ?? 0;
     try {
@@ -50,7 +51,7 @@ export class JournalStories {
       throw error;
     }
     const { facts, plot } = reading.record;
-    return { ...(facts && { story: storyOf(facts) }), plot };
+    return { ...(facts && { story: storyOf(facts, notes) }), plot };
   }
 
   /** Begins anew once entries were dropped, since the story links to entries and must be that of an export. */

@@ -2,15 +2,17 @@
 import { stageIn } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { firstContributions } from '../../../../machines/channel/dual-funding/fundings.ts';
-import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { capacityAfter } from '../../../../machines/channel/splice/fundings.ts';
 import { sumOf, toMsat, type Msat } from '../../../../protocols/units.ts';
 import { confirmedCommitment } from '../../../lightning/channels/settlement.ts';
+import { aliasesOf, type NodeNotes } from '../notes.ts';
+import { storyWithAliases } from './aliases.ts';
 import { outputsSentence, sharesText, standingOf } from './end-words.ts';
 import { balancesOf, firstCapacityOf, flowSplicesOf, hasLostState, sharesOf, totalOf, wasUsed } from './flow.ts';
 import { END_NAMES, endingOf, payoutsOf, sweepFeesOf, type Ending, type SweepFees } from './payouts.ts';
 import { withEnded, type ChannelFacts, type HtlcSum } from './record.ts';
-import type { ChannelStory, PlotMark, Sentence } from './types.ts';
+import type { ChannelStory, PlotMark, Sentence, Topic } from './types.ts';
 import { counted, listed, NAMES, sat, sentence } from './words.ts';
 
 /** An audit file has this fault. It has no `sequence` if the fault is not in one entry. */
@@ -19,7 +21,7 @@ export interface StoryFault {
   readonly code: string;
 }
 
-export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
+export function storyOf(facts: ChannelFacts, notes?: NodeNotes, fault?: StoryFault): ChannelStory {
   const { snapshot, last, marks } = facts;
   const { data } = snapshot;
   const lifecycle = lifecycleOf(snapshot.value);
@@ -27,10 +29,10 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
   const isFunded =
     lifecycle !== 'abandoned' &&
     (data.isRecovered || (data.confirmation ?? data.fundingSpend ?? data.formerFundings) !== undefined);
-  // A zero-conf channel is in use before a block holds its funding.
+  // A zero-conf channel is in use before its funding transaction is confirmed.
   const hasMoney =
     isFunded || (lifecycle !== 'abandoned' && (wasUsed(data) || (data.isZeroConf === true && data.localReady)));
-  const payouts = ending === undefined ? balancesOf(snapshot) : payoutsOf(data);
+  const payouts = ending === undefined ? balancesOf(snapshot) : payoutsOf(data, notes);
   const fees = sweepFeesOf(payouts, facts.spends);
   const shares = sharesOf(payouts, fees.amountMsat);
   const [headline, close] = standingOf(facts, payouts, isFunded);
@@ -49,19 +51,20 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
   const hasShares = hasMoney && (ending !== undefined || !hasLostState(snapshot));
   // Where entries were passed over, a mark may stand later than its event.
   const at = (mark: PlotMark | undefined) => mark && !facts.hasGaps && { sequence: mark.sequence };
-  const told = (text: string | false | undefined, mark?: PlotMark): Sentence[] => (text ? [{ text, ...at(mark) }] : []);
+  const told = (text: string | false | undefined, topics: Topic[], mark?: PlotMark): Sentence[] =>
+    text ? [{ text, topics, ...at(mark) }] : [];
   const firstOf = (kind: PlotMark['kind']): PlotMark | undefined => marks.find((mark) => mark.kind === kind);
   const caveat = hasMoney && caveatOf(facts, ending, fees);
-  return {
+  const story: ChannelStory = {
     headline: fault === undefined ? headline : faultHeadline(fault),
     sentences: [
-      ...told(openingText(facts, hasMoney)),
-      ...told((hasMoney || wasUsed(data)) && paymentsText(facts)),
-      ...told(splicesText(data), firstOf('splice')),
-      ...told(close && sentence(close), firstOf('close')),
+      ...told(openingText(facts, hasMoney), ['opening']),
+      ...told((hasMoney || wasUsed(data)) && paymentsText(facts), completedDirections(facts)),
+      ...told(splicesText(data), ['splices'], firstOf('splice')),
+      ...told(close && sentence(close), [isBeforeClose(lifecycle) ? 'opening' : 'close'], firstOf('close')),
       ...(outputs ? [{ ...outputs, ...at(firstOf('output')) }] : []),
-      ...told(hasShares && sharesText(shares, lead, verb)),
-      ...told(fault && faultText(fault)),
+      ...told(hasShares && sharesText(shares, lead, verb), ['balances']),
+      ...told(fault && faultText(fault), []),
     ],
     ...(caveat && { caveat }),
     ...(hasMoney && {
@@ -75,6 +78,20 @@ export function storyOf(facts: ChannelFacts, fault?: StoryFault): ChannelStory {
       },
     }),
   };
+  return storyWithAliases(story, aliasesOf(notes));
+}
+
+/** Returns the directions in which an HTLC was added and removed again. This also works if entries were skipped. */
+function completedDirections({ start, payments, snapshot: { data, htlcs } }: ChannelFacts): Topic[] {
+  const numAdded = {
+    offered: data.nextLocalHtlcId - start.nextLocalHtlcId,
+    received: data.nextRemoteHtlcId - start.nextRemoteHtlcId,
+  };
+  return (['offered', 'received'] as const).filter(
+    (direction) =>
+      payments[direction].count > 0 ||
+      numAdded[direction] > htlcs.filter(({ details }) => details.direction === direction).length,
+  );
 }
 
 const faultHeadline = ({ sequence }: StoryFault): string =>
@@ -97,14 +114,14 @@ function caveatOf({ first, snapshot }: ChannelFacts, ending: Ending | undefined,
       fees.isPartial && "the fees of some of this node's sweeps",
       formerFundings.some(({ remoteContributionSat }) => remoteContributionSat < 0n) &&
         "how much of the peer's splice out was its fee",
-      ending !== undefined && 'what a wallet added to raise a fee',
-      dualFunding === undefined ? 'the fee of the funding' : "the peer's part of the funding's fee",
+      ending !== undefined && 'fee bumps paid from a wallet',
+      dualFunding === undefined ? 'the funding fee' : "the peer's share of the funding fee",
     ],
     'or',
   );
   const mayChange = ending !== undefined && lifecycleOf(snapshot.value) !== 'closed';
   const dropped = first > 0 ? ` For what happened before entry ${first}, there is only this node's word.` : '';
-  return `The journal does not show ${hidden}.${dropped}${mayChange ? ' A reorg can still change the end.' : ''}`;
+  return `The journal does not show ${hidden}.${dropped}${mayChange ? ' A reorg can still change the outcome.' : ''}`;
 }
 
 // Tells the opening of a channel, its payments and its splices.
@@ -123,8 +140,8 @@ function openingText({ first, start, snapshot: { data } }: ChannelFacts, isFunde
   const amount = sat(firstCapacityOf(data) - addedMsat(data));
   if (data.isRecovered) {
     const loss = start.isRecovered
-      ? 'restored the channel from a backup, which holds no payments'
-      : 'found the funding in the chain';
+      ? 'restored the channel from a backup, which records no payments'
+      : 'found the funding output on chain';
     return `${sentence(`${began} ${dualFunding ? 'a capacity of ' : ''}${amount}`)} This node lost its state, and ${loss}.`;
   }
   const added =
@@ -136,7 +153,7 @@ function openingText({ first, start, snapshot: { data } }: ChannelFacts, isFunde
     return `${sentence(opened)} The entries before ${first} were dropped; at that entry, ${balances}.`;
   }
   const pushedMsat = dualFunding ? 0n : data.isOpener ? start.toRemoteMsat : start.toLocalMsat;
-  return sentence(isFunded && pushedMsat > 0n ? `${opened}, and gave ${sat(pushedMsat)} of it to ${other}` : opened);
+  return sentence(isFunded && pushedMsat > 0n ? `${opened}, and pushed ${sat(pushedMsat)} of it to ${other}` : opened);
 }
 
 function paymentsText(facts: ChannelFacts): string | undefined {
@@ -165,20 +182,20 @@ function paymentsText(facts: ChannelFacts): string | undefined {
 /** Tells the payments of a journal that was not read whole, from the balances at its two ends. */
 function netText({ start, snapshot: { data } }: ChannelFacts, lateMsat: Msat): string {
   const numHtlcs = data.nextLocalHtlcId + data.nextRemoteHtlcId - start.nextLocalHtlcId - start.nextRemoteHtlcId;
-  const gainMsat = withoutFundings(data) - withoutFundings(start) + lateMsat;
+  const gainMsat = withoutContributions(data) - withoutContributions(start) + lateMsat;
   const net = gainMsat < 0n ? `this node paid the peer ${sat(-gainMsat)}` : `the peer paid this node ${sat(gainMsat)}`;
   return `the two sides offered ${counted(Number(numHtlcs), 'HTLC')}, and on balance ${net}`;
 }
 
-/** A replacement may change our contribution to a dual funding, which is no payment. */
-const withoutFundings = ({ toLocalMsat, dualFunding, formerFundings = [] }: ChannelData): Msat =>
+/** A splice or an RBF attempt may change our contribution, which must not count as a payment. */
+const withoutContributions = ({ toLocalMsat, dualFunding, formerFundings = [] }: ChannelData): Msat =>
   toLocalMsat - toMsat(sumOf([dualFunding, ...formerFundings].map((each) => each?.localContributionSat ?? 0n)));
 
 function splicesText(data: ChannelData): string | undefined {
   const { formerFundings = [], foundSplices, fundingSpend, fundingSatoshis } = data;
   const splices = flowSplicesOf(data);
   const moves = splices.flatMap((each) => each.moves);
-  const deeds = (['node', 'peer'] as const).map((party) => {
+  const changes = (['node', 'peer'] as const).map((party) => {
     const amounts = (['in', 'out'] as const).flatMap((direction) => {
       const amountMsat = totalOf(moves.filter((move) => move.party === party && move.direction === direction));
       return amountMsat > 0n ? `${direction === 'in' ? 'added' : 'took out'} ${sat(amountMsat)}` : [];
@@ -191,13 +208,13 @@ function splicesText(data: ChannelData): string | undefined {
     return amounts.length > 0 && `${NAMES[party]} ${amounts.join(' and ')}${fee}`;
   });
   const times = formerFundings.length > 1 ? `in ${formerFundings.length} splices, ` : 'in a splice, ';
-  const done = listed(deeds) || 'the funding was replaced';
+  const done = listed(changes) || 'the funding output was replaced';
   const found = splices[formerFundings.length];
   const pending = fundingSpend === undefined ? data.splices?.at(-1) : undefined;
   const texts = [
     formerFundings.length > 0 && `${times}${done}, which made the capacity ${sat(toMsat(fundingSatoshis))}`,
     foundSplices !== undefined &&
-      `the chain shows ${counted(foundSplices.length, 'splice')} that this node does not remember` +
+      `the chain shows ${counted(foundSplices.length, 'splice')} that this node has no record of` +
         (found === undefined ? '' : `, which made the capacity ${sat(found.capacityMsat)}`),
     pending !== undefined && `a splice to a capacity of ${sat(toMsat(capacityAfter(data, pending)))} is not locked yet`,
   ].filter((text) => text !== false);

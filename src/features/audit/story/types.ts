@@ -1,7 +1,10 @@
 import type { Msat } from '../../../../protocols/units.ts';
+import type { Aliases } from '../notes.ts';
 
 /** Tells a channel's life as one journal has it. "This node" wrote the journal. */
 export interface ChannelStory {
+  /** The names that the story uses in place of "this node" and "the peer". */
+  readonly aliases?: Aliases;
   /** Says in a few words how the channel stands or has ended. */
   readonly headline: string;
   readonly sentences: Sentence[];
@@ -11,8 +14,14 @@ export interface ChannelStory {
   readonly flow?: Flow;
 }
 
+/** `offered` and `received` stand for the HTLCs in that direction that were settled or failed off chain. */
+export const topics = ['opening', 'offered', 'received', 'splices', 'close', 'outputs', 'balances'] as const;
+export type Topic = (typeof topics)[number];
+
 export interface Sentence {
   readonly text: string;
+  /** What the sentence is about, so that a page can highlight the matching transitions. */
+  readonly topics: Topic[];
   /** This entry shows what the sentence tells. */
   readonly sequence?: number;
   /** A sentence about a single HTLC has its hash. */

@@ -46,9 +46,15 @@ export class Inspection {
     return report === undefined ? last : (report.entries?.last ?? first - 1);
   }
 
-  /** Audit files have no aliases, so the nodes get letters in the order in which the files name them. */
+  /** A node without an alias of its own gets a letter, in the order in which the files name the nodes. */
   nameOf(nodeId: string): string {
-    const index = [...new Set(this.files.value.flatMap((file) => [file.nodeId, file.peerId]))].indexOf(nodeId);
+    const nodes = this.files.value.flatMap((file) => [
+      { id: file.nodeId, alias: file.aliases.node },
+      { id: file.peerId, alias: file.aliases.peer },
+    ]);
+    const alias = nodes.find((node) => node.id === nodeId && node.alias !== undefined)?.alias;
+    if (alias !== undefined && nodes.every((node) => node.id === nodeId || node.alias !== alias)) return alias;
+    const index = [...new Set(nodes.map(({ id }) => id))].indexOf(nodeId);
     return `Node ${'ABCDEFGHIJKLMNOPQRSTUVWXYZ'[index] ?? index + 1}`;
   }
 

@@ -4,7 +4,8 @@ import { useBundledWasm } from '../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import type { Place } from '../../../api/journal/survey.ts';
 import { readQuery } from '../../../api/search/query.ts';
-import { JournalStories } from '../../../features/audit/story/stories.ts';
+import { aliasesOf } from '../../../features/audit/notes.ts';
+import { JournalStories, type Told } from '../../../features/audit/story/stories.ts';
 import { asJson } from '../../../features/audit/story/types.ts';
 import { checkFiles } from '../check-files.ts';
 import { FileApi } from '../file-api.ts';
@@ -13,7 +14,7 @@ import { FileJournal } from '../file-journal.ts';
 useBundledWasm(wasm);
 
 const apis: FileApi[] = [];
-const stories: JournalStories[] = [];
+const stories: (() => Promise<Told>)[] = [];
 
 function placeIn<Item>(items: readonly Item[], file: number): Item {
   const item = items[file];
@@ -27,13 +28,15 @@ const jobs = {
   check: (files: readonly Uint8Array[]) => checkFiles(files, (done) => say({ done })),
   open(bytes: Uint8Array) {
     const journal = new FileJournal(bytes);
-    const { channelId, localNodeId, remoteNodeId, withheld } = journal.header;
-    stories.push(new JournalStories(journal));
+    const { channelId, localNodeId, remoteNodeId, withheld, notes } = journal.header;
+    const reader = new JournalStories(journal);
+    stories.push(() => reader.of(0, notes));
     return {
       index: apis.push(new FileApi(journal)) - 1,
       channelId: hexOf(channelId),
       nodeId: hexOf(localNodeId),
       peerId: hexOf(remoteNodeId),
+      aliases: aliasesOf(notes),
       first: journal.journalStart(),
       last: journal.journalHead().length - 1,
       numWithheld: withheld?.numEntries ?? 0,
@@ -41,7 +44,7 @@ const jobs = {
   },
   journal: (file: number, from: number, limit: number) => asJson(apiOf(file).journal(from, limit)),
   moment: async (file: number, sequence: number) => asJson(await apiOf(file).moment(sequence)),
-  story: async (file: number) => asJson(await placeIn(stories, file).of(0)),
+  story: async (file: number) => asJson(await placeIn(stories, file)()),
   transitions: (file: number, from: number, to: number) => apiOf(file).transitions(from, to),
   messages: (file: number, place: Place, last: number) => apiOf(file).messages(place, last),
   trace: (file: number, paymentHash: string, last: number) => apiOf(file).trace(paymentHash, last),

@@ -8,11 +8,14 @@ import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { renderReport } from '../../../../src/features/audit/commands/text.ts';
+import { aliasesOf } from '../../../../src/features/audit/notes.ts';
+import { withAliases } from '../../../../src/features/audit/story/aliases.ts';
 import { Thinned } from '../../../../src/features/audit/story/record.ts';
 import { JournalStories } from '../../../../src/features/audit/story/stories.ts';
 import { asJson } from '../../../../src/features/audit/story/types.ts';
 import { exportOf, IN, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { missingMsat, shareMsat, type Story } from '../../../harness/audit/story-faults.ts';
+import { guarded } from '../../../harness/channel/stories.ts';
 import { walletSat } from '../../../harness/endings/books.ts';
 import {
   channelOf,
@@ -39,7 +42,8 @@ const partsOf = ({ flow }: Story): string[][] => flow!.shares.map(({ parts }) =>
 async function storyAt(node: MeshNode): Promise<Story> {
   const { story, channel: audited } = verifyTexts(channel.linesOf(node));
   const told = await nodeApi(node.node).journalstory({ channel: audited!.channelId });
-  expect(asJson(told).story).toEqual(story);
+  const aliases = { node: node.name, peer: told.story?.aliases?.peer };
+  expect(asJson(told).story).toEqual({ aliases, ...JSON.parse(withAliases(JSON.stringify(story), aliases)) });
   if (story?.flow !== undefined) expect(missingMsat(story)).toBe(0n);
   return story!;
 }
@@ -56,7 +60,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     expect([story.headline, shareMsat(story, 'node')]).toEqual(['The channel is open', toLocalMsat]);
     expect(shareMsat(await storyAt(bob), 'peer')).toBe(toLocalMsat);
     expect(textsOf(story)).toEqual([
-      'This node opened the channel with 1000000 sat, and gave 300000 sat of it to the peer.',
+      'This node opened the channel with 1000000 sat, and pushed 300000 sat of it to the peer.',
       'This node paid the peer 825000.001 sat in 2 payments, and the peer paid this node 11000 sat in 2 payments.',
       expect.stringMatching(
         `^In 3 splices, this node added 500000 sat and took out 50000 sat for a fee of .* capacity ${fundingSatoshis} sat`,
@@ -123,6 +127,25 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     expect(verifyTexts(channel.linesOf(alice)).notChecked.join()).not.toMatch(/announcement/);
   });
 
+  it('calls it a loss if an HTLC that this node had fulfilled timed out on chain', async () => {
+    channel = await SplicedChannel.open();
+    const { mesh, alice, bob } = channel;
+    const htlc = new Htlc(mesh, alice, bob, 60_000_000n);
+    await htlc.stand();
+    await settled(mesh, alice, bob);
+    mesh.cut(alice, bob);
+    await htlc.learn();
+    bob.crash();
+    await untilClosed(alice);
+    bob.start();
+    await mesh.until('bob has started', () => bob.isReady);
+    await untilClosed(bob);
+    expect(textsOf(await storyAt(bob)).join(' ')).toContain(
+      'this node lost 60000 sat, because an HTLC that it had fulfilled timed out on chain and went back to the peer.',
+    );
+    expect(textsOf(await storyAt(alice)).join(' ')).not.toContain('lost');
+  });
+
   it("says so if both sides broadcast and the peer's commitment confirmed", async () => {
     channel = await SplicedChannel.open();
     const { mesh, alice, bob } = channel;
@@ -158,7 +181,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const story = await storyAt(alice);
     expect(textsOf(story).slice(2, 4)).toEqual([
       expect.stringMatching(/^The peer cheated: its balance was 100000 sat, but .* gave it 300000 sat/),
-      'This node took 300000 sat as a penalty.',
+      'A penalty transaction claimed 300000 sat for this node.',
     ]);
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual([(walletSat(alice) - beforeSat) * 1_000n, 0n]);
     const own = await storyAt(bob);
@@ -169,11 +192,22 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     expect.soft(why?.text).toMatch(/^This node's revoked commitment 0 has confirmed/);
     expect.soft(JSON.stringify(why)).not.toMatch(/cheated|revoke_and_ack/);
     expect(partsOf(story)).toEqual([
-      ['balance in the old state', 'penalty'],
+      ['balance in the revoked state', 'penalty'],
       [],
       ['closing fee, paid by this node', 'sweep fees, from this node'],
-      ["this node's, to raise the fee", "the peer's, to raise the fee"],
+      ["this node's, for CPFP", "the peer's, for CPFP"],
     ]);
+  });
+
+  it("names the nodes by their aliases, and credits a watchtower's penalty only if the file notes it", async () => {
+    const [bob] = (await guarded()).slice(-1);
+    const { holds, story, notChecked } = verifyTexts(bob!.exported.trimEnd().split('\n'));
+    expect([holds, story!.headline]).toEqual([true, 'mallory cheated, and was punished by a watchtower']);
+    expect(textsOf(story!)[3]).toMatch(/^A watchtower's penalty transaction claimed \d+ sat for bob\.$/);
+    expect(JSON.stringify(story)).not.toMatch(/this node|the peer/i);
+    expect(notChecked.join()).toContain('the aliases of the nodes, and that a watchtower broadcast');
+    const withoutNotes = verifyTexts(bob!.auditFile().trimEnd().split('\n')).story!;
+    expect(textsOf(withoutNotes)[3]).toMatch(/^A penalty transaction claimed \d+ sat for this node\.$/);
   });
 
   it('knows no balances of a restored channel before the chain shows them', async () => {
@@ -215,7 +249,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     await quiet(mesh);
     await untilClosed(alice);
     const story = await storyAt(alice);
-    expect(textsOf(story)[2]).toMatch(/^The peer asked to close the channel, and the close that both signed confirmed/);
+    expect(textsOf(story)[2]).toMatch(/^The peer asked to close the channel, and the closing transaction confirmed/);
     expect([shareMsat(story, 'node'), shareMsat(story, 'peer')]).toEqual(
       [alice, bob].map((node, at) => (walletSat(node) - before[at]!) * 1_000n),
     );
@@ -233,7 +267,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     await tell(mesh, bob, alice, { type: 'fundingDoubleSpent' });
     expect(textsOf(asJson(await new JournalStories(bob.node.channelStore).of(index)).story!).slice(1)).toEqual([
       'The peer paid this node 9000 sat in 1 payment.',
-      'No block held its funding, so it was given up, and neither side can claim its balance.',
+      'The funding transaction did not confirm, so the channel was abandoned, and neither side can claim its balance.',
     ]);
   });
 
@@ -246,9 +280,23 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     await mesh.outcome(bob.node.dispatcher.inTurn((turn) => turn.dispatch({ to: 'channel', channelIndex: 1, event })));
     expect(asJson(await new JournalStories(bob.node.channelStore).of(1)).story).toEqual({
       headline: 'The channel was never funded',
-      sentences: [{ text: expect.stringContaining('The peer began to open') }, expect.anything()],
+      sentences: [{ text: expect.stringContaining('The peer began to open'), topics: ['opening'] }, expect.anything()],
     });
   });
+});
+
+it.each([
+  ['bob', 'alice paid bob'],
+  ['this node', 'alice paid “this node”'],
+  ['nobody', 'alice paid “nobody”'],
+  ['$& 5 sat', 'alice paid “$& 5 sat”'],
+  ['bob” twice, and “bob', 'alice paid the peer'],
+  ['bob\u001b[2J', 'alice paid the peer'],
+  ['Alice', 'This node paid the peer'],
+  [undefined, 'alice paid the peer'],
+])('the alias %j cannot change the meaning of a sentence', (remoteAlias, text) => {
+  const aliases = aliasesOf({ localAlias: 'alice', remoteAlias, towerPenalties: [] });
+  expect(withAliases('This node paid the peer', aliases)).toBe(text);
 });
 
 it('a plot of 100,000 entries stays small, and keeps its end and its rare marks', () => {

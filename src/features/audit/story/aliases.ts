@@ -1,0 +1,29 @@
+import type { Aliases } from '../notes.ts';
+import type { ChannelStory } from './types.ts';
+
+/** Replaces "this node" and "the peer" in one pass, so that an alias is never searched for these words itself. */
+export const withAliases = (text: string, { node, peer }: Aliases = {}): string =>
+  text.replaceAll(/\b(?:this node|the peer)\b/gi, (role) => (role.endsWith('node') ? node : peer) ?? role);
+
+/** A story quotes no text from its journal, so each "this node" and "the peer" in it means one of the two nodes. */
+export function storyWithAliases(story: ChannelStory, aliases: Aliases): ChannelStory {
+  if ((aliases.node ?? aliases.peer) === undefined) return story;
+  const { headline, sentences, caveat, flow } = story;
+  const named = (text: string): string => withAliases(text, aliases);
+  return {
+    aliases,
+    headline: named(headline),
+    sentences: sentences.map((sentence) => ({ ...sentence, text: named(sentence.text) })),
+    ...(caveat !== undefined && { caveat: named(caveat) }),
+    ...(flow && {
+      flow: {
+        ...flow,
+        end: named(flow.end),
+        shares: flow.shares.map((share) => ({
+          ...share,
+          parts: share.parts.map((part) => ({ ...part, what: named(part.what) })),
+        })),
+      },
+    }),
+  };
+}
