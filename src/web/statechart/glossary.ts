@@ -11,7 +11,7 @@ export interface Term {
 export const glossary: readonly Term[] = [
   {
     name: 'anchor',
-    meaning: 'An anchor is a tiny output of a commitment, which its owner spends to add to the fee of that commitment.',
+    meaning: 'An anchor is a tiny output of a commitment, which its owner spends to fee-bump the commitment by CPFP.',
   },
   {
     name: 'announcement',
@@ -30,7 +30,8 @@ export const glossary: readonly Term[] = [
   },
   {
     name: 'confirmation',
-    meaning: 'A transaction has one confirmation for the block that holds it, and one more for each block after that.',
+    meaning:
+      'A transaction has one confirmation for the block that includes it, and one more for each block after that.',
   },
   {
     name: 'cooperative close',
@@ -41,7 +42,8 @@ export const glossary: readonly Term[] = [
   {
     name: 'dual funding',
     forms: ['dual-funded'],
-    meaning: 'In a dual funding both sides build the transaction that opens a channel, and each may put coins into it.',
+    meaning:
+      'With dual funding, both sides build the transaction that opens a channel, and each may contribute inputs.',
   },
   {
     name: 'expiry',
@@ -51,8 +53,7 @@ export const glossary: readonly Term[] = [
   {
     name: 'forward',
     forms: ['forwarded'],
-    meaning:
-      'A forward is a payment of others that a node takes in on one channel and passes on over another, for a fee.',
+    meaning: 'A forward is an HTLC that a node receives on one channel and relays over another, for a fee.',
   },
   {
     name: 'fulfill',
@@ -63,7 +64,7 @@ export const glossary: readonly Term[] = [
     name: 'funding',
     forms: ['funding transaction', 'funding output'],
     meaning:
-      'The funding transaction opens a channel: it locks coins in an output that only both sides together can spend.',
+      'The funding transaction opens a channel: it locks funds in an output that only both sides together can spend.',
   },
   {
     name: 'HTLC',
@@ -73,7 +74,7 @@ export const glossary: readonly Term[] = [
   {
     name: 'HTLC transaction',
     meaning:
-      'An HTLC transaction is signed ahead by the other side, and takes an HTLC from one’s own commitment to an output with a delay.',
+      'An HTLC transaction is presigned by the other side, and moves an HTLC from one’s own commitment to an output with a delay.',
   },
   {
     name: 'invoice',
@@ -100,7 +101,7 @@ export const glossary: readonly Term[] = [
     name: 'penalty',
     forms: ['penalties', 'revocation key'],
     meaning:
-      'A penalty is a transaction that uses the revocation key to take all that a revoked commitment pays its owner.',
+      'A penalty is a transaction that uses the revocation key to claim everything that a revoked commitment pays its owner.',
   },
   {
     name: 'preimage',
@@ -109,7 +110,7 @@ export const glossary: readonly Term[] = [
   {
     name: 'quiescence',
     forms: ['quiescent'],
-    meaning: 'Quiescence is a pause that both sides agree on, in which neither sends an update.',
+    meaning: 'Quiescence is a state that both sides enter by stfu, in which neither sends an update.',
   },
   {
     name: 'reorg',
@@ -120,7 +121,7 @@ export const glossary: readonly Term[] = [
     name: 'revocation',
     forms: ['revoke', 'revoked'],
     meaning:
-      'In a revocation one side gives up its old commitment, by revealing a secret with which the other can punish its use.',
+      'In a revocation one side invalidates its old commitment, by revealing a secret with which the other can punish its use.',
   },
   {
     name: 'route',
@@ -134,11 +135,12 @@ export const glossary: readonly Term[] = [
   {
     name: 'tower',
     forms: ['watchtower'],
-    meaning: 'A tower watches the chain for a node that is away, and broadcasts the penalty if its peer cheats.',
+    meaning: 'A tower watches the chain for a node that is offline, and broadcasts the penalty if its peer cheats.',
   },
   {
     name: 'zero-conf',
-    meaning: 'A zero-conf channel is used before a block holds its funding, so one side has to trust the opener.',
+    meaning:
+      'A zero-conf channel is used before its funding transaction is confirmed, so one side has to trust the opener.',
   },
 ];
 

@@ -20,7 +20,7 @@ interface Move {
 }
 
 /** A group is one more thing to read, so it has to save at least this many arrows. */
-const LEAST_SAVED = 2;
+const MIN_SAVED = 2;
 
 export function inReadingOrder(chart: Chart, parent: ChartState): ChartState[] {
   const { order } = hintsOf(chart.name);
@@ -66,6 +66,7 @@ export function graphOf(chart: Chart, region: ChartState, unfolded: readonly str
     reasons: reasonsOf(
       alike.map(({ transition }) => ({ ...transition, isElse: transition.isElse && hasRival(chart, transition) })),
       textWidth,
+      hintsOf(chart.name).mainEvents,
     ),
   }));
   return { shapes, links };
@@ -94,14 +95,14 @@ function withGroups(states: readonly Shape[], moves: readonly Move[]): readonly 
   for (const set of shared.toSorted((a, b) => a.length - b.length)) {
     const members = shapes.filter(({ id }) => set.some(({ from }) => from === id));
     const [first] = members;
-    if (!first || set.length <= LEAST_SAVED || members.some(({ parent }) => parent !== first.parent)) continue;
+    if (!first || set.length <= MIN_SAVED || members.some(({ parent }) => parent !== first.parent)) continue;
     const group: Shape = { id: `group ${shapes.length}`, kind: 'group', parent: first.parent, lines: [] };
     const covered = shared
       .filter((alike) => members.every(({ id }) => alike.some(({ from }) => from === id)))
       .flatMap((alike) => alike.filter(({ from }) => members.some(({ id }) => id === from)));
     const arrows = (moved: readonly Move[]): number =>
       new Set(moves.map((move) => `${moved.includes(move) ? group.id : move.from} ${move.to}`)).size;
-    if (arrows([]) - arrows(covered) < LEAST_SAVED) continue;
+    if (arrows([]) - arrows(covered) < MIN_SAVED) continue;
     for (const move of covered) move.from = group.id;
     shapes = shapes.flatMap((shape) => [
       ...(shape === first ? [group] : []),
@@ -112,7 +113,11 @@ function withGroups(states: readonly Shape[], moves: readonly Move[]): readonly 
 }
 
 /** An event is named once. Its guard is named only if all of its transitions on the arrow have the same. */
-function reasonsOf(transitions: readonly ChartTransition[], textWidth: number): Reason[] {
+function reasonsOf(
+  transitions: readonly ChartTransition[],
+  textWidth: number,
+  mainEvents: readonly string[],
+): Reason[] {
   const told = transitions.map((transition) => ({ id: transition.id, ...phraseOf(transition) }));
   const width = Math.max(
     textWidth,
@@ -135,5 +140,9 @@ function reasonsOf(transitions: readonly ChartTransition[], textWidth: number): 
       transitions: alike.map(({ id }) => id),
     };
   });
-  return reasons.toSorted((a, b) => a.lines.length - b.lines.length);
+  const rank = (reason: Reason): number => {
+    const place = mainEvents.indexOf(transitions.find(({ id }) => id === reason.transitions[0])?.event ?? '');
+    return place === -1 ? mainEvents.length : place;
+  };
+  return reasons.toSorted((a, b) => rank(a) - rank(b) || a.lines.length - b.lines.length);
 }

@@ -15,10 +15,21 @@ export interface Hints {
   readonly awaited: Readonly<Record<string, string>>;
   /** These states are drawn as final: the node unloads the machine in them, although its other regions have no end. */
   readonly ends: readonly string[];
+  /** An arrow with several causes names the earliest of these events first, or else the cause with the shortest text. */
+  readonly mainEvents: readonly string[];
 }
 
 /** GitHub shows a picture of this width, with its margins, without shrinking it. */
-const usual: Hints = { width: 990, textWidth: 84, order: [], spine: [], folded: [], awaited: {}, ends: [] };
+const usual: Hints = {
+  width: 990,
+  textWidth: 84,
+  order: [],
+  spine: [],
+  folded: [],
+  awaited: {},
+  ends: [],
+  mainEvents: [],
+};
 
 const special: Readonly<Record<string, Partial<Hints>>> = {
   channel: {
@@ -49,7 +60,9 @@ const special: Readonly<Record<string, Partial<Hints>>> = {
     folded: ['lifecycle', 'quiescence', 'funding'],
     awaited: { isLocalCommitment: 'channel.lifecycle.failed' },
     ends: ['channel.lifecycle.closed', 'channel.lifecycle.abandoned'],
+    mainEvents: ['funding_signed', 'fundingTimedOut', 'resumed', 'tx_signatures', 'abortSplice'],
   },
+  invoice: { mainEvents: ['mppTimeout'] },
   forwarding: {
     order: [
       'received',

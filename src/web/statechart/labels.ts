@@ -3,7 +3,9 @@ import type { Reason, Size } from './laid-out.ts';
 import { LINE, widest } from './text.ts';
 
 /** A label names all of its reasons if they need no more lines than this. */
-const MOST_LINES = 3;
+const MAX_LINES = 3;
+/** Ends a label that names only the main cause of its arrow. */
+export const MORE = '…';
 
 /** `room` is the label's size in the layout. A page needs it when it names only some of the arrow's reasons. */
 export function labelLines(reasons: readonly Reason[], room?: Size): readonly string[] {
@@ -14,10 +16,13 @@ export function labelLines(reasons: readonly Reason[], room?: Size): readonly st
     return [`or ${first}`, ...rest];
   });
   const { width, height } = sizeOfLines(all);
-  const fits = all.length <= MOST_LINES && (!room || (width <= room.width && height <= room.height));
+  const fits = all.length <= MAX_LINES && (!room || (width <= room.width && height <= room.height));
   if (fits || reasons.length === 1) return all;
-  return [...(reasons[0]?.lines ?? []), `or ${reasons.length - 1} more`];
+  return (reasons[0]?.lines ?? []).map((line, at, { length }) => (at === length - 1 ? `${line} ${MORE}` : line));
 }
+
+/** Lists all causes of an arrow for its tooltip, the main cause first. */
+export const causesOf = (reasons: readonly Reason[]): string[] => reasons.map(({ lines }) => lines.join(' '));
 
 export const sizeOfLines = (lines: readonly string[]): Size => ({
   width: widest(lines, 'label') + 6,

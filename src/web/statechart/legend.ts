@@ -19,7 +19,7 @@ export const pathLegend: readonly LegendEntry[] = [
 ];
 
 export function legendOf(views: readonly View[], hasMainPath = true): LegendEntry[] {
-  const entries: LegendEntry[] = [[initial({ x: 10, y: 15 }), 'entered first']];
+  const entries: LegendEntry[] = [[initial({ x: 10, y: 15 }), 'initial state']];
   if (hasMainPath && views.some(({ links }) => links.some(({ isMain }) => isMain)))
     entries.push([arrow('spine'), 'main path']);
   if (views.length > 1) entries.push([el('path', { class: 'divider', d: 'M0 9h30' }), 'between parallel regions']);

@@ -72,7 +72,8 @@ ${all.map(({ chart }) => `| [${chart.title}](#${headingAnchor(chart.title)}) | $
 ## How to read them
 
 [Reading a statechart](../../operating/statecharts.md) explains the shapes. In a browser, point at a state of a picture's
-file for its id and meaning, and at an arrow for its guards and actions. The Mermaid diagrams have these in full.
+file for its id and meaning, and at an arrow for its guards and actions. A label that ends in “…” names the main cause of
+its arrow, and its tooltip lists the other causes. The Mermaid diagrams have all of these in full.
 
 ## Glossary
 

@@ -1,6 +1,6 @@
 /** Draws a chart as a tree of SVG elements. A page hands the tree to Preact, and a file gets it as text. */
 import { hintsOf } from './hints.ts';
-import { labelLines, sizeOfLines } from './labels.ts';
+import { causesOf, labelLines, MORE, sizeOfLines } from './labels.ts';
 import type { Box, LaidOutChart, LaidOutLink, Point, Shape, TitledState, View } from './laid-out.ts';
 import type { Arranged } from './regions.ts';
 import { isBelow } from './sheets.ts';
@@ -18,7 +18,7 @@ export const el = (tag: string, attributes: object, ...children: (Drawn | string
   children: children.filter((child) => child !== false),
 });
 
-const STATE_MARKS = ['route', 'taken', 'active', 'visited', 'faded'] as const;
+const STATE_MARKS = ['route', 'taken', 'active', 'visited', 'faded', 'chosen'] as const;
 
 /** A page lights an arrow so. */
 export interface Lit {
@@ -39,6 +39,12 @@ export interface Marks extends Partial<Record<(typeof STATE_MARKS)[number], Read
   readonly outcome?: string | undefined;
   /** Returns further attributes for a state, or for the title of a frame or region. */
   readonly control?: (state: TitledState) => object;
+  /** The arrows of the sentence that the reader has chosen. */
+  readonly chosenArrows?: ReadonlySet<LaidOutLink>;
+  /** Returns further attributes for an arrow that reacts to the reader. The page then shows the arrow's tooltip itself. */
+  readonly arrowControl?: (link: LaidOutLink) => object | undefined;
+  /** The heading of a chart without regions. */
+  readonly title?: string | undefined;
   /** Returns the labels of the tokens in a state. */
   readonly tokens?: (id: string) => readonly string[];
 }
@@ -46,6 +52,7 @@ export interface Marks extends Partial<Record<(typeof STATE_MARKS)[number], Read
 export function picture(chart: LaidOutChart, { width, height, cells }: Arranged, marks: Marks = {}): Drawn {
   const regions = cells.map(({ view, heading, x, y, ...cell }) => {
     const region = chart.nodes.find(({ id }) => id === view.region);
+    const title = region?.parent === undefined ? marks.title : region.title;
     const left = x + Math.floor((cell.width - view.width) / 2);
     const top = y + Math.floor((cell.height + heading - view.height) / 2);
     // Lit arrows lie above the others, and those that were taken above all.
@@ -57,7 +64,7 @@ export function picture(chart: LaidOutChart, { width, height, cells }: Arranged,
       'g',
       {},
       el('path', { class: 'divider', d: x > 0 ? `M${x} ${y}v${cell.height}` : `M0 ${y}h${y > 0 ? width : 0}` }),
-      region?.parent !== undefined && el('text', { class: 'heading', x: x + 12, y: y + 18 }, region.title),
+      title !== undefined && el('text', { class: 'heading', x: x + 12, y: y + 18 }, title),
       el(
         'g',
         { transform: `translate(${left} ${top})` },
@@ -152,14 +159,19 @@ function anyState({ nodes }: LaidOutChart, view: View, shape: Shape & Box, { arr
   return el('g', { class: `any ${lit?.mark ?? ''}`.trim() }, rect('body', place, 10), ...text('words', lines, place));
 }
 
-/** Returns the way from an arrow's origin to its "any state", by one corner. It is empty if a state is in the way. */
+/** Returns the way from an arrow's origin to its "any state", by at most one corner. It is empty if a state is in the way. */
 function leadIn({ shapes, links }: View, start: string, { origin }: Lit): Point[] {
   const from = shapes.find(({ id }) => id === origin);
   const [first, second] = links.find((link) => link.from === start)?.points ?? [];
-  if (!from || !first || first.y !== second?.y || second.x < first.x) return [];
+  if (!from || !first) return [];
+  const bottom = from.y + from.height;
+  const isStraightBelow =
+    first.x > from.x && first.x < from.x + from.width && first.y > bottom && first.y < bottom + 40;
+  if (isStraightBelow && first.x === second?.x) return [{ x: first.x, y: bottom }];
+  if (first.y !== second?.y || second.x < first.x) return [];
   const [x, { y }] = [from.x + from.width / 2, first];
   if (x >= first.x || (y > from.y - 12 && y < from.y + from.height + 12)) return [];
-  const edge = y < from.y ? from.y : from.y + from.height;
+  const edge = y < from.y ? from.y : bottom;
   const meets = (other: Box, left: number, right: number, top: number, bottom: number): boolean =>
     other.x - 4 < right && other.x + other.width + 4 > left && other.y - 4 < bottom && other.y + other.height + 4 > top;
   const isBlocked = shapes
@@ -196,16 +208,20 @@ function hidden({ nodes }: LaidOutChart, { id, lines, x, y, width, height }: Sha
   return [
     rect('inner', place, 5),
     ...miniatures,
-    ...text('words', titles.length > 0 ? titles : [`+ ${leaves.length} states`], rest),
+    ...text('words', titles.length > 0 ? titles : wrap(`${leaves.length} substates`, 'label', width - 6), rest),
   ];
 }
 
-/** Tokens lie on the lower edge of their state. They are counted if their labels do not fit. */
+/** Tokens lie on a state's lower edge, or on the corner of a flat state. They are counted if their labels do not fit. */
 function token(labels: readonly string[], state: Box): Drawn {
   const all = [labels.join(', ')];
-  const lines = widest(all, 'title') <= state.width + 44 ? all : [`× ${labels.length}`];
+  const isFlat = state.height < 2 * LINE;
+  const lines = widest(all, 'title') <= (isFlat ? 30 : state.width + 44) ? all : [`× ${labels.length}`];
   const width = widest(lines, 'title') + 12;
-  const place = { x: state.x + (state.width - width) / 2, y: state.y + state.height - 5, width, height: 17 };
+  const corner = isFlat
+    ? { x: state.x + state.width - width + 5, y: state.y - 11 }
+    : { x: state.x + (state.width - width) / 2, y: state.y + state.height - 5 };
+  const place = { width, height: 17, ...corner };
   return el('g', { class: 'marker' }, rect('', place, 8.5), ...text('name', lines, place));
 }
 
@@ -223,7 +239,7 @@ function drawingOf(view: View, link: LaidOutLink, { arrows, isQuiet }: Marks): A
   const lead = isQuiet && lit && from.startsWith('any ') ? leadIn(view, from, lit) : [];
   const { width, height } = sizeOfLines(lines);
   const spare = label.width - width;
-  const x = label.x + (lead.length > 0 && spare < 0 ? spare : spare / 2);
+  const x = label.x + (lead.length > 1 && spare < 0 ? spare : spare / 2);
   const place: Box = { x, y: label.y + (label.height - height) / 2, width, height };
   return { lines, place, points: [...lead, ...link.points] };
 }
@@ -236,7 +252,14 @@ function stepNumbers(view: View, link: LaidOutLink, marks: Marks): Drawn[] {
   const words = [numbers.length > 3 ? `${numbers[0]} … ${numbers.at(-1)}` : numbers.join(', ')];
   const width = Math.max(18, widest(words, 'title') + 10);
   const place = { x: label.x + (label.width - width) / 2, y: label.y - 17, width, height: 18 };
-  return [el('g', { class: `step ${mark}` }, rect('', place, 9), ...text('name', words, place))];
+  return [
+    el(
+      'g',
+      { class: `step ${mark}${marks.chosenArrows?.has(link) ? ' chosen' : ''}` },
+      rect('', place, 9),
+      ...text('name', words, place),
+    ),
+  ];
 }
 
 function arrow(chart: LaidOutChart, view: View, link: LaidOutLink, marks: Marks): Drawn {
@@ -255,10 +278,13 @@ function arrow(chart: LaidOutChart, view: View, link: LaidOutLink, marks: Marks)
         .filter(Boolean)
         .join(' '),
     );
+  const causes = lines.at(-1)?.endsWith(MORE) ? [causesOf(reasons).join('\nor '), ''] : [];
+  const classes = ['edge', isEverywhere && 'everywhere', look, marks.chosenArrows?.has(link) && 'chosen'];
+  const control = marks.arrowControl?.(link);
   return el(
     'g',
-    { class: `edge ${isEverywhere ? 'everywhere ' : ''}${look}`.trim() },
-    el('title', {}, [...new Set(code)].join('\n')),
+    { class: classes.filter(Boolean).join(' '), ...control },
+    control === undefined && el('title', {}, [...causes, ...new Set(code)].join('\n')),
     ...wire(points),
     rect('plate', place, 6),
     ...text('words', lines, place),

@@ -61,7 +61,7 @@ export function storyOf(facts: ChannelFacts, notes?: NodeNotes, fault?: StoryFau
       ...told(openingText(facts, hasMoney), ['opening']),
       ...told((hasMoney || wasUsed(data)) && paymentsText(facts), completedDirections(facts)),
       ...told(splicesText(data), ['splices'], firstOf('splice')),
-      ...told(close && sentence(close), [isBeforeClose(lifecycle) ? 'opening' : 'close'], firstOf('close')),
+      ...told(close && sentence(close), isBeforeClose(lifecycle) ? [] : ['close'], firstOf('close')),
       ...(outputs ? [{ ...outputs, ...at(firstOf('output')) }] : []),
       ...told(hasShares && sharesText(shares, lead, verb), ['balances']),
       ...told(fault && faultText(fault), []),

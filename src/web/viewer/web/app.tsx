@@ -85,7 +85,8 @@ function Welcome() {
       </p>
       <p>
         A node writes one with <code>runnel audit export</code>. This page checks every hash, signature and balance in
-        it, and shows the channel's life step by step. The file stays on this computer: the page cannot use the network.
+        it, and shows the channel's history step by step. The file stays on this computer: the page cannot use the
+        network.
       </p>
     </div>
   );
@@ -101,23 +102,25 @@ function Files({ inspection }: { readonly inspection: Inspection }) {
   if (failure !== undefined) return <Problem failure={failure} />;
   return (
     <>
-      <VerdictView inspection={inspection} />
-      {(files.length > 1 || isOfAllFiles) && (
-        <div class="buttons screen-only" role="group" aria-label="Whose file to show">
-          {files.map((each) => (
-            <button
-              key={each.place}
-              type="button"
-              class={each === file ? 'primary' : undefined}
-              aria-pressed={each === file}
-              onClick={() => go(placeOfFile(each))}
-            >
-              {harmless(each.name, 60)}
-              {inspection.verdict.value?.reports[each.place]?.failure !== undefined && ' (wrong)'}
-            </button>
-          ))}
-        </div>
-      )}
+      <div class="verdict-and-files">
+        <VerdictView inspection={inspection} />
+        {(files.length > 1 || isOfAllFiles) && (
+          <div class="buttons screen-only" role="group" aria-label="Whose file to show">
+            {files.map((each) => (
+              <button
+                key={each.place}
+                type="button"
+                class={each === file ? 'primary' : undefined}
+                aria-pressed={each === file}
+                onClick={() => go(placeOfFile(each))}
+              >
+                {harmless(each.name, 60)}
+                {inspection.verdict.value?.reports[each.place]?.failure !== undefined && ' (wrong)'}
+              </button>
+            ))}
+          </div>
+        )}
+      </div>
       {view === 'sequence' && <FileSequence inspection={inspection} paymentHash={id} />}
       {view === 'search' && <FileSearch inspection={inspection} text={query?.q ?? ''} />}
       {file !== undefined && <FileView key={`${file.place} ${at}`} inspection={inspection} file={file} start={at} />}

@@ -7,7 +7,7 @@ import { isContradiction } from '../../../features/audit/report-words.ts';
 import type { AuditedFunding } from '../../../features/audit/splice-record.ts';
 import { counted, harmless } from '../../dashboard/lib/text.ts';
 import { Sat } from '../../dashboard/ui/amount.tsx';
-import { Badge, ChannelState, type Tone } from '../../dashboard/ui/badge.tsx';
+import { Badge, type Tone } from '../../dashboard/ui/badge.tsx';
 import { Id } from '../../dashboard/ui/id.tsx';
 import { Pager } from '../../dashboard/ui/pager.tsx';
 import { Facts, Panel, Table, type ColumnTitle } from '../../dashboard/ui/panel.tsx';
@@ -16,6 +16,7 @@ import type { Ends } from '../../dashboard/views/channel/both-ends.tsx';
 import { History } from '../../dashboard/views/channel/history.tsx';
 import { Moments } from '../../dashboard/views/channel/moments.ts';
 import { shownThen } from '../../dashboard/views/channel/shown.ts';
+import { StateBadge } from '../../dashboard/views/channel/state-badge.tsx';
 import { focusSlider } from '../../dashboard/views/channel/timeline.tsx';
 import { useLoaded } from '../../dashboard/views/channel/use-loaded.ts';
 import { OutcomeBadge } from '../../dashboard/views/sequence/outcome-badge.tsx';
@@ -53,7 +54,7 @@ export function FileView(props: {
   useEffect(() => (at < first ? moments.leave() : moments.show(at)), [moments, at]);
   const unproven = useLoaded(async () => (checked ? undefined : inspection.story(file))).data.value;
   const told = checked ? { story: checked.report.story, plot: checked.plot } : unproven;
-  // The summary stands above the slider, and moves it when it arrives.
+  // On a narrow screen the story stands above the slider, and moves it when it arrives.
   useEffect(() => (start === undefined ? undefined : focusSlider()), [told === undefined]);
   const moment = moments.shown.value;
   const shown = moment && shownThen(moment);
@@ -65,9 +66,9 @@ export function FileView(props: {
   };
   const parties = (
     <Panel
-      title={`The channel, as ${harmless(name, 60)} tells of it`}
+      title={`The channel according to ${harmless(name, 60)}`}
       class="parties"
-      aside={shown && <ChannelState state={shown.state} />}
+      aside={shown && <StateBadge shown={shown} />}
     >
       <Facts
         pairs={{
@@ -93,7 +94,11 @@ export function FileView(props: {
           moments={moments}
           shown={shown}
           story={told?.story}
-          source={`“This node” is the one that made ${harmless(name, 60)}.`}
+          source={
+            file.aliases.node === undefined
+              ? `“This node” is the node that exported ${harmless(name, 60)}.`
+              : `${file.aliases.node} (“we” in the chart) exported this file.`
+          }
           plot={told?.plot}
           first={first}
           last={last}
@@ -105,7 +110,7 @@ export function FileView(props: {
           {parties}
         </History>
       )}
-      {checked?.report.fundings && <Fundings fundings={checked.report.fundings} onEntry={goTo} />}
+      {checked?.report.fundings && <FundingOutputs outputs={checked.report.fundings} onEntry={goTo} />}
       {checked !== undefined && <Payments payments={checked.payments} onEntry={goTo} />}
       {notChecked.length > 0 && (
         <Panel title="What the file does not prove">
@@ -140,21 +145,21 @@ const HEAD: readonly ColumnTitle[] = [
   'Status',
 ];
 
-/** Lists the fundings of a spliced channel. Each splice leads to the entry in which its transaction was complete. */
-function Fundings(props: {
-  readonly fundings: readonly AuditedFunding[];
+/** Lists the funding outputs of a spliced channel. Each splice links to the entry that completed its transaction. */
+function FundingOutputs(props: {
+  readonly outputs: readonly AuditedFunding[];
   readonly onEntry: (sequence: number) => void;
 }) {
-  const { fundings, onEntry } = props;
+  const { outputs, onEntry } = props;
   return (
-    <Panel title="Fundings">
+    <Panel title="Funding outputs">
       <div class="stack">
         <p class="muted">
-          Each splice spends the funding before it. Amounts are in sat, and a negative one left the channel. Of several
-          pending splices, only one can confirm.
+          Each splice spends the previous funding output. Amounts are in sat, and a negative one left the channel. Of
+          several pending splices, only one can confirm.
         </p>
-        <Table label="Table of fundings" head={HEAD}>
-          {fundings.map(({ outpoint, sequence, ...funding }, place) => (
+        <Table label="Table of funding outputs" head={HEAD}>
+          {outputs.map(({ outpoint, sequence, ...funding }, place) => (
             <tr key={place}>
               <th scope="row">{place === 0 ? 'the opening' : 'a splice'}</th>
               <td>
@@ -219,7 +224,7 @@ function Payments(props: {
           placeholder="Payment hash, or its first digits"
           onInput={({ currentTarget }) => (wanted.value = pastedWord(currentTarget.value).toLowerCase())}
         />
-        <Table label="Table of payments" head={['Entry', 'When', 'From', { number: 'Sat' }, 'Payment hash', 'End']}>
+        <Table label="Table of payments" head={['Entry', 'When', 'From', { number: 'Sat' }, 'Payment hash', 'Outcome']}>
           {found.slice(offset.value, offset.value + PAGE).map((payment, index) => (
             <tr key={index}>
               <th scope="row">

@@ -108,7 +108,7 @@ function VersionFacts({ version }: { readonly version: Version }) {
         'In the file of': <Id of={version.inFileOf} what="node id" />,
         Entry: version.sequence,
         Transaction: <Id of={version.txid} what="txid" />,
-        'Its funding': <Id of={version.fundingTxid} what="txid" />,
+        'Funding transaction': <Id of={version.fundingTxid} what="txid" />,
         'To its owner': <Sat msat={BigInt(version.toOwnerMsat)} />,
         'To the other': <Sat msat={BigInt(version.toPeerMsat)} />,
         HTLCs: version.htlcs.length,

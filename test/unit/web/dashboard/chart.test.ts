@@ -45,9 +45,11 @@ describe('the channel chart', async () => {
   });
 
   it('is told in words, a line for each region', () => {
-    expect(activeWords(value)).toContain('remoteCommitment: awaitingRevocation › signedLast');
-    expect(activeWords('SENT_ADD_HTLC')).toEqual(['SENT_ADD_HTLC']);
-    expect(activeWords({ closing: { remote: 'current' } })).toEqual(['closing › remote › current']);
+    expect(activeWords('channel', value)).toContain("Peer's commitment › Peer must revoke › We signed last");
+    expect(activeWords('htlc', 'SENT_ADD_HTLC')).toBe('We offered');
+    expect(activeWords('channel.lifecycle', { closing: { remote: 'current' } })).toBe(
+      "Closing on chain › By the peer › Peer's force close",
+    );
   });
 });
 

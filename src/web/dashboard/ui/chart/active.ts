@@ -1,5 +1,6 @@
 /** Finds the states of a chart in which a machine is. */
 import type { StateValue } from '../../../../api/fields.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 
 interface State {
   readonly id: string;
@@ -19,11 +20,10 @@ function isIn(value: StateValue, path: readonly string[]): boolean {
   return inside !== undefined && (rest.length === 0 || isIn(inside, rest));
 }
 
-/** Returns the innermost active states, with a line for each region: `lifecycle: closing › local`. */
-export function activeWords(value: StateValue): string[] {
-  if (typeof value === 'string') return [value];
-  const regions = Object.entries(value);
-  return regions.map(
-    ([region, inside]) => `${region}${regions.length > 1 ? ': ' : ' › '}${activeWords(inside).join(', ')}`,
-  );
+/** Names the active states below the state `parent` as the chart does: `Closing on chain › Our force close`. */
+export function activeWords(parent: string, value: StateValue): string {
+  if (typeof value === 'string') return stateTitle(`${parent}.${value}`);
+  return Object.entries(value)
+    .map(([name, inner]) => `${activeWords(parent, name)} › ${activeWords(`${parent}.${name}`, inner)}`)
+    .join('; ');
 }

@@ -2,6 +2,8 @@ import { useSignal } from '@preact/signals';
 import { h, type ComponentChild, type ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import type { StateValue } from '../../../../api/fields.ts';
+import { fitted } from '../../../statechart/fitted.ts';
+import { labelLines, MORE } from '../../../statechart/labels.ts';
 import type { TitledState } from '../../../statechart/laid-out.ts';
 import { legendOf, liveLegend, pathLegend } from '../../../statechart/legend.ts';
 import type { ChartName } from '../../../statechart/names.ts';
@@ -17,7 +19,9 @@ import { loadChart, type ChartData } from './load-chart.ts';
 import { litAsNext, nextTransitions } from './next.ts';
 import { channelRoutes, idsOn, type Route } from './routes.ts';
 import { StateText, titlePath } from './state-text.tsx';
+import type { StoryLinks } from './story-links.ts';
 import { isLeaf, isWithin } from './tree.ts';
+import { useArrows } from './use-arrows.tsx';
 import { reveal, Viewport, zoomed } from './viewport.tsx';
 import './chart.css';
 
@@ -35,6 +39,13 @@ interface Props {
   readonly compact?: boolean | undefined;
   /** Shows only the regions of these names, such as `lifecycle`. The text explains the state of the first one. */
   readonly regions?: readonly string[] | undefined;
+  /** Uses the small layouts that fit beside a story, and shows no buttons. */
+  readonly isFitted?: boolean | undefined;
+  readonly story?: StoryLinks | undefined;
+  /** The heading of a chart without regions. */
+  readonly title?: string | undefined;
+  /** Further pictures, which share the legend of this one. */
+  readonly children?: ComponentChildren;
 }
 
 /** A picture shrinks to this share of its size to fit a laptop. Its letters get narrower, but keep their height. */
@@ -64,7 +75,7 @@ export function WithChart(props: {
 }
 
 export function Drawing(props: Props & { readonly chart: ChartData }) {
-  const { chart, value, course, isQuiet = false, label, tokens = [], compact, regions } = props;
+  const { chart, value, course, isQuiet = false, label, tokens = [], compact, regions, isFitted, story, title } = props;
   const { nodes } = chart;
   const frame = useRef<HTMLDivElement>(null);
   const views = useSignal(firstViews(chart));
@@ -89,10 +100,15 @@ export function Drawing(props: Props & { readonly chart: ChartData }) {
     else revealLit();
   }, [views.value]);
 
-  const shown = views.value.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
+  const laidOut = useMemo(() => (isFitted ? views.value.map(fitted) : views.value), [views.value, isFitted]);
+  const shown = laidOut.filter(({ region }) => regions?.some((name) => region.endsWith(`.${name}`)) ?? true);
   const arranged = arrange(
     shown,
-    regions && compact ? Math.floor(room.value / TIGHTEST) : Math.max(room.value, chart.width),
+    isFitted
+      ? Math.max(...shown.map(({ width }) => width))
+      : regions && compact
+        ? Math.floor(room.value / TIGHTEST)
+        : Math.max(room.value, chart.width),
   );
   const tightness = room.value / arranged.width >= TIGHTEST ? Math.min(1, room.value / arranged.width) : 1;
   const placed = tokens.map((token) => ({ label: token.label, states: activeStates(nodes, token.value) }));
@@ -137,7 +153,7 @@ export function Drawing(props: Props & { readonly chart: ChartData }) {
   const origins =
     active.size === 0 && chosen.value ? [chosen.value] : nodes.filter((node) => isLeaf(node) && active.has(node.id));
   const next = nextTransitions(chart, origins);
-  const hasTools = !compact && !isQuiet;
+  const hasTools = !compact && !isQuiet && !isFitted;
   const hasRoutes = hasTools && shown.some(({ region }) => region === 'channel.lifecycle');
   const possible = new Set([...next].filter((id) => !course?.ruledOut?.includes(id)));
   const routeIds = route.value && hasRoutes ? idsOn(chart, route.value) : undefined;
@@ -151,13 +167,14 @@ export function Drawing(props: Props & { readonly chart: ChartData }) {
         taken: new Set(entered.flatMap(({ id }) => boxOf(id) ?? [])),
         ...(course && visitedStates(chart, course, active, isQuiet)),
       };
+  const [arrowMarks, tooltip] = useArrows(chart, shown, lit, course?.path ?? [], story);
   function fit(): void {
     scale.value = Math.min(1.5, (frame.current?.clientWidth ?? room.value) / arranged.width / tightness);
     requestAnimationFrame(revealLit);
   }
   const full = fullViews(chart);
   const legend = [
-    ...(course ? pathLegend : []),
+    ...(course ? pathLegend.slice(isFitted && !isQuiet ? 1 : 0) : []),
     ...(active.size > 0 ? liveLegend : []),
     ...(isQuiet ? [] : legendOf(shown, course === undefined)),
   ];
@@ -210,8 +227,10 @@ export function Drawing(props: Props & { readonly chart: ChartData }) {
         </div>
       )}
       <Viewport {...{ frame, scale, tightness, label }} size={arranged}>
-        {rendered(picture(chart, arranged, { active, control, tokens: tokensIn, ...lit }))}
+        {rendered(picture(chart, arranged, { active, control, tokens: tokensIn, title, ...lit, ...arrowMarks }))}
       </Viewport>
+      {tooltip}
+      {props.children}
       {!compact && (
         <>
           <ul class="chart-legend" aria-label="Legend">
@@ -223,8 +242,8 @@ export function Drawing(props: Props & { readonly chart: ChartData }) {
                 {meaning}
               </li>
             ))}
-            {!isQuiet && shown.some(({ links }) => links.some(({ reasons }) => reasons.length > 1)) && (
-              <li>“or 2 more”: two other events take the same arrow. Point at it to see them.</li>
+            {shown.some(({ links }) => links.some(({ reasons }) => labelLines(reasons).at(-1)?.endsWith(MORE))) && (
+              <li>“{MORE}” more causes on hover</li>
             )}
           </ul>
           {leaves.length > 0 && course === undefined && (

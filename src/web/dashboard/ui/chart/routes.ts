@@ -19,7 +19,7 @@ const commitments = (...names: string[]): string[] => [
 export const channelRoutes: readonly Route[] = [
   {
     title: 'Open',
-    text: 'The two sides exchange open_channel, accept_channel, funding_created and funding_signed. When the funding has confirmed, each sends channel_ready.',
+    text: 'The two sides exchange open_channel, accept_channel, funding_created and funding_signed. When the funding transaction has confirmed, each sends channel_ready.',
     states: lifecycle('opening confirming normal'),
     by: 'open open_channel accept_channel fundingReady funding_created funding_signed fundingDepth isZeroConf channel_ready onDone'.split(
       ' ',
@@ -27,7 +27,7 @@ export const channelRoutes: readonly Route[] = [
   },
   {
     title: 'Dual funding',
-    text: 'The two sides exchange open_channel2 and accept_channel2, add their coins to one transaction, and sign it. When it has confirmed, each sends channel_ready.',
+    text: 'The two sides exchange open_channel2 and accept_channel2, add their inputs to one transaction, and sign it. When it has confirmed, each sends channel_ready.',
     states: lifecycle('opening.idle opening.awaitingAcceptance opening.fundingTogether confirming normal'),
     by: 'open open_channel2 accept_channel2 hasAttempt fundingDepth channel_ready onDone'.split(' '),
   },
@@ -39,7 +39,7 @@ export const channelRoutes: readonly Route[] = [
   },
   {
     title: 'Revoke',
-    text: 'Whoever gets a new commitment revokes the old one with revoke_and_ack. We do so in the same step in which the signature arrives.',
+    text: 'The side that receives commitment_signed revokes its previous commitment with revoke_and_ack. We do so in the same step in which the signature arrives.',
     states: commitments('signed', 'awaitingRevocation'),
     by: ['revoke_and_ack', 'revocationSent', 'hasNothingToReceive'],
   },
@@ -51,7 +51,7 @@ export const channelRoutes: readonly Route[] = [
   },
   {
     title: 'Force close',
-    text: "After a failure, or on command, we broadcast our commitment. Once a block holds ours or the peer's, we claim our outputs: all of them if the peer's was revoked.",
+    text: "After a failure, or on command, we broadcast our commitment. Once either side's commitment is confirmed, we sweep our outputs. If the peer broadcast a revoked commitment, we also claim its outputs as a penalty.",
     states: lifecycle('failed closing.local closing.remote closing.revoked closed'),
     by: ['fail', 'fundingSpent', 'blockConnected'],
   },

@@ -27,8 +27,8 @@ export function exactWords(transition: ChartTransition, cause?: string): string[
   const { source, event, guard = '' } = transition;
   if (!source.startsWith('channel.')) return undefined;
   if (event === 'fail') return cause === undefined ? ['we force close', 'or failure'] : [failures[cause] ?? 'failure'];
-  if (twofold.has(guard)) return ['[link or channel ends]'];
-  if (guard === 'in connection.refusing or isOpeningDecided') return ['[channel ends, or too late]'];
+  if (twofold.has(guard)) return ['[disconnect or close]'];
+  if (guard === 'in connection.refusing or isOpeningDecided') return ['[channel closes, or too late]'];
   if (event === 'restored') return ['node restarts'];
   return event === 'fundingSpent' && cause !== undefined ? chartWords(transition) : undefined;
 }

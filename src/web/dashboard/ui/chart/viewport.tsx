@@ -84,9 +84,10 @@ export function reveal(frame: HTMLElement | null, selector: string): void {
   frame.scrollBy(shift('left', 'right'), shift('top', 'bottom'));
 }
 
-/** Moves the focus among the states of a drawing by the arrow keys, so that the Tab key stops at it only once. */
+/** Moves the focus among a drawing's states, or among its arrows, so that the Tab key stops only once at each kind. */
 function moveFocus(event: KeyboardEvent): void {
-  const states = [...(event.currentTarget as Element).querySelectorAll<SVGGElement>('[data-id]')];
+  const kind = (event.target as Element).matches('[data-arrow]') ? '[data-arrow]' : '[data-id]';
+  const states = [...(event.currentTarget as Element).querySelectorAll<SVGGElement>(kind)];
   const at = states.indexOf(event.target as SVGGElement);
   const steps: Readonly<Record<string, number>> = {
     ArrowDown: at + 1,

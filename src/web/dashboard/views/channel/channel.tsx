@@ -2,8 +2,10 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { hasClosingTransaction, hasEnded } from '../../../../../machines/channel/lifecycle.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { DOUBT_WARNINGS } from '../../../../common/doubt-warnings.ts';
+import { perVbyte } from '../../../../common/feerates.ts';
 import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId, type ChannelPart } from '../../../../devnet/cluster/dashboard-route.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 import { CloseChannel, ForceClose } from '../../actions/channel-actions.tsx';
 import { ReplaceFunding, SpliceIn, SpliceOut } from '../../actions/splice-actions.tsx';
 import { replace, route, routeNode } from '../../api/location.ts';
@@ -11,7 +13,7 @@ import { clusterMesh, currentClient, isViewed, nodeClient } from '../../api/serv
 import type { NodeClient } from '../../api/types.ts';
 import { nameOr } from '../../lib/text.ts';
 import { Sat } from '../../ui/amount.tsx';
-import { Badge, ChannelState } from '../../ui/badge.tsx';
+import { Badge } from '../../ui/badge.tsx';
 import { Id } from '../../ui/id.tsx';
 import { Facts, Panel } from '../../ui/panel.tsx';
 import { Loaded, Warnings } from '../../ui/states.tsx';
@@ -22,7 +24,8 @@ import { History } from './history.tsx';
 import { Moments, type JournalReader } from './moments.ts';
 import { shownNow, shownThen, type Detail, type Shown } from './shown.ts';
 import { contributionPairs, FormerFundings, PendingDualFunding, PendingSplice } from './splices.tsx';
-import { scrollToSlider } from './timeline.tsx';
+import { StateBadge } from './state-badge.tsx';
+import { revealChart } from './timeline.tsx';
 import { useLoaded } from './use-loaded.ts';
 
 /** Shows one channel, either live or as it was after any entry of its journal. */
@@ -54,7 +57,7 @@ function endsOf(client: NodeClient, { nodeId, channelId }: Detail): Ends | strin
   const peer = clusterMesh.value?.nodes.find((node) => node.nodeId === nodeId);
   if (peer === undefined)
     return 'Only the peer has its journal. Ask for its audit file, and open it together with yours by “runnel audit view”.';
-  if (peer.implementation !== undefined) return `${peer.name} cannot be shown: only nodes of Runnel keep journals.`;
+  if (peer.implementation !== undefined) return `${peer.name} cannot be shown: only Runnel nodes keep journals.`;
   if (peer.state !== 'up') return `${peer.name} cannot be shown: it is ${peer.state}.`;
   return {
     isLive: true,
@@ -87,9 +90,9 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   const part = moment?.sequence === told ? (route.value?.query?.part as ChannelPart | undefined) : undefined;
   const summary = useLoaded((abort) => client.call('journalstory', { channel: channelId }, abort), `${last}`).data
     .value;
-  // The summary stands above all else, so a place on the page moves when it arrives.
+  // The story and the flow move the rest of the page when they arrive.
   const hasSummary = summary !== undefined;
-  useEffect(() => (at === undefined ? undefined : scrollToSlider()), [hasSummary]);
+  useEffect(() => (at === undefined ? undefined : revealChart()), [hasSummary]);
   useEffect(() => {
     const element = part && document.getElementById(partId(part));
     element?.querySelector('details')?.setAttribute('open', '');
@@ -119,7 +122,7 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
         {!isPast && detail.cover !== undefined && <CoverLine cover={detail.cover} />}
       </History>
       <Terms detail={detail} shown={shown} />
-      {detail.formerFundings !== undefined && <FormerFundings fundings={detail.formerFundings} />}
+      {detail.formerFundings !== undefined && <FormerFundings outputs={detail.formerFundings} />}
     </div>
   );
 }
@@ -132,16 +135,17 @@ function Head(props: {
 }) {
   const { client, detail, shown, isPast } = props;
   const { channelId, alias, nodeId, splice } = detail;
-  const { shortChannelId, state, connection } = shown;
+  const { shortChannelId, state } = shown;
   const dualFunding = detail.pending?.dualFunding;
   const peerName = nameOr(alias, nodeId);
-  const isPaused = typeof shown.stateValue === 'object' && typeof shown.stateValue['quiescence'] === 'object';
   const isOver = hasClosingTransaction(state) || hasEnded(state);
   return (
     <div class="page-head">
       <h1>Channel with {peerName}</h1>
-      <ChannelState state={state} connection={connection} paused={isPaused} />
-      {!isPast && detail.doubt !== undefined && <Badge tone="warn">state {detail.doubt}</Badge>}
+      <StateBadge shown={shown} />
+      {!isPast && detail.doubt !== undefined && (
+        <Badge tone="warn">state {stateTitle(`doubt.${detail.doubt}`).toLowerCase()}</Badge>
+      )}
       {!isPast && splice !== undefined && <Badge tone="busy">splice {splice.state}</Badge>}
       {shortChannelId !== undefined && <span class="mono muted">{shortChannelId}</span>}
       <Id of={channelId} what="channel id" />
@@ -175,7 +179,7 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
         <Facts
           pairs={{
             Peer: <Id of={nodeId} what="node id" />,
-            Funding: fundingOutpoint === undefined ? undefined : <Id of={fundingOutpoint} what="outpoint" />,
+            'Funding output': fundingOutpoint === undefined ? undefined : <Id of={fundingOutpoint} what="outpoint" />,
             Confirmations:
               fundingConfirmations < minimumDepth
                 ? `${fundingConfirmations} of ${minimumDepth}`
@@ -183,18 +187,23 @@ function Terms({ detail, shown }: { readonly detail: Detail; readonly shown: Sho
             'Opened by': opener === 'local' ? 'us' : 'the peer',
             ...(detail.pending?.dualFunding === undefined && contributionPairs(detail.dualFunding)),
             Announced: announced ? 'yes' : 'no',
-            'Alias that we made': detail.localScidAlias,
-            'Alias that the peer made': detail.remoteScidAlias,
+            'Our SCID alias': detail.localScidAlias,
+            "Peer's SCID alias": detail.remoteScidAlias,
             Type: detail.channelType?.join(', ').replaceAll('_', ' '),
             'Commitment feerate': detail.channelType?.includes('zero_fee_commitments')
-              ? 'none: whoever broadcasts a commitment pays for it'
-              : `${feeratePerKw} sat/kw`,
+              ? 'none: the side that broadcasts a commitment pays its fee by CPFP'
+              : perVbyte(feeratePerKw),
           }}
         />
         <div class="grid">
-          <Side title="We ask" capacityMsat={capacityMsat} limits={limits.local} policy={policies.local} />
+          <Side title="Our requirements" capacityMsat={capacityMsat} limits={limits.local} policy={policies.local} />
           {limits.remote !== undefined && (
-            <Side title="The peer asks" capacityMsat={capacityMsat} limits={limits.remote} policy={policies.remote} />
+            <Side
+              title="The peer's requirements"
+              capacityMsat={capacityMsat}
+              limits={limits.remote}
+              policy={policies.remote}
+            />
           )}
         </div>
       </div>
@@ -218,17 +227,17 @@ function Side({ title, capacityMsat, limits, policy }: SideProps) {
       <Facts
         pairs={{
           'Dust limit': <Sat msat={satToMsat(limits.dustLimitSat)} />,
-          'Reserve to keep': <Sat msat={satToMsat(limits.channelReserveSat)} />,
-          'HTLC at least': <Sat msat={msatOf(limits.htlcMinimumMsat)} />,
-          'In flight at most': inFlightMsat > capacityMsat ? 'no limit' : <Sat msat={inFlightMsat} />,
-          'HTLCs at most': limits.maxAcceptedHtlcs,
-          'Delay of own money': `${limits.toSelfDelay} blocks`,
+          'Channel reserve': <Sat msat={satToMsat(limits.channelReserveSat)} />,
+          'Minimum HTLC': <Sat msat={msatOf(limits.htlcMinimumMsat)} />,
+          'Maximum in flight': inFlightMsat > capacityMsat ? 'no limit' : <Sat msat={inFlightMsat} />,
+          'Maximum HTLCs': limits.maxAcceptedHtlcs,
+          'CSV delay (to_self_delay)': `${limits.toSelfDelay} blocks`,
           'Forwarding fee': policy && (
             <>
               <Sat msat={msatOf(policy.feeBaseMsat)} /> + {policy.feeProportionalMillionths} ppm
             </>
           ),
-          'Follows the balance':
+          'Balance-based fee':
             following &&
             `${following.minPpm} to ${following.maxPpm} ppm, step ${following.step} of ${following.numSteps}`,
           'CLTV delta': policy && `${policy.cltvExpiryDelta} blocks`,

@@ -1,6 +1,7 @@
 /** Shows an entry of the journal: the event, the messages that were sent with it, and what it changed. */
 import type { StateValue } from '../../../../api/fields.ts';
-import { formatMsat, grouped } from '../../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../../common/amounts.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 import { harmless, shortId } from '../../lib/text.ts';
 import { words } from '../../ui/badge.tsx';
 import { activeWords } from '../../ui/chart/active.ts';
@@ -14,9 +15,12 @@ export function Entry({ moment }: { readonly moment: Moment }) {
   const { sequence, event, sent, transitions, htlcChanges, hash, error } = moment;
   const changes = [
     ...Object.entries(transitions).map(
-      ([region, value]) => `${words(region)}: ${activeWords(value as StateValue).join('; ')}`,
+      ([region, value]) =>
+        `${stateTitle(`channel.${region}`)}: ${activeWords(`channel.${region}`, value as StateValue)}`,
     ),
-    ...Object.entries(htlcChanges).map(([htlc, state]) => `HTLC ${htlc}: ${state ?? 'ended'}`),
+    ...Object.entries(htlcChanges).map(
+      ([htlc, state]) => `HTLC ${htlc}: ${state ? stateTitle(`htlc.${state}`) : 'removed'}`,
+    ),
   ];
   return (
     <Panel title={`Entry ${sequence}`} aside={<span class="mono muted">hash {shortId(hash)}</span>}>
@@ -30,7 +34,7 @@ export function Entry({ moment }: { readonly moment: Moment }) {
         <div>
           <h3 class="muted">What it changed</h3>
           {changes.length === 0 ? (
-            <p class="muted">No state.</p>
+            <p class="muted">No state changed.</p>
           ) : (
             <ul class="changes">
               {changes.map((text) => (
@@ -86,7 +90,7 @@ function Value({ field: { type, value, unit, fields } }: { readonly field: Field
     );
   }
   if (type === 'amount' && /^[0-9]+$/.test(value))
-    return <>{unit === 'sat' ? `${grouped(BigInt(value))} sat` : formatMsat(BigInt(value))}</>;
+    return <>{unit === 'sat' ? formatSat(BigInt(value)) : formatMsat(BigInt(value))}</>;
   const text = harmless(value, 100_000);
   if (text.length <= LONG) return <span class={type === 'hex' ? 'mono wrap' : 'wrap'}>{text}</span>;
   return (

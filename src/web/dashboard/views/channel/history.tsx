@@ -1,11 +1,16 @@
 import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
+import { useRef } from 'preact/hooks';
+import { perVbyte } from '../../../../common/feerates.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
+import type { Topic } from '../../../../features/audit/story/types.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 import { harmless, shortId } from '../../lib/text.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
-import { words } from '../../ui/badge.tsx';
+import { isPhone } from '../../ui/chart/channel-chart.tsx';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
+import { isAboutPayments } from '../../ui/chart/story-links.ts';
 import { Id } from '../../ui/id.tsx';
 import { Facts, Panel, Table } from '../../ui/panel.tsx';
 import { Problem, Waiting } from '../../ui/states.tsx';
@@ -18,11 +23,11 @@ import { Entry } from './entry.tsx';
 import { Htlcs } from './htlcs.tsx';
 import type { Detail, Shown } from './shown.ts';
 import { Story } from './story.tsx';
-import { Summary, type Told } from './summary/summary.tsx';
-import { focusSlider, Timeline, type TimelineProps } from './timeline.tsx';
+import { MoneyFlow, Summary, type Told } from './summary/summary.tsx';
+import { focusSlider, revealChart, Timeline, type TimelineProps } from './timeline.tsx';
 import { Transitions } from './transitions.tsx';
 
-const VIEWS = { channel: 'Chart', htlcs: 'With HTLCs', ends: 'Both ends' };
+const VIEWS = { lifecycle: 'Lifecycle', payments: 'With HTLCs', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
   readonly story: Told['story'];
@@ -34,12 +39,35 @@ interface Props extends TimelineProps {
   readonly children: ComponentChildren;
 }
 
-/** Shows a channel's summary, and the slider over its journal. The dashboard and the viewer of audit files share it. */
+/** Shows a channel's story beside its statechart. The dashboard and the viewer of audit files share it. */
 export function History({ story, source, ends, children, ...timeline }: Props) {
   const { moments, shown, at, last, onMove } = timeline;
-  const view = useSignal<keyof typeof VIEWS>('channel');
   const isLive = at === undefined;
   const moment = moments.shown.value;
+  const chosenView = useSignal<keyof typeof VIEWS | 'splice' | undefined>(undefined);
+  // The slider must not switch the view, so the default follows the latest state of the channel that is known.
+  const latestState = useRef<Shown['state'] | undefined>(undefined);
+  if (isLive || moment?.sequence === last || latestState.current === undefined) latestState.current = shown?.state;
+  const view = chosenView.value ?? (latestState.current === 'normal' && !isPhone.value ? 'payments' : 'lifecycle');
+  // A live story gains sentences, so the choice is stored as a topic and not as an index.
+  const chosenTopic = useSignal<Topic | undefined>(undefined);
+  const sentences = story?.sentences ?? [];
+  const index = sentences.findIndex(({ topics }) => topics.some((topic) => topic === chosenTopic.value));
+  const links = {
+    sentences,
+    chosen: index === -1 ? undefined : index,
+    onToggle: (sentence: number) =>
+      void (chosenTopic.value = sentence === index ? undefined : sentences[sentence]?.topics[0]),
+  };
+  const chooseSentence = (sentence: number): void => {
+    links.onToggle(sentence);
+    if (sentence === index) return;
+    const topics = sentences[sentence]?.topics ?? [];
+    chosenView.value = isAboutPayments(topics) ? 'payments' : topics.includes('splices') ? 'splice' : 'lifecycle';
+    // Only the end of the journal has the whole path.
+    onMove(undefined);
+    revealChart();
+  };
   // A live channel is shown without the story if its journal cannot be read.
   const failure = isLive ? undefined : moments.failure.value;
   const showEntry = (sequence: number): void => {
@@ -57,18 +85,28 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
       {failure !== undefined && <Problem failure={failure} />}
       {shown === undefined ? (
         failure === undefined && <Waiting />
-      ) : view.value === 'ends' ? (
+      ) : view === 'ends' ? (
         bothEnds
       ) : (
-        <Story {...{ shown, moment, isLive }} view={view.value} />
+        <Story {...{ shown, moment, isLive }} subject={view} story={links} />
       )}
     </>
   );
   return (
     <>
-      {story !== undefined && <Summary story={story} source={source} onEntry={showEntry} />}
       {/* All that comes and goes with the slider stands below the picture, so that neither of the two moves. */}
-      <Timeline {...timeline} views={<Choice label="What to show" chosen={view} names={VIEWS} />} picture={picture}>
+      <Timeline
+        {...timeline}
+        views={<Choice label="What to show" chosen={view} onChoose={(key) => (chosenView.value = key)} names={VIEWS} />}
+        picture={picture}
+        aliases={story?.aliases}
+        summary={
+          story && (
+            <Summary {...{ story, source }} chosen={links.chosen} onChoose={chooseSentence} onEntry={showEntry} />
+          )
+        }
+      >
+        {story?.flow && <MoneyFlow flow={story.flow} aliases={story.aliases} />}
         {shown?.why === undefined ? (
           shown?.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>
         ) : (
@@ -77,7 +115,7 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
         {shown?.closingTree !== undefined && (
           <ClosingTree root={shown.closingTree} isFolded={shown.state === 'closed'} />
         )}
-        {shown !== undefined && <Htlcs htlcs={shown.htlcs} withChart={view.value !== 'htlcs'} />}
+        {shown !== undefined && <Htlcs htlcs={shown.htlcs} withChart={view !== 'payments'} />}
         {children}
         <Transitions reader={moments.reader} last={last} onEntry={showEntry} />
       </Timeline>
@@ -134,7 +172,7 @@ function Commitments({ commitments: { local, remote } }: { readonly commitments:
   return (
     <div class="grid" id={partId('commitments')}>
       <CommitmentPanel title="Our commitment" owner="ours" other="theirs" commitment={local} />
-      <CommitmentPanel title="Their commitment" owner="theirs" other="ours" commitment={remote} />
+      <CommitmentPanel title="Peer's commitment" owner="theirs" other="ours" commitment={remote} />
     </div>
   );
 }
@@ -154,8 +192,8 @@ function CommitmentPanel(props: {
           [owner]: <Sat msat={msatOf(toLocalMsat)} />,
           [other]: <Sat msat={msatOf(toRemoteMsat)} />,
           Fee: <Sat msat={satToMsat(feeSat)} />,
-          Feerate: `${feeratePerKw} sat/kw`,
-          'HTLCs too small for an output': numTrimmed === 0 ? undefined : numTrimmed,
+          Feerate: perVbyte(feeratePerKw),
+          'Trimmed HTLCs': numTrimmed === 0 ? undefined : numTrimmed,
           Transaction: txid === undefined ? undefined : <Id of={txid} what="txid" />,
         }}
       />
@@ -183,7 +221,7 @@ function Outputs({ outputs }: { readonly outputs: readonly WatchedOutput[] }) {
     <Panel title="Outputs on chain">
       <Table
         label="Outputs on chain"
-        head={['Output', { number: 'Amount' }, 'State', 'What it waits for', 'Where', 'Chart']}
+        head={['Output', { number: 'Amount' }, 'State', 'What it waits for', 'Outpoint', 'Chart']}
       >
         {outputs.map(({ what, amountSat, state, text, outpoint, chart }, index) => {
           const isOpen = opened.value === index;
@@ -193,7 +231,7 @@ function Outputs({ outputs }: { readonly outputs: readonly WatchedOutput[] }) {
               <td class="number">
                 <Sat msat={satToMsat(amountSat)} />
               </td>
-              <td>{words(state)}</td>
+              <td>{stateTitle(`${chart}.${state}`)}</td>
               <td class="wide">{text}</td>
               <td>{outpoint !== undefined && <Id of={outpoint} what="outpoint" />}</td>
               <td>

@@ -1,7 +1,9 @@
 import { msatOf } from '../../../../common/short-amounts.ts';
 import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { ChartView } from '../../ui/chart/chart-view.tsx';
+import type { StoryLinks } from '../../ui/chart/story-links.ts';
 import { Id } from '../../ui/id.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { SequenceLink } from '../../ui/sequence-link.tsx';
@@ -10,20 +12,30 @@ import type { Shown } from './shown.ts';
 type Htlc = Shown['htlcs'][number];
 
 /** The table shows at most this many HTLCs, since a channel may have hundreds. */
-const MOST_ROWS = 100;
+const MAX_ROWS = 100;
 
 /** Shows the chart that all HTLCs share, with each of them as a token on its state. */
-export function HtlcChart({ htlcs }: { readonly htlcs: readonly Htlc[] }) {
+export function HtlcChart({ htlcs, story }: { readonly htlcs: readonly Htlc[]; readonly story?: StoryLinks }) {
   const tokens = htlcs.map(({ direction, htlcId, state }) => ({
     key: `${direction} ${htlcId}`,
     label: `#${htlcId}`,
     value: state,
   }));
-  return <ChartView name="htlc" compact tokens={tokens} label="Statechart of the HTLCs" />;
+  return (
+    <ChartView
+      name="htlc"
+      compact
+      isFitted
+      {...{ tokens, story }}
+      value={htlcs.length === 0 ? 'free' : undefined}
+      title={`HTLCs in flight: ${htlcs.length}`}
+      label="Statechart of the HTLCs"
+    />
+  );
 }
 
 export function Htlcs({ htlcs, withChart }: { readonly htlcs: readonly Htlc[]; readonly withChart: boolean }) {
-  const shown = htlcs.slice(0, MOST_ROWS);
+  const shown = htlcs.slice(0, MAX_ROWS);
   return (
     <Panel title="HTLCs" id={partId('htlcs')} aside={<span class="muted">{htlcs.length} in flight</span>}>
       {withChart && htlcs.length > 0 && <HtlcChart htlcs={htlcs} />}
@@ -32,7 +44,15 @@ export function Htlcs({ htlcs, withChart }: { readonly htlcs: readonly Htlc[]; r
       ) : (
         <Table
           label="HTLCs"
-          head={['HTLC', { number: 'Amount' }, 'Payment hash', { number: 'Expires' }, 'State', 'In ours', 'In theirs']}
+          head={[
+            'HTLC',
+            { number: 'Amount' },
+            'Payment hash',
+            { number: 'Expires' },
+            'State',
+            'In our commitment',
+            "In the peer's",
+          ]}
         >
           {shown.map((htlc) => {
             const {
@@ -58,7 +78,7 @@ export function Htlcs({ htlcs, withChart }: { readonly htlcs: readonly Htlc[]; r
                   <Id of={paymentHash} what="payment hash" /> <SequenceLink paymentHash={paymentHash} />
                 </td>
                 <td class="number">{cltvExpiry}</td>
-                <td class="mono">{state}</td>
+                <td title={state}>{stateTitle(`htlc.${state}`)}</td>
                 <td>{inLocalCommitment ? 'yes' : 'no'}</td>
                 <td>{inRemoteCommitment ? 'yes' : 'no'}</td>
               </tr>
@@ -66,7 +86,7 @@ export function Htlcs({ htlcs, withChart }: { readonly htlcs: readonly Htlc[]; r
           })}
         </Table>
       )}
-      {htlcs.length > MOST_ROWS && <p class="muted">… and {htlcs.length - MOST_ROWS} more.</p>}
+      {htlcs.length > MAX_ROWS && <p class="muted">… and {htlcs.length - MAX_ROWS} more.</p>}
     </Panel>
   );
 }

@@ -1,4 +1,4 @@
-/** Shows a channel's pending splice or dual funding, and the fundings that earlier splices have replaced. */
+/** Shows a channel's pending splice or dual funding, and the funding outputs that earlier splices have replaced. */
 import { perVbyte } from '../../../../common/feerates.ts';
 import { satToMsat } from '../../../../common/short-amounts.ts';
 import { Sat } from '../../ui/amount.tsx';
@@ -42,8 +42,8 @@ function Attempts({ label, of, depth }: { readonly label: string; readonly of: A
 
 export const contributionPairs = (funding: Detail['dualFunding']) =>
   funding && {
-    'We put in': <Sat msat={satToMsat(funding.localContributionSat)} />,
-    'The peer put in': <Sat msat={satToMsat(funding.remoteContributionSat)} />,
+    'Our contribution': <Sat msat={satToMsat(funding.localContributionSat)} />,
+    "The peer's contribution": <Sat msat={satToMsat(funding.remoteContributionSat)} />,
     'Our funding fee': <Sat msat={satToMsat(funding.ownFeeSat)} />,
   };
 
@@ -82,7 +82,7 @@ export function PendingSplice({ splice }: { readonly splice: NonNullable<Detail[
 }
 
 const FORMER = [
-  'Funding',
+  'Funding output',
   'Channel',
   { number: 'Capacity, sat' },
   'Replaced by the splice',
@@ -91,11 +91,11 @@ const FORMER = [
   { number: 'Our fee, sat' },
 ];
 
-export function FormerFundings({ fundings }: { readonly fundings: NonNullable<Detail['formerFundings']> }) {
+export function FormerFundings({ outputs }: { readonly outputs: NonNullable<Detail['formerFundings']> }) {
   return (
-    <Panel title="Former fundings">
-      <Table label="Fundings that splices have replaced" head={FORMER}>
-        {fundings.map((former) => (
+    <Panel title="Previous funding outputs">
+      <Table label="Funding outputs that splices have replaced" head={FORMER}>
+        {outputs.map((former) => (
           <tr key={former.fundingOutpoint}>
             <th scope="row">
               <Id of={former.fundingOutpoint} what="outpoint" />

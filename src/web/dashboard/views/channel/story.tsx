@@ -1,14 +1,12 @@
 import { harmless } from '../../lib/text.ts';
-import { ChannelChart } from '../../ui/chart/channel-chart.tsx';
-import { ChartView } from '../../ui/chart/chart-view.tsx';
+import { ChannelChart, type Subject } from '../../ui/chart/channel-chart.tsx';
 import { Explained } from '../../ui/chart/explained.tsx';
+import type { StoryLinks } from '../../ui/chart/story-links.ts';
 import { HtlcChart } from './htlcs.tsx';
 import type { Moment, Shown } from './shown.ts';
 
 /** A longer sentence gets smaller letters, since its box does not grow. */
-const LONG = 250;
-/** These regions decide what HTLCs may do, and leave room for their chart. */
-const BESIDE_HTLCS = ['lifecycle', 'remoteCommitment', 'localCommitment', 'quiescence'];
+const LONG = 190;
 
 export function Sentence({ text, isAnnounced }: { readonly text: string; readonly isAnnounced?: boolean }) {
   return (
@@ -24,10 +22,10 @@ export function Story(props: {
   /** For a live channel this is its latest entry, which is loaded a little after `shown`. */
   readonly moment: Moment | undefined;
   readonly isLive: boolean;
-  readonly view: 'channel' | 'htlcs';
+  readonly subject: Subject;
+  readonly story: StoryLinks;
 }) {
-  const { shown, moment, isLive, view } = props;
-  const withHtlcs = view === 'htlcs';
+  const { shown, moment, isLive, subject, story } = props;
   const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(shown.stateValue);
   // A live channel may be ahead of its latest known entry. How it got there is not known then.
   const course = isCurrent && moment ? moment : { taken: [], path: moment?.path };
@@ -41,16 +39,10 @@ export function Story(props: {
         <Sentence text={moment?.story ?? ''} isAnnounced={!isLive} />
         <header class="muted">{when}</header>
       </div>
-      {withHtlcs ? (
-        <ChartView name="channel" compact regions={BESIDE_HTLCS} {...picture} />
-      ) : (
-        <ChannelChart {...picture} />
-      )}
+      <ChannelChart {...picture} {...{ subject, story }} htlcChart={<HtlcChart htlcs={shown.htlcs} story={story} />} />
       {moment !== undefined && moment.path === undefined && (
         <p class="muted">Earlier entries of the journal cannot be read, so the chart shows no path.</p>
       )}
-      {withHtlcs && <h3>HTLCs in flight: {shown.htlcs.length}</h3>}
-      {withHtlcs && <HtlcChart htlcs={shown.htlcs} />}
     </>
   );
 }

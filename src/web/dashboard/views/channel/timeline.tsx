@@ -3,6 +3,8 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks';
 import { entryTitle } from '../../../../common/entry-title.ts';
 import { localTime } from '../../../../common/local-time.ts';
+import type { Aliases } from '../../../../features/audit/notes.ts';
+import { stateTitle } from '../../../statechart/titles.ts';
 import { Loader } from '../../api/loader.ts';
 import type { Output } from '../../api/types.ts';
 import { harmless } from '../../lib/text.ts';
@@ -21,10 +23,15 @@ const USES_ARROWS = 'input, select, textarea, dialog, svg, .table, .chart-scroll
 /** Brings the slider and the picture below it into view, for a reader who chose an entry further down. */
 export function focusSlider(): void {
   document.querySelector<HTMLElement>('.slider input')?.focus({ preventScroll: true });
-  scrollToSlider();
+  revealChart();
 }
 
-export const scrollToSlider = (): void => document.querySelector('.timeline')?.scrollIntoView();
+/** Scrolls to the chart's panel, unless the panel already begins in the top quarter of the window. */
+export function revealChart(): void {
+  const timeline = document.querySelector('.timeline');
+  const { top = 0 } = timeline?.getBoundingClientRect() ?? {};
+  if (top < 0 || top > innerHeight / 4) timeline?.scrollIntoView();
+}
 
 export interface TimelineProps {
   readonly moments: Moments;
@@ -45,8 +52,12 @@ export interface TimelineProps {
  * Shows the journal as a plot of the balances. Its slider and the arrow keys go back to any entry, and a button returns to the end. The
  * children stand between the picture and the list of entries.
  */
-export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'picture' | 'children', ComponentChildren>>) {
-  const { moments, shown, plot, first, last, at, endName, onMove, views, picture, children } = props;
+export function Timeline(
+  props: TimelineProps & { readonly aliases: Aliases | undefined } & Readonly<
+      Record<'summary' | 'views' | 'picture' | 'children', ComponentChildren>
+    >,
+) {
+  const { moments, shown, plot, first, last, at, endName, onMove, aliases, summary, views, picture, children } = props;
   const { sequence: shownAt, timeMs } = moments.shown.value ?? {};
   const isPlaying = useSignal(false);
   const place = Math.min(at ?? last, last);
@@ -83,64 +94,67 @@ export function Timeline(props: TimelineProps & Readonly<Record<'views' | 'pictu
   const told = at === undefined ? 'now' : `entry ${place} of ${last}`;
   return (
     <>
-      <section class="panel statechart" aria-label="Statechart">
-        <h2 class="hidden">Statechart</h2>
-        <div class="timeline">
-          {views}
-          <div class="journal-steps">
-            <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
-              {isPlaying.value ? '❚❚' : '▶'}
-            </button>
-            <button
-              type="button"
-              aria-label="One entry back"
-              disabled={place === first}
-              title="One entry back (←)"
-              onClick={back}
-            >
-              ‹
-            </button>
-            <button
-              type="button"
-              aria-label="One entry on"
-              title="One entry on (→)"
-              disabled={at === undefined || place >= last}
-              onClick={() => stepTo(place + 1)}
-            >
-              ›
-            </button>
-            <button
-              type="button"
-              class={at === undefined ? 'primary' : undefined}
-              aria-pressed={at === undefined}
-              onClick={() => {
-                isPlaying.value = false;
-                onMove(undefined);
-              }}
-            >
-              {endName}
-            </button>
+      <div class="story-and-chart">
+        {summary}
+        <section class="panel statechart" aria-label="Statechart">
+          <h2 class="hidden">Statechart</h2>
+          <div class="timeline">
+            {views}
+            <div class="journal-steps">
+              <button type="button" onClick={play} aria-label={isPlaying.value ? 'Pause' : 'Play the journal'}>
+                {isPlaying.value ? '❚❚' : '▶'}
+              </button>
+              <button
+                type="button"
+                aria-label="One entry back"
+                disabled={place === first}
+                title="One entry back (←)"
+                onClick={back}
+              >
+                ‹
+              </button>
+              <button
+                type="button"
+                aria-label="One entry on"
+                title="One entry on (→)"
+                disabled={at === undefined || place >= last}
+                onClick={() => stepTo(place + 1)}
+              >
+                ›
+              </button>
+              <button
+                type="button"
+                class={at === undefined ? 'primary' : undefined}
+                aria-pressed={at === undefined}
+                onClick={() => {
+                  isPlaying.value = false;
+                  onMove(undefined);
+                }}
+              >
+                {endName}
+              </button>
+            </div>
+            <span class="muted">
+              {at === undefined
+                ? extentText(first, last)
+                : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
+            </span>
+            <BalancePlot {...{ plot, first, last, shown, aliases }}>
+              <input
+                type="range"
+                min={first}
+                max={last}
+                step={1}
+                value={place}
+                aria-label="Entry of the journal"
+                aria-valuetext={told}
+                onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
+              />
+            </BalancePlot>
           </div>
-          <span class="muted">
-            {at === undefined
-              ? extentText(first, last)
-              : `${told}${timeMs === undefined ? '' : `, ${localTime(timeMs)}`}`}
-          </span>
-          <BalancePlot {...{ plot, first, last, shown }}>
-            <input
-              type="range"
-              min={first}
-              max={last}
-              step={1}
-              value={place}
-              aria-label="Entry of the journal"
-              aria-valuetext={told}
-              onInput={({ currentTarget }) => stepTo(Number(currentTarget.value))}
-            />
-          </BalancePlot>
-        </div>
-        {picture}
-      </section>
+          {picture}
+        </section>
+      </div>
       {children}
       <Panel title="Journal" class="entries">
         <Around reader={moments.reader} first={first} last={last} at={at} onMove={stepTo} />
@@ -192,7 +206,7 @@ function Around(props: {
 }
 
 function changesOf({ transitions, htlcs }: JournalEntry): string {
-  const regions = Object.keys(transitions).map((region) => words(region));
+  const regions = Object.keys(transitions).map((region) => stateTitle(`channel.${region}`));
   const changed = Object.keys(htlcs).map((htlc) => `HTLC ${htlc}`);
   return [...regions, ...changed].join(', ');
 }

@@ -94,7 +94,8 @@ function Counts({
       </p>
       <Choice
         label="Transitions to list"
-        chosen={chosen}
+        chosen={chosen.value}
+        onChoose={(key) => (chosen.value = key)}
         names={{
           unusual: `Unusual (${lists.unusual.length})`,
           taken: `Taken (${used.length})`,

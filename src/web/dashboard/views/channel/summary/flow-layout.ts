@@ -1,6 +1,8 @@
 /** Lays out the flow of a channel's money: a band from the funding through the splices, which fans out to its owners. */
 import { maxOf, sumOf, type Msat } from '../../../../../../protocols/units.ts';
 import { formatWholeSat, msatOf, share } from '../../../../../common/short-amounts.ts';
+import type { Aliases } from '../../../../../features/audit/notes.ts';
+import { withAliases } from '../../../../../features/audit/story/aliases.ts';
 import type { Output } from '../../../api/types.ts';
 
 export type Flow = NonNullable<NonNullable<Output<'journalstory'>['story']>['flow']>;
@@ -66,18 +68,19 @@ function merged(splices: readonly Splice[]): Splice {
   return { capacityMsat: splices.at(-1)?.capacityMsat ?? '0', moves: [...moves.values()] };
 }
 
-export function layoutOf(flow: Flow, width: number): FlowLayout {
+export function layoutOf(flow: Flow, width: number, aliases?: Aliases): FlowLayout {
+  const named = (role: string): string => withAliases(role, aliases);
   const isNarrow = width < NARROW;
   const isMerged = flow.splices.length > (isNarrow ? 1 : 2);
   const splices = isMerged ? [merged(flow.splices)] : flow.splices;
-  const ownersX = width - (isNarrow ? 126 : 280);
+  const ownersX = width - (isNarrow ? 126 : Math.max(300, width * 0.36));
   const endX = ownersX - (isNarrow ? 44 : Math.max(80, ownersX * (splices.length === 0 ? 0.5 : 0.25)));
   const column = endX / (splices.length + 1);
   const fullest = splices.map(
     ({ capacityMsat, moves }) => msatOf(capacityMsat) + totalOf(moves.filter(({ direction }) => direction === 'out')),
   );
-  const mostMsat = fullest.reduce((a, b) => maxOf(a, b), msatOf(flow.fundingMsat));
-  const thick = (amountMsat: Msat): number => Math.max(THINNEST, share(amountMsat, mostMsat) * (isNarrow ? 130 : 170));
+  const maxMsat = fullest.reduce((a, b) => maxOf(a, b), msatOf(flow.fundingMsat));
+  const thick = (amountMsat: Msat): number => Math.max(THINNEST, share(amountMsat, maxMsat) * (isNarrow ? 130 : 170));
   const shapes: Shape[] = [];
   const labels: Label[] = [];
   const head = (x: number, title: string, amountMsat: Msat, detail?: string): void => {
@@ -92,7 +95,7 @@ export function layoutOf(flow: Flow, width: number): FlowLayout {
   let bottom = TOP;
   const accepterMsat = msatOf(flow.accepterMsat);
   const openerHeight = thick(capacityMsat - accepterMsat);
-  head(0, 'Funding', capacityMsat, `by ${accepterMsat > 0n ? 'both sides' : moverOf(flow.opener)}`);
+  head(0, 'Funding', capacityMsat, `by ${accepterMsat > 0n ? 'both sides' : named(moverOf(flow.opener))}`);
   shapes.push({ path: box(0, TOP, BAR, openerHeight), class: flow.opener });
   if (accepterMsat > 0n)
     shapes.push({
@@ -125,7 +128,7 @@ export function layoutOf(flow: Flow, width: number): FlowLayout {
       for (const { party, amountMsat } of moves) {
         const what = `${formatWholeSat(msatOf(amountMsat))} sat`;
         const lines =
-          party === 'miners' ? [`${what} fee`] : [what, `${isIn ? 'added' : 'taken out'} by ${moverOf(party)}`];
+          party === 'miners' ? [`${what} fee`] : [what, `${isIn ? 'added' : 'taken out'} by ${named(moverOf(party))}`];
         for (const text of lines) labels.push({ x: left, y: (farY += LINE), text, class: 'detail' });
       }
       bottom = farY + 4;
@@ -142,10 +145,12 @@ export function layoutOf(flow: Flow, width: number): FlowLayout {
     const x = ownersX + BAR + 7;
     const total = msatOf(amountMsat) === 0n ? 'nothing' : `${formatWholeSat(msatOf(amountMsat))} sat`;
     const fees =
-      msatOf(sweepFeesMsat) > 0n ? [`−${formatWholeSat(msatOf(sweepFeesMsat))} sweep fees, to the miners below`] : [];
-    const itemized = [...parts.map((part) => `${formatWholeSat(msatOf(part.amountMsat))} ${part.what}`), ...fees];
+      msatOf(sweepFeesMsat) > 0n
+        ? [`−${formatWholeSat(msatOf(sweepFeesMsat))} sat sweep fees, to the miners below`]
+        : [];
+    const itemized = [...parts.map((part) => `${formatWholeSat(msatOf(part.amountMsat))} sat ${part.what}`), ...fees];
     const details = isNarrow ? [] : itemized.length > 1 ? itemized : parts.map(({ what }) => what);
-    const titles = isNarrow ? [OWNERS[party], total] : [`${OWNERS[party]}: ${total}`];
+    const titles = isNarrow ? [named(OWNERS[party]), total] : [`${named(OWNERS[party])}: ${total}`];
     const lines = [...titles, ...details];
     for (const [at, text] of lines.entries())
       labels.push({

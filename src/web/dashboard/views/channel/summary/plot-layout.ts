@@ -1,5 +1,5 @@
 /** Lays out a channel's balances over the entries of its journal, with marks above them. */
-import { maxOf, type Msat } from '../../../../../../protocols/units.ts';
+import { maxOf, minOf, type Msat } from '../../../../../../protocols/units.ts';
 import { msatOf, share } from '../../../../../common/short-amounts.ts';
 import type { Output } from '../../../api/types.ts';
 
@@ -7,7 +7,9 @@ export type Plot = Output<'journalstory'>['plot'];
 type Mark = Plot['marks'][number];
 
 export const ROW = 15;
-export const AREA = 64;
+export const AREA = 56;
+/** The lowest and the highest balance stay this far from the edges, so that both sides' areas are always visible. */
+const MARGIN = 8;
 /** The middle of the slider's thumb stays this far from each end. */
 const INSET = 8;
 /** No letter of a label is wider than this on average. */
@@ -21,7 +23,8 @@ export interface PlacedMark extends Mark {
 }
 
 export interface PlotLayout {
-  readonly mostMsat: Msat;
+  /** The highest and the lowest balance of this node, or only one bound if the balance never changed. */
+  readonly bounds: readonly { readonly amountMsat: Msat; readonly y: number }[];
   /** Each area reaches down to the axis, and covers the lower part of the one before. */
   readonly areas: readonly { readonly party: string; readonly path: string }[];
   readonly marks: readonly PlacedMark[];
@@ -30,21 +33,33 @@ export interface PlotLayout {
 export function plotLayoutOf(plot: Plot, first: number, last: number, width: number, numRows: number): PlotLayout {
   const xOf = (sequence: number): number =>
     INSET + (width - 2 * INSET) * Math.min(1, Math.max(0, (sequence - first) / Math.max(1, last - first)));
-  const stacks = plot.points.map(({ sequence, localMsat, inHtlcsMsat, remoteMsat }) => {
+  // The first entries of a journal have no balances yet, and must not stretch the scale down to zero.
+  const stacks = plot.points.flatMap(({ sequence, localMsat, inHtlcsMsat, remoteMsat }) => {
     const node = msatOf(localMsat);
     const undecided = node + msatOf(inHtlcsMsat);
-    return { x: xOf(sequence), node, undecided, peer: undecided + msatOf(remoteMsat) };
+    const peer = undecided + msatOf(remoteMsat);
+    return peer === 0n ? [] : { x: xOf(sequence), node, undecided, peer };
   });
-  const mostMsat = stacks.reduce((most, { peer }) => maxOf(most, peer), 0n);
+  const maxMsat = stacks.reduce((max, { undecided }) => maxOf(max, undecided), 0n);
+  const minMsat = stacks.reduce((min, { node }) => minOf(min, node), maxMsat);
   const axis = numRows * ROW + AREA;
+  // No area may lie below a balance of zero.
+  const bottom = minMsat === 0n ? axis : axis - MARGIN;
+  const yOf = (amountMsat: Msat): number => {
+    if (amountMsat > maxMsat) return axis - AREA;
+    if (minMsat === maxMsat) return minMsat === 0n ? axis : axis - AREA / 2;
+    return bottom - (bottom - (axis - AREA + MARGIN)) * share(amountMsat - minMsat, maxMsat - minMsat);
+  };
   const areas = (['peer', 'undecided', 'node'] as const).map((party) => {
-    const steps = stacks.map(
-      (stack) => `H${stack.x.toFixed(1)}V${(axis - AREA * share(stack[party], mostMsat)).toFixed(1)}`,
-    );
+    const steps = stacks.map((stack) => `H${stack.x.toFixed(1)}V${yOf(stack[party]).toFixed(1)}`);
     return { party, path: `M${INSET} ${axis}${steps.join('')}H${width}V${axis}Z` };
   });
+  const bounds = [...new Set(stacks.length === 0 ? [] : [maxMsat, minMsat])].map((amountMsat) => ({
+    amountMsat,
+    y: yOf(amountMsat),
+  }));
   const shown = plot.marks.filter(({ sequence }) => sequence >= first && sequence <= last);
-  return { mostMsat, areas, marks: placed(shown, xOf, width, numRows) };
+  return { bounds, areas, marks: placed(shown, xOf, width, numRows) };
 }
 
 /** Gives each label the lowest free place beside its mark. Failures may be many, so they come last, and are named once. */

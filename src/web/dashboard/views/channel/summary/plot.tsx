@@ -1,7 +1,10 @@
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { sumOf, type Msat } from '../../../../../../protocols/units.ts';
-import { formatWholeSat, msatOf } from '../../../../../common/short-amounts.ts';
+import { sumOf } from '../../../../../../protocols/units.ts';
+import { formatMsat } from '../../../../../common/amounts.ts';
+import { msatOf } from '../../../../../common/short-amounts.ts';
+import type { Aliases } from '../../../../../features/audit/notes.ts';
+import { withAliases } from '../../../../../features/audit/story/aliases.ts';
 import { Sat } from '../../../ui/amount.tsx';
 import type { Shown } from '../shown.ts';
 import { NARROW } from './flow-layout.ts';
@@ -21,22 +24,29 @@ export function BalancePlot(props: {
   readonly first: number;
   readonly last: number;
   readonly shown: Shown | undefined;
+  readonly aliases: Aliases | undefined;
   readonly children: ComponentChildren;
 }) {
-  const { plot, first, last, shown, children } = props;
+  const { plot, first, last, shown, aliases, children } = props;
   const [frame, width] = useWidth();
   const numRows = width < NARROW ? 3 : 2;
   const height = numRows * ROW + AREA;
-  const layout = useMemo(() => plot && plotLayoutOf(plot, first, last, width, numRows), [plot, first, last, width]);
+  const layout = useMemo(() => {
+    const marks = plot?.marks.map((mark) => ({ ...mark, label: withAliases(mark.label, aliases) })) ?? [];
+    return plot && plotLayoutOf({ ...plot, marks }, first, last, width, numRows);
+  }, [plot, aliases, first, last, width]);
   // The same elements are not drawn again while the slider moves.
   const picture = useMemo(() => {
     if (layout === undefined || width === 0) return null;
-    const { areas, marks } = layout;
+    const { areas, bounds, marks } = layout;
     const named = marks.flatMap(({ side, label, sequence }) => (side ? ` Entry ${sequence}: ${label}.` : []));
     return (
       <svg viewBox={`0 0 ${width} ${height}`} role="img" aria-label={`Balances over time.${named.join('')}`}>
         {areas.map(({ party, path }) => (
           <path key={party} d={path} class={`area ${party}`} />
+        ))}
+        {bounds.map(({ y }) => (
+          <line key={y} class="bound" x2={width} y1={y} y2={y} />
         ))}
         {marks.map(({ x, y, kind, label, sequence }, place) => (
           <g key={place} class={`mark ${kind}`} transform={`translate(${x} ${y})`}>
@@ -58,17 +68,25 @@ export function BalancePlot(props: {
   }, [layout]);
   return (
     <div class="slider">
+      <div class="plot-bounds">
+        <p class="muted">{withAliases("This node's balance", aliases)}</p>
+        {layout?.bounds.map(({ amountMsat, y }) => (
+          <span key={y} style={{ top: `${y}px` }}>
+            {formatMsat(amountMsat)}
+          </span>
+        ))}
+      </div>
       <div ref={frame} class="balance-plot" style={{ height: `${height}px` }}>
         {picture}
         {children}
       </div>
-      <Legend shown={shown} mostMsat={layout?.mostMsat ?? 0n} />
+      <Legend shown={shown} aliases={aliases} />
     </div>
   );
 }
 
 /** Names the areas from the bottom up. Once the channel has ended, the flow has the amounts. */
-function Legend({ shown, mostMsat }: { readonly shown: Shown | undefined; readonly mostMsat: Msat }) {
+function Legend({ shown, aliases }: { readonly shown: Shown | undefined; readonly aliases: Aliases | undefined }) {
   const hasBalances = shown !== undefined && !['closing', 'closed', 'abandoned', 'fallenBehind'].includes(shown.state);
   const items = [
     ['node', 'this node', msatOf(shown?.localMsat)],
@@ -79,10 +97,9 @@ function Legend({ shown, mostMsat }: { readonly shown: Shown | undefined; readon
     <p class="plot-legend">
       {items.map(([party, name, amountMsat]) => (
         <span key={party} class={party}>
-          {name} {hasBalances && <Sat msat={amountMsat} whole />}
+          {withAliases(name, aliases)} {hasBalances && <Sat msat={amountMsat} />}
         </span>
       ))}
-      {mostMsat > 0n && <span class="muted">Balances by entry, up to {formatWholeSat(mostMsat)} sat</span>}
     </p>
   );
 }
