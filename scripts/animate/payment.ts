@@ -63,34 +63,27 @@ async function payInMesh(page: Page, payer: NodeProcess, payee: NodeProcess): Pr
   return { before, ...held, paid: await take(route), after: await take('') };
 }
 
-/** Returns the regions of both commitments, and the end of the HTLC's chart at which its token is. */
-async function chartsOf(page: Page, isSettled: boolean): Promise<[commitments: Buffer, htlc: Buffer]> {
-  await page.getByRole('button', { name: 'With HTLCs' }).click();
+/** Returns the regions of both commitments, with the HTLC's chart beside them. */
+async function chartsOf(page: Page): Promise<Buffer> {
+  await page.getByRole('button', { name: 'HTLCs', exact: true }).click();
   const pictures = page.locator('.statechart .chart-scroll > svg');
   const htlc = await pictures.nth(1).boundingBox();
   const channel = await pictures.first().boundingBox();
-  const title = await pictures.locator('.heading').nth(1).boundingBox();
-  if (!htlc || !channel || !title) throw new Error('the page does not show the charts');
-  const top = title.y - 3;
-  return [
-    await page.screenshot({
-      clip: { x: channel.x + 2, y: top, width: WIDTH, height: channel.y + channel.height - top - 6 },
-    }),
-    await page.screenshot({ clip: { ...htlc, x: htlc.x + (isSettled ? htlc.width - WIDTH : 0), width: WIDTH } }),
-  ];
+  if (!htlc || !channel) throw new Error('the page does not show the charts');
+  return page.screenshot({ clip: { ...channel, width: htlc.x + htlc.width - channel.x } });
 }
 
 const image = (png: Buffer): string =>
-  `<img style="display:block" src="data:image/png;base64,${png.toString('base64')}">`;
+  `<img style="display:block;margin:auto" src="data:image/png;base64,${png.toString('base64')}">`;
 const heading = (text: string): string =>
   `<div style="padding:4px 12px;background:#e0f1f3;font-size:14px">${text}</div>`;
 
 async function film(link: string, payer: NodeProcess, payee: NodeProcess): Promise<Buffer[]> {
   const browser = await startBrowser();
   try {
-    // In a window of this width, the regions of both commitments are as wide as the animation.
+    // In a window of this width, the charts are drawn at their full size.
     const page = await browser.newPage({
-      viewport: { width: 1_256, height: 1_000 },
+      viewport: { width: 1_280, height: 1_000 },
       colorScheme: 'light',
       reducedMotion: 'reduce',
     });
@@ -110,11 +103,10 @@ async function film(link: string, payer: NodeProcess, payee: NodeProcess): Promi
       last = moment.sequence;
       await goTo(page, `#/@${payer.name}/channel/${channel}/at/${last}`);
       await page.getByText(`as it was after entry ${last}`, { exact: true }).waitFor();
-      const [commitments, htlc] = await chartsOf(page, mesh === 'paid' || mesh === 'after');
+      const charts = await chartsOf(page);
       await frame.setContent(`<body style="margin:0;font:bold 22px sans-serif;color:#161d20;background:#fafbfc">
         <div style="padding:10px 12px;background:#0b6878;color:white">${at + 1}/${STEPS.length} &nbsp; ${caption}</div>
-        ${image(meshes[mesh])}${heading('Alice’s channel with Bob')}${image(commitments)}
-        ${heading('The HTLC in that channel')}${image(htlc)}`);
+        ${image(meshes[mesh])}${heading('Alice’s channel with Bob')}${image(charts)}`);
       frames.push(await frame.locator('body').screenshot());
     }
     return frames;

@@ -13,6 +13,7 @@ import { chartOf } from '../../src/web/statechart/charts.ts';
 import { endedChannel } from '../harness/audit/ended-channel.ts';
 import { SplicedChannel } from '../harness/audit/spliced-channel.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
+import { expectOnFirstScreen } from '../harness/channel/first-screen.ts';
 import { run, runnel } from '../harness/cli/in-process.ts';
 import { filesOf, lineOfThree, rest } from '../harness/mesh/sequences.ts';
 
@@ -76,10 +77,9 @@ describeInBrowser('the viewer of audit files', () => {
     expect(await summary.textContent()).toMatch(
       /paid the peer 250\s001\.501 sat in 2 payments.*In the end, this node got/,
     );
-    for (const picture of [/^Where the money went\. This node: /, /^Balances over time.*force close/]) {
-      const { y, height } = (await visitor.find('img', picture).boundingBox())!;
-      expect(y + height).toBeLessThan(900);
-    }
+    await expectOnFirstScreen(visitor, ['Lifecycle']);
+    for (const picture of [/^Where the money went\. This node: /, /^Balances over time.*force close/])
+      await visitor.find('img', picture).waitFor();
     await visitor.sees(/^250\s001\.501 sat in 2 HTLCs$/);
 
     await visitor.fills('Payment hash, or its first digits', 'zz');
@@ -113,7 +113,7 @@ describeInBrowser('the viewer of audit files', () => {
       .first()
       .click();
     await visitor.sees('as it was after entry 22');
-    await visitor.clicks('button', 'With HTLCs');
+    await visitor.clicks('button', /^HTLCs$/);
     await visitor.page.locator('.statechart [data-id="htlc.SENT_ADD_COMMIT"][aria-label$="#0"]').waitFor();
     await visitor.clicks('button', 'Both ends');
     await visitor.find('button', 'commitment_signed from alice-106.audit, on its way').waitFor();
@@ -129,11 +129,16 @@ describeInBrowser('the viewer of audit files', () => {
     await open('viewer.html');
     await choose('Choose files', ...paths);
     await visitor.seesHeading(AGREE);
-    const rows = visitor.find('group', 'Table of fundings').locator('tbody tr');
+    const rows = visitor.find('group', 'Table of funding outputs').locator('tbody tr');
     const amounts = async (row: number) =>
       (await rows.nth(row).locator('.number').allTextContents()).map((text) => text.replaceAll(/\s/g, ''));
-    expect([await rows.count(), await amounts(0)]).toEqual([4, ['1000000', '0', '', '1000000']]);
-    expect(await amounts(2)).toEqual(['0', expect.stringMatching(/^−100\d{3}$/), '0', expect.stringMatching(/^1399/)]);
+    expect([await rows.count(), await amounts(0)]).toEqual([4, ['1000000sat', '0sat', '', '1000000sat']]);
+    expect(await amounts(2)).toEqual([
+      '0sat',
+      expect.stringMatching(/^−100\d{3}sat$/),
+      '0sat',
+      expect.stringMatching(/^1399/),
+    ]);
     await rows.nth(1).getByRole('button').first().click();
     await visitor.sees(/on the new funding/);
     expect(await visitor.accessibilityProblems()).toEqual([]);
@@ -225,7 +230,7 @@ describeInBrowser('the viewer of audit files', () => {
       .nth(6)
       .getByRole('link', { name: /^Node C, entry/ })
       .click();
-    await visitor.seesHeading('The channel, as carol-0.audit tells of it');
+    await visitor.seesHeading('The channel according to carol-0.audit');
     await visitor.clicks('link', /^Sequence of/);
     await visitor.seesHeading('Its messages');
     for (const [width, media] of [

@@ -7,6 +7,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
 import { viewerPage } from '../../src/web/viewer/page.ts';
 import { describeInBrowser, startBrowser, Visitor, type Look } from '../harness/browser.ts';
+import { expectOnFirstScreen, PAYMENT_HEADINGS } from '../harness/channel/first-screen.ts';
 import { ordinary, type Moment } from '../harness/channel/stories.ts';
 
 /** Measures where each state lies in the frame of the channel's picture, and whether anything scrolls. */
@@ -55,7 +56,7 @@ describeInBrowser('the chart as a story', () => {
     const [alice] = await ordinary();
     moments = alice!.moments;
     signing = moments.findIndex(({ sent }) => sent.some(({ name }) => name === 'commitment_signed'));
-    const files = [{ name: 'alice.audit', bytes: new TextEncoder().encode(alice!.auditFile()) }];
+    const files = [{ name: 'alice.audit', bytes: new TextEncoder().encode(alice!.exported) }];
     writeFileSync(path, viewerPage({ files, summary: '' }));
     browser = await startBrowser();
   }, 120_000);
@@ -73,7 +74,7 @@ describeInBrowser('the chart as a story', () => {
     await open({ width: 1_440, height: 900 });
     const { page } = visitor;
     await goTo(signing);
-    await visitor.sees(/^We signed the peer's commitment 1 with the new HTLC; now the peer must revoke/);
+    await visitor.sees(/^We signed bob's commitment 1 with the new HTLC; now bob must revoke/);
     await chart().waitFor();
     expect(await texts('.heading')).toEqual(['Lifecycle']);
     expect(await texts('.step text')).toEqual(['1', '2']);
@@ -112,7 +113,7 @@ describeInBrowser('the chart as a story', () => {
     await visitor.press('ArrowRight');
     await visitor.press('Enter');
     await inner.waitFor();
-    await visitor.sees(/^lifecycle\.confirming$/);
+    await visitor.sees(/^Lifecycle › Confirming$/);
     await visitor.press('Enter');
     await inner.waitFor({ state: 'detached' });
 
@@ -130,6 +131,49 @@ describeInBrowser('the chart as a story', () => {
     await goTo(moments.length - 2);
     await visitor.clicks('button', 'Play the journal');
     await seesEntry(moments.length - 1);
+  });
+
+  it('lights the transitions of a sentence, and the sentence of a transition', { timeout: 120_000 }, async () => {
+    await open({ width: 1_280, height: 800 });
+    const { page } = visitor;
+    const chosen = () => page.locator('.channel-summary [aria-pressed="true"]').allTextContents();
+    await expectOnFirstScreen(visitor, ['Lifecycle']);
+    expect(await page.locator('.plot-bounds > *').allTextContents()).toEqual([
+      "alice's balance",
+      '700\u202f000 sat',
+      '675\u202f000 sat',
+    ]);
+
+    await goTo(signing);
+    await visitor.clicks('button', /^alice asked to close/);
+    await seesEntry(moments.length - 1);
+    expect(await texts('.step.chosen text')).toEqual(['3', '4', '5']);
+    await visitor.find('button', 'Transition: Opening → Confirming').locator('text').last().click();
+    expect([await chosen(), await texts('.step.chosen text')]).toEqual([
+      [expect.stringMatching(/^alice opened/)],
+      ['1', '2'],
+    ]);
+    await visitor.press('End', 'Enter');
+    expect(await chosen()).toEqual([expect.stringMatching(/^In the end, alice got/)]);
+    await visitor.press('Space');
+    expect([await chosen(), await texts('.chosen')]).toEqual([[], []]);
+
+    await visitor.find('button', /^alice paid bob/).press('Enter');
+    await expectOnFirstScreen(visitor, PAYMENT_HEADINGS);
+    const lit = await page.locator('.edge.chosen text').allTextContents();
+    expect(lit).toEqual(expect.arrayContaining(['offer', 'release', 'revoke_and_ack']));
+    expect(lit).not.toContain('receive');
+    expect(await visitor.accessibilityProblems()).toEqual([]);
+
+    await visitor.clicks('button', 'Whole chart');
+    const arrow = visitor.find('img', 'Transition: Opening → Abandoned');
+    expect(await arrow.textContent()).toBe('failure …');
+    await arrow.focus();
+    await visitor.find('tooltip', /opening timed out/).waitFor();
+    await visitor.press('Escape');
+    await page.getByRole('tooltip').waitFor({ state: 'detached' });
+    await arrow.locator('text').hover();
+    await visitor.find('tooltip', /opening timed out/).waitFor();
   });
 
   it('keeps each state in its place at 1280 × 800, in letters of 12 pixels', { timeout: 120_000 }, async () => {

@@ -220,7 +220,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       const boxes = () =>
         Promise.all(
           ['.slider input', '.story', '.statechart .chart-scroll'].map((part) =>
-            visitor.page.locator(part).boundingBox(),
+            visitor.page.locator(part).first().boundingBox(),
           ),
         );
       await visitor.page.getByRole('slider').focus();
@@ -235,7 +235,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       expect(await boxes()).toEqual(live);
       await visitor.clicks('button', 'Both ends');
       await visitor.find('button', 'accept_channel from bob, arrived').waitFor();
-      await visitor.clicks('button', /^Chart$/);
+      await visitor.clicks('button', /^Lifecycle$/);
       await visitor.clicks('button', 'Count transitions');
       await visitor.sees(/^Entries 0 to \d+ took/);
       await visitor.clicks('button', 'Hide the counts');
@@ -275,7 +275,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       const { channels } = await cluster.nodes[alice]!.client.channels({ closed: true });
       expect(channels.map(({ state }) => state).sort()).toEqual(['closed', 'normal']);
     }, TIMEOUT_MS);
-    await visitor.sees(/^closed/);
+    await visitor.page.locator('.page-head').getByText('Closed', { exact: true }).waitFor();
     const after = await cluster.nodes[alice]!.client.balance();
     const gainedSat = after.onchain.confirmedSat - before.onchain.confirmedSat;
     // All of hers but what the commitment, its anchors, its bump and the sweep cost.

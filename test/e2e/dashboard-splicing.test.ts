@@ -47,7 +47,7 @@ describeInBrowser('splicing from the dashboard', () => {
     await expectSound(visitor);
 
     await mesh.mine(3);
-    await visitor.seesHeading('Former fundings');
+    await visitor.seesHeading('Previous funding outputs');
     await submits(visitor, 'Splice in …', { 'Amount in sat': '50000' });
     await visitor.clicks('button', /^Splice in for 5/);
     await visitor.sees('our splice to 949\u202f093 sat is unconfirmed');

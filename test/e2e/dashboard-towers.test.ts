@@ -10,6 +10,7 @@ import { programPath } from '../../src/devnet/cluster/programs.ts';
 import { Traffic } from '../../src/devnet/cluster/traffic.ts';
 import { HashSeeded } from '../../src/devnet/testing/seeded.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
+import { expectOnFirstScreen, PAYMENT_HEADINGS } from '../harness/channel/first-screen.ts';
 import { startTestCluster, type TestCluster } from '../harness/cluster/programs.ts';
 import { unfold } from '../harness/mesh-page.ts';
 
@@ -59,6 +60,8 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.sees('attic passed the check');
     await visitor.goTo(`#/@bob/channel/${(await alice!.client.channel({ channel: 'bob' })).channelId}`);
     await visitor.sees('Watched by attic (own)');
+    await expectOnFirstScreen(visitor, PAYMENT_HEADINGS);
+    expect(await visitor.page.locator('.page-head .badge').textContent()).toBe('Open for payments');
   });
 
   it('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {
@@ -94,6 +97,8 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     }
     await visitor.clicks('link', 'See the channel at bob');
     await visitor.sees("a watchtower's penalty transaction, to the wallet");
+    await visitor.seesHeading('alice cheated, and was punished by a watchtower');
+    await expectOnFirstScreen(visitor, ['Lifecycle']);
     expect(cluster.failed).toEqual([]);
   });
 

@@ -137,7 +137,6 @@ describeInBrowser('the pictures in docs/screenshots', () => {
       await light.page.setViewportSize({ width: 1_440, height: 900 });
       await light.goTo(`#/@alice/channel/${channel.channelId}/at/${sequence}`);
       await light.seesHeading(`Entry ${sequence}`);
-      await light.clicks('button', /^Peer's commitment/);
       await rest(2);
       await take(light, 'channel');
 
@@ -205,7 +204,7 @@ describeInBrowser('the pictures in docs/screenshots', () => {
     try {
       const auditor = await Visitor.open(browser, pathToFileURL(report).href, { width: 1_440, height: 1_172 });
       await auditor.seesHeading('Everything in the file is correct.');
-      await auditor.page.locator('.channel-chart .chart-scroll').waitFor();
+      await auditor.page.locator('.channel-chart .chart-scroll').first().waitFor();
       await auditor.page.screenshot({ path: join(folder!, 'audit-viewer.png') });
 
       const playground = new URL('../../dist/playground/runnel.html', import.meta.url).href;

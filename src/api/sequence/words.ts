@@ -5,7 +5,7 @@ import type { Outcome } from './trace.ts';
 
 export interface Wording {
   nameOf(nodeId: NodeId): string;
-  /** Writes an amount in sat, without the unit. */
+  /** Writes an amount with its unit. */
   formatMsat(amountMsat: Msat): string;
 }
 
@@ -17,7 +17,7 @@ export const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
   noOutput: 'had no output on chain',
   claimed: 'paid on chain',
   timedOut: 'timed out on chain',
-  punished: 'taken as a penalty',
+  punished: 'claimed as a penalty',
 };
 
 export const PARTLY_SEARCHED =
@@ -28,7 +28,7 @@ export function rowWords(row: Row, wording: Wording): string {
   const { step, peerId, isRepeated, isUnreceived } = row;
   const others = step.numOtherHtlcs === 1 ? '1 other HTLC' : `${step.numOtherHtlcs} other HTLCs`;
   return [
-    `${wording.nameOf(step.actorId)}${deedOf(row, wording)}.`,
+    `${wording.nameOf(step.actorId)}${actionOf(row, wording)}.`,
     step.numOtherHtlcs > 0 && `Shared with ${others}.`,
     isRepeated && 'Sent again.',
     isUnreceived && `Not in ${wording.nameOf(peerId)}'s journal.`,
@@ -37,7 +37,7 @@ export function rowWords(row: Row, wording: Wording): string {
     .join(' ');
 }
 
-function deedOf({ step, peerId, htlcs }: Row, { nameOf, formatMsat }: Wording): string {
+function actionOf({ step, peerId, htlcs }: Row, { nameOf, formatMsat }: Wording): string {
   const peer = nameOf(peerId);
   const { commitmentNumber: number, blockHeight } = step;
   const named = (keys: readonly string[]): string => {
@@ -53,11 +53,11 @@ function deedOf({ step, peerId, htlcs }: Row, { nameOf, formatMsat }: Wording): 
     case 'update_add_htlc':
       return ` offers ${added} of ${formatMsat(htlcs[0]?.amountMsat ?? 0n)}`;
     case 'update_fulfill_htlc':
-      return ` shows the preimage of ${removed}`;
+      return ` reveals the preimage of ${removed}`;
     case 'update_fail_htlc':
       return ` fails ${removed}`;
     case 'update_fail_malformed_htlc':
-      return ` fails ${removed} for its onion`;
+      return ` fails ${removed} because its onion is malformed`;
     case 'commitment_signed':
       return ` signs ${peer}'s commitment ${number}, ${changes('with', 'without')}`;
     case 'revoke_and_ack':
@@ -65,19 +65,19 @@ function deedOf({ step, peerId, htlcs }: Row, { nameOf, formatMsat }: Wording): 
     case 'disconnected':
       return ` loses the connection to ${peer}`;
     case 'restarted':
-      return ' starts again';
+      return ' restarts';
     case 'channelFailed':
-      return ` fails the channel with ${peer}, which must now end on chain`;
+      return ` fails the channel with ${peer}, which must now close on chain`;
     case 'closedOnChain':
       return `'s commitment ${number} closes the channel in block ${blockHeight}`;
     case 'reorganized':
-      return `'s transaction leaves block ${blockHeight} in a reorg`;
+      return `'s transaction is removed from block ${blockHeight} by a reorg`;
     case 'claimed':
-      return ` takes ${removed} with the preimage in block ${blockHeight}`;
+      return ` claims ${removed} with the preimage in block ${blockHeight}`;
     case 'timedOut':
-      return ` takes ${removed} back after its expiry, in block ${blockHeight}`;
+      return ` reclaims ${removed} after its expiry, in block ${blockHeight}`;
     case 'punished':
-      return ` takes ${removed} as a penalty in block ${blockHeight}, since ${peer} had revoked that commitment`;
+      return ` claims ${removed} as a penalty in block ${blockHeight}, since ${peer} had revoked that commitment`;
   }
 }
 
@@ -90,9 +90,9 @@ export function gapWords(gaps: readonly Gap[], { nameOf }: Pick<Wording, 'nameOf
       case 'pruned':
         return `${name}'s journal of ${gap.channel.name} begins after the payment did: its older entries were dropped.`;
       case 'cut':
-        return `${name}'s journal of ${gap.channel.name} goes on beyond what is shown, so messages may be missing and outcomes out of date.`;
+        return `${name}'s journal of ${gap.channel.name} continues beyond what is shown, so messages may be missing and outcomes out of date.`;
       case 'oneEnd':
-        return `${gap.channel.name} is shown without ${name}'s journal, so nothing says when or whether ${name} got a message.`;
+        return `${gap.channel.name} is shown without ${name}'s journal, so nothing says when or whether ${name} received a message.`;
       case 'clock':
         return `${name}'s clock was behind a peer's. The order follows from the messages, not from the times.`;
       case 'otherChannels':

@@ -58,7 +58,7 @@ export interface LogDifference {
 }
 
 /**
- * Returns the first commitment that both logs have, but not in the same version. The signer's log may have more fundings
+ * Returns the first commitment that both logs have, but not in the same version. The signer's log may have more funding outputs
  * than the owner's, since a signature for a splice may get lost, or come after another splice was locked.
  */
 export function differenceOf(owners: CommitmentLog, signers: CommitmentLog): LogDifference | undefined {
@@ -66,7 +66,7 @@ export function differenceOf(owners: CommitmentLog, signers: CommitmentLog): Log
   if (a === undefined || b === undefined) return undefined;
   for (let number = Math.max(a.first, b.first); number <= Math.min(a.last, b.last); number++) {
     const [owned, signed] = [owners.get(number), signers.get(number)];
-    // A checkpoint does not have all fundings of its commitment, and the last one of a file may still get a splice.
+    // A checkpoint does not have all funding outputs of its commitment, and the last one of a file may still get a splice.
     const isSignersWhole = number < b.last && (number > b.first || !signers.isCutShort);
     const isDisjoint = !owned.some((one) => signed.some((other) => isOnSameFunding(one, other)));
     const isMissed = isSignersWhole || (isDisjoint && number > a.first && number > b.first);

@@ -157,9 +157,9 @@ function failureOf(pair: Pair): CompareReport['failure'] {
 }
 
 /** A file that begins with a checkpoint has only its node's word for the contributions before that. */
-function failureOfSplices({ fundings = [] }: AuditReport, other: AuditReport): CompareReport['failure'] {
+function failureOfSplices(one: AuditReport, other: AuditReport): CompareReport['failure'] {
   const theirs = new Map(other.fundings?.map((each) => [each.outpoint, each]));
-  const disputed = fundings.find(({ outpoint, capacitySat, nodeContributionSat, peerContributionSat }) => {
+  const disputed = one.fundings?.find(({ outpoint, capacitySat, nodeContributionSat, peerContributionSat }) => {
     const told = theirs.get(outpoint);
     if (told === undefined) return false;
     const mirrored = [told.capacitySat, told.peerContributionSat, told.nodeContributionSat];
@@ -168,7 +168,7 @@ function failureOfSplices({ fundings = [] }: AuditReport, other: AuditReport): C
   return (
     disputed &&
     otherChannel(
-      `the files give different contributions to the funding ${disputed.outpoint}, so at least one of them is forged`,
+      `the files give different contributions to the funding output ${disputed.outpoint}, so at least one of them is forged`,
     )
   );
 }
@@ -260,7 +260,7 @@ function divergenceOf(pair: Pair, { side, number, kind, versions }: Difference):
     versions: [versionOf(ownerId, owners), versionOf(signerId, signers)],
     explanation: equals(versions[0].fundingTxid, versions[1].fundingTxid)
       ? explain(kind, isSameTransaction, ownerId, signerId)
-      : `${ownerId} has it on a funding for which the journal of ${signerId} has no such signature. So ${ownerId} has invented a splice, or ${signerId} has changed its journal or continued from an old copy of it. The chain shows which funding is real`,
+      : `${ownerId} has this commitment on a funding output for which the journal of ${signerId} has no such signature. So ${ownerId} has invented a splice, or ${signerId} has changed its journal or continued from an old copy of it. The chain shows which funding output is real`,
   };
 }
 

@@ -6,6 +6,7 @@ import { ANCHOR_SAT, commitmentFee, MAX_SHARED_ANCHOR_SAT } from '../../../machi
 import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { CommitmentSpec } from '../../../machines/commitment/spec.ts';
 import { minOf, toMsat, type Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import { AuditError } from './errors.ts';
 
 /**
@@ -23,14 +24,16 @@ function expectWholeOn(data: ChannelData): void {
   if ((isRecovered || localSignatures === undefined) && toLocalMsat === 0n && toRemoteMsat === 0n) return;
   if (isRecovered)
     throw unbalanced(
-      `expected no balances of a channel that came back from a backup, got ${toLocalMsat} and ${toRemoteMsat}`,
+      `expected no balances of a channel that was restored from a backup, got ${formatMsat(toLocalMsat)} and ${formatMsat(toRemoteMsat)}`,
     );
   const capacityMsat = toMsat(fundingSatoshis);
   // If a reorg removes a locked splice or the first funding, a side may have spent more than it has on the other one.
   const mayOwe =
     localSignatures === undefined && (data.fundingSpend ?? data.ending ?? data.otherOpenings) !== undefined;
   if ((mayOwe || (toLocalMsat >= 0n && toRemoteMsat >= 0n)) && toLocalMsat + toRemoteMsat === capacityMsat) return;
-  throw unbalanced(`expected balances that add up to ${capacityMsat} msat, got ${toLocalMsat} and ${toRemoteMsat}`);
+  throw unbalanced(
+    `expected balances that add up to ${formatMsat(capacityMsat)}, got ${formatMsat(toLocalMsat)} and ${formatMsat(toRemoteMsat)}`,
+  );
 }
 
 /**
@@ -45,7 +48,9 @@ export function expectConserved(spec: CommitmentSpec, built: BuiltCommitment): v
   const name = `commitment ${commitmentNumber}`;
   const heldMsat = spec.htlcs.reduce((sum, { amountMsat }) => sum + amountMsat, spec.toLocalMsat + spec.toRemoteMsat);
   if (heldMsat !== capacityMsat)
-    throw unbalanced(`${name}: expected balances and HTLCs of ${capacityMsat} msat, got ${heldMsat}`);
+    throw unbalanced(
+      `${name}: expected balances and HTLCs of ${formatMsat(capacityMsat)}, got ${formatMsat(heldMsat)}`,
+    );
   if (htlcs.length + trimmedHtlcs.length !== spec.htlcs.length) {
     throw unbalanced(
       `${name}: expected ${spec.htlcs.length} HTLCs, got ${htlcs.length} with an output and ${trimmedHtlcs.length} without`,
@@ -56,7 +61,7 @@ export function expectConserved(spec: CommitmentSpec, built: BuiltCommitment): v
   const owedMsat = feeMsat(spec, built) + tooSmallMsat(spec, built);
   if (leftMsat !== owedMsat || toMsat(built.feeSatoshis) !== leftMsat) {
     throw unbalanced(
-      `${name}: expected ${owedMsat} msat to be left to the miners (fee, trimmed dust, fractions), got ${leftMsat}`,
+      `${name}: expected ${formatMsat(owedMsat)} to be left to the miners (fee, trimmed dust, fractions), got ${formatMsat(leftMsat)}`,
     );
   }
 }

@@ -36,7 +36,7 @@ export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   else if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
     throw unproven('it lacks the peer’s signature of the latest commitment');
   if (data.isRecovered && (data.localSignatures !== undefined || htlcs.length > 0))
-    throw unproven('a channel that came back from a backup knows of no commitment');
+    throw unproven('a channel that was restored from a backup cannot have a commitment');
   const seen = new Set<string>();
   for (const row of htlcs) {
     const { direction, id } = row.details;
@@ -51,12 +51,12 @@ export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
 /** Until a dual-funded channel has settled on its funding, its row only repeats one attempt, and it has had no update. */
 function expectOnAttempt({ value, data, htlcs }: ChannelSnapshot): void {
   const attempt = data.funding && attemptWithTxid(data, data.funding.txid);
-  if (attempt === undefined) throw unproven('its funding is not among the attempts to open the channel');
+  if (attempt === undefined) throw unproven('its funding transaction is not among the attempts to open the channel');
   const { localSignatures: _signatures, ...due } = fundedBy(data, attempt);
   const isOther = (key: keyof typeof due): boolean => encodeJson(data[key]) !== encodeJson(due[key]);
   const hasUpdates = htlcs.length > 0 || data.localCommitmentNumber + data.remoteCommitmentNumber > 0;
   if (hasUpdates || (Object.keys(due) as (keyof typeof due)[]).some(isOther))
-    throw unproven('its balances are not the contributions to its funding');
+    throw unproven('its balances are not the contributions to its funding transaction');
   if (data.localSignatures === undefined && !matchesState('signing', value.funding ?? 'single'))
     throw unproven('it lacks the peer’s signature of the latest commitment');
 }
@@ -100,7 +100,7 @@ function expectLive({ details, state, removal }: HtlcRow, { nextLocalHtlcId, nex
   // When the connection is lost, the peer's removal of an HTLC is forgotten, but a preimage that came with it is kept.
   const mayEnd = state.includes('_REMOVE_') || (removal?.kind === 'fulfilled' && state === 'SENT_ADD_ACK_REVOCATION');
   if (removal === undefined ? state.includes('_REMOVE_') : !mayEnd)
-    throw unproven(`${name} is ${state}, and its end is ${removal?.kind ?? 'not there'}`);
+    throw unproven(`${name} is ${state}, and its removal is ${removal?.kind ?? 'missing'}`);
   if (removal?.kind === 'fulfilled' && !equals(sha256(removal.paymentPreimage), paymentHash))
     throw unproven(`the preimage of ${name} does not hash to its payment hash`);
 }

@@ -50,7 +50,7 @@ function* allLines(chunks: Iterable<Uint8Array>): IterableIterator<Line> {
       return { text: number === 1 ? text.replace(/^\ufeff/, '') : text, number: number++, bytesRead };
     } catch {
       if (number === 1)
-        throw new AuditError('audit_not_one', 'this is not a file of runnel audit export: it is no text');
+        throw new AuditError('audit_not_one', 'this is not a file of runnel audit export: it is not text');
       throw new AuditError('audit_not_canonical', `line ${number} is not UTF-8`, { line: number });
     }
   };

@@ -22,7 +22,7 @@ const FORMS: readonly (readonly [start: RegExp, cause: string])[] = [
     /^(?:\xef\xbb\xbf)?(?:"\{""header""|\{"?header"?:\{"?announce"?:\w+(?:[;\t]|,chainHash))/,
     `a spreadsheet has saved this file, and has changed its quotes or commas: ${AGAIN}`,
   ],
-  [/^(?:\xef\xbb\xbf)?\{(?:\s+"header":|"header":\s)/, `a program has laid out the JSON of this file anew: ${AGAIN}`],
+  [/^(?:\xef\xbb\xbf)?\{(?:\s+"header":|"header":\s)/, `a program has reformatted the JSON of this file: ${AGAIN}`],
   [
     /^(?:\xef\xbb\xbf)?\{"header":[^\n]{0,1000}\n/,
     `the lines of this file were wrapped, as mail programs do: ${AGAIN}, as an attachment`,

@@ -51,7 +51,7 @@ function expectEnding(data: ChannelData, transaction: Transaction): void {
   const point = secp256k1.publicKey(secret);
   // The peer signs no basepoint of its own commitments, so the node could copy those of the node's commitments there.
   if (isLostOwn(channel, transaction, point)) throw misread("it is this node's own commitment");
-  if (endingOf(data) === 'peers') throw misread('the secret that is said to revoke it opens none of its outputs');
+  if (endingOf(data) === 'peers') throw misread('the recorded revocation secret unlocks none of its outputs');
   const htlcs = outputs.flatMap(({ htlc }) => htlc ?? []);
   const due = outputsOfRevoked(channel, transaction, point, new HtlcTable(), htlcs, 0);
   const keyOf = ({ kind, outpoint, amountSat }: OutputRow): string => encodeJson({ kind, outpoint, amountSat });
@@ -61,7 +61,7 @@ function expectEnding(data: ChannelData, transaction: Transaction): void {
 }
 
 const misread = (reason: string): AuditError =>
-  new AuditError('audit_spend', `the transaction that ended the channel is not what the journal says: ${reason}`);
+  new AuditError('audit_spend', `the transaction that closed the channel is not what the journal says: ${reason}`);
 
 /**
  * Checks by Bitcoin's own rules that a transaction can spend the funding output. Both nodes must have signed it then,
@@ -101,9 +101,9 @@ export function readSpend(bytes: Uint8Array): Transaction {
   try {
     return Transaction.fromBuffer(bytes);
   } catch (error) {
-    throw unsigned(`it is no transaction: ${(error as Error).message}`);
+    throw unsigned(`it is not a transaction: ${(error as Error).message}`);
   }
 }
 
 const unsigned = (reason: string): AuditError =>
-  new AuditError('audit_spend', `what is said to spend the funding output cannot: ${reason}`);
+  new AuditError('audit_spend', `the recorded spend of the funding output is invalid: ${reason}`);

@@ -78,7 +78,7 @@ export class SpliceRecord {
     return funding && remote && { funding, fundingSatoshis, remote };
   }
 
-  /** There is more to say of the fundings than that the opener brought the capacity. */
+  /** True unless the opener alone funded the channel and it was never spliced. */
   get hasContributions(): boolean {
     return this.#data !== undefined && (isDualFunded(this.#data) || this.fundings.length > 1);
   }
@@ -101,27 +101,27 @@ export class SpliceRecord {
     });
   }
 
-  /** Returns the facts about the fundings that the file cannot prove. */
+  /** Returns the facts about the funding outputs that the file cannot prove. */
   get notChecked(): string[] {
     const earlier = this.#numEarlier === 1 ? 'the splice' : `the ${this.#numEarlier} splices`;
     const data = this.#data;
     if (data === undefined) return [];
     return [
       isDualFunded(data) &&
-        "that the coins in the dual funding exist, and that the peer's witnesses for its own coins are valid",
+        "that the inputs of the dual-funded transaction exist, and that the peer's witnesses for its own inputs are valid",
       isOpeningTogether(data) &&
         data.localSignatures === undefined &&
-        'the contributions and the balances: the two sides have not signed a funding yet',
+        'the contributions and the balances: the two sides have not signed a funding transaction yet',
       this.#wasFundedEarlier &&
         "who contributed what to the dual funding, and its fee: that lies before the first entry. Compare with the peer's own export",
       !isOpeningTogether(data) &&
         this.fundings.length > 1 &&
-        "that the chain holds the splices, that the coins in them exist, and that the peer's witnesses for its own coins are valid",
+        "that the splices are confirmed, that their inputs exist, and that the peer's witnesses for its own inputs are valid",
       this.#numEarlier > 0 &&
-        `${earlier} before the first entry, and so that the present funding descends from the one that opened the channel: the chain shows that, and the peer's own export the contributions`,
+        `${earlier} before the first entry, and so that the current funding output descends from the one that opened the channel: the chain shows that, and the peer's own export the contributions`,
       ...[...this.#unsigned].map(
         (txid) =>
-          `that the peer signed the splice ${txid}: the file lacks its tx_signatures. Unless the chain holds that transaction, whoever made the file could have invented it, with the peer's new funding key and all that this key signs`,
+          `that the peer signed the splice ${txid}: the file lacks its tx_signatures. Unless that transaction is confirmed, the author of the file could have invented it, with the peer's new funding key and all that this key signs`,
       ),
       data.foundSplices !== undefined &&
         "who contributed what to the splices that the node found on chain after it had lost state, and that a new funding key in them is the peer's",
@@ -130,7 +130,7 @@ export class SpliceRecord {
   }
 }
 
-// Lists the fundings of a channel from its opening on.
+// Lists the funding outputs of a channel from its opening on.
 
 /** The last three are those of attempts that may still lose. A `signing` one lacks the peer's tx_signatures. */
 export type FundingStatus = 'former' | 'current' | 'signing' | 'pending' | 'confirmed';
@@ -147,7 +147,7 @@ interface ListedFunding {
   readonly localFeeSat: Sat | undefined;
 }
 
-/** Returns the former fundings, the current one, and the attempts that compete to become the next. */
+/** Returns the previous funding outputs, the current one, and the attempts that compete to become the next. */
 function fundingLineOf(data: ChannelData): ListedFunding[] {
   const { funding, formerFundings = [], dualFunding } = data;
   if (funding === undefined) return [];
@@ -180,7 +180,7 @@ function fundingLineOf(data: ChannelData): ListedFunding[] {
   return [...locked, ...pending];
 }
 
-/** The confirmation of the attempt that a block holds is in the row. */
+/** The confirmation of the confirmed attempt is in the row. */
 const openingsOf = (data: ChannelData): Splice[] =>
   attemptsOf(data).map((each) =>
     isSameOutpoint(each.funding, data.funding) ? { ...each, confirmation: data.confirmation } : each,

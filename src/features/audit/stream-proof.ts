@@ -7,6 +7,7 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
 import { parseJson } from '../../../protocols/json.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import { PROOF_FORMAT } from '../../lightning/streams/proof.ts';
 import { AuditError } from './errors.ts';
 
@@ -77,7 +78,10 @@ export function verifyStreamProof(text: string): StreamProof | undefined {
     !isPossible ||
     !secp256k1.verify(bytesOf(proof.signature), new VoucherHashes(terms).of(paidMsat), terms.payerKey)
   ) {
-    throw new AuditError('audit_signature', `the payer has not signed ${paidMsat} msat for this channel`);
+    throw new AuditError(
+      'audit_signature',
+      `the payer has not signed ${formatMsat(BigInt(paidMsat))} for this channel`,
+    );
   }
   const fundingScript = hexOf(scriptHashOutput(streamScript(terms)));
   return { network, channel, capacitySat, expiryHeight, payeeKey, payerKey, paidMsat, fundingScript };

@@ -19,6 +19,7 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { isoTime } from '../../common/iso-time.ts';
 import { entryWords } from '../../lightning/channels/entry-words.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';
@@ -157,7 +158,7 @@ class Audit {
       );
     const { data } = this.#replay.end();
     if (!equals(this.#replay.hash, header.headHash))
-      throw new AuditError('audit_chain', 'the last entry has another hash than the header names');
+      throw new AuditError('audit_chain', 'the hash of the last entry differs from the hash in the header');
     expectSameChannel(header, data);
     const channel = negotiated(data);
     this.tally.counts.gossipSignatures += checkGossip(header.gossip, channel);
@@ -283,18 +284,18 @@ function expectSameChannel(header: AuditHeader, last: ChannelData): void {
 const same = (a: unknown, b: unknown): boolean => shown(a) === shown(b);
 const shown = (value: unknown): string => (value === undefined ? 'none' : encodeJson(value));
 
-// Checks that splices and dual fundings move the money that a journal says they move, independently of the code that
+// Checks that splices and dual-funded opens move the money that a journal says they move, independently of the code that
 // builds them.
 
 /** Checks the coins that a request brings, since the node's fee follows from their amounts. Throws `AuditError`. */
 function expectOwnCoins({ contribution: { inputs }, previousTransactions }: OwnPart): void {
   if (inputs.length !== previousTransactions.length)
-    throw wrong(`expected a transaction for each of ${inputs.length} coins, got ${previousTransactions.length}`);
+    throw wrong(`expected a transaction for each of ${inputs.length} inputs, got ${previousTransactions.length}`);
   for (const [place, { txid, outputIndex, amountSat, script }] of inputs.entries()) {
     const earlier = read(previousTransactions[place]);
     const output = equals(earlier.getHash(), txid) ? earlier.outs[outputIndex] : undefined;
     if (output?.value !== amountSat || !equals(output.script, script))
-      throw wrong(`the coin ${displayTxid(txid)}:${outputIndex} is not the one that its transaction makes`);
+      throw wrong(`the UTXO ${displayTxid(txid)}:${outputIndex} does not match the output of its previous transaction`);
   }
 }
 
@@ -312,13 +313,13 @@ function expectContributionsAddUp(data: ChannelData): void {
   const { localSat, remoteSat } = firstContributions(data);
   if (remoteSat < 0n && !isRecovered)
     throw wrong(
-      `expected a contribution of at most the first capacity of ${localSat + remoteSat} sat, got ${localSat}`,
+      `expected a contribution of at most the first capacity of ${formatSat(localSat + remoteSat)}, got ${formatSat(localSat)}`,
     );
   for (const [place, former] of formerFundings.entries()) {
     const dueSat = former.fundingSatoshis + former.localContributionSat + former.remoteContributionSat;
     const nextSat = formerFundings[place + 1]?.fundingSatoshis ?? fundingSatoshis;
     if (nextSat !== dueSat)
-      throw wrong(`expected a capacity of ${dueSat} sat after splice ${place + 1}, got ${nextSat}`);
+      throw wrong(`expected a capacity of ${formatSat(dueSat)} after splice ${place + 1}, got ${formatSat(nextSat)}`);
   }
 }
 
@@ -334,7 +335,9 @@ function expectSound(data: ChannelData, splice: Splice): void {
   const capacitySat = capacityAfter(data, splice);
   const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, remoteFundingPubkey);
   if (output?.value !== capacitySat || !equals(output.script, scriptPubkey))
-    throw wrong(`${name} does not pay ${capacitySat} sat, the capacity with both contributions, to the funding keys`);
+    throw wrong(
+      `${name} does not pay ${formatSat(capacitySat)}, the capacity with both contributions, to the funding keys`,
+    );
 }
 
 function read(bytes: Uint8Array = new Uint8Array()): Transaction {

@@ -40,7 +40,7 @@ const lifecycle: Plan = {
     negotiatingClose: [548, 208, 102, 50],
     signingClose: [742, 208, 122, 50],
     'any abandoned': [29, 350, 62, 20],
-    closed: [150, 340, 90, 38],
+    closed: [116, 340, 90, 38],
     closing: [340, 334, 510, 50],
   },
   arrows: {
@@ -66,7 +66,7 @@ const lifecycle: Plan = {
     'signingClose > closing': 'M812 258V334',
     'closing > failed': 'M366 334V258',
     'closing > signingClose': 'M700 334V276H752V258@700 312',
-    'closing > closed': 'M340 359H240',
+    'closing > closed': 'M340 359H206',
   },
 };
 
@@ -200,7 +200,7 @@ export function fitted(view: View): View {
     const rectangle = plan.shapes[keyOf(shape.id)];
     if (rectangle === undefined) return [];
     const [x, y, width, height] = rectangle;
-    return { ...shape, x, y, width, height, lines: wrap(shape.lines.join(' '), 'title', width - 6) };
+    return { ...shape, x, y, width, height, lines: wrap(shape.lines.join(' '), 'title', width - 10) };
   });
   const links = view.links.flatMap((link) => {
     const path = plan.arrows[`${keyOf(link.from)} > ${keyOf(link.to)}`];

@@ -9,7 +9,7 @@ export interface NamedFile extends CheckedFile {
   readonly name: string;
 }
 
-/** Files have no aliases. So a name finds the channel of a file that is called so, or a node by `nameOf`. */
+/** A name finds the channel of a file with that name, or the node for which `nameOf` returns it. */
 export function searchFile(query: Query, file: NamedFile, nameOf: (nodeId: string) => string): Match[] {
   const { name, report, payments, txids } = file;
   if (report.channel === undefined) return [];

@@ -1,9 +1,14 @@
 import type { Aliases } from '../notes.ts';
 import type { ChannelStory } from './types.ts';
 
-/** Replaces "this node" and "the peer" in one pass, so that an alias is never searched for these words itself. */
+/**
+ * Replaces "this node" and "the peer" in one pass, so that an alias is never searched for these words itself. A text may
+ * quote the peer's error message, so everything from the first quotation mark on stays unchanged.
+ */
 export const withAliases = (text: string, { node, peer }: Aliases = {}): string =>
-  text.replaceAll(/\b(?:this node|the peer)\b/gi, (role) => (role.endsWith('node') ? node : peer) ?? role);
+  text.replaceAll(/\b(?:this node|the peer)\b|“.*/gis, (found) =>
+    found.startsWith('“') ? found : ((found.endsWith('node') ? node : peer) ?? found),
+  );
 
 /** A story quotes no text from its journal, so each "this node" and "the peer" in it means one of the two nodes. */
 export function storyWithAliases(story: ChannelStory, aliases: Aliases): ChannelStory {

@@ -61,8 +61,8 @@ export const REASONS = {
   nodesFee: 'closing fee, paid by this node',
   peersFee: 'closing fee, paid by the peer',
   sweepFees: 'sweep fees, from this node',
-  nodesAnchor: "this node's, for CPFP",
-  peersAnchor: "the peer's, for CPFP",
+  nodesAnchor: 'for CPFP by this node',
+  peersAnchor: 'for CPFP by the peer',
   sharedAnchor: 'shared, for CPFP',
   other: 'not in the journal',
 } as const;

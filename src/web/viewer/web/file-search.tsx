@@ -38,7 +38,7 @@ export function FileSearch({ inspection, text }: { readonly inspection: Inspecti
                 text={text}
                 matches={matches}
                 hasMore={found.some(({ hasMore }) => hasMore)}
-                searchable={`${SEARCHABLE} Audit files have no aliases, but a file is found by its name.`}
+                searchable={`${SEARCHABLE} A file is also found by its name.`}
               />
             );
           }}

@@ -155,8 +155,8 @@ function FundingOutputs(props: {
     <Panel title="Funding outputs">
       <div class="stack">
         <p class="muted">
-          Each splice spends the previous funding output. Amounts are in sat, and a negative one left the channel. Of
-          several pending splices, only one can confirm.
+          Each splice spends the previous funding output. A negative amount was spliced out. Of several pending splices,
+          only one can confirm.
         </p>
         <Table label="Table of funding outputs" head={HEAD}>
           {outputs.map(({ outpoint, sequence, ...funding }, place) => (
@@ -189,7 +189,7 @@ function FundingOutputs(props: {
 }
 
 const Amount = ({ sat }: { readonly sat: string | undefined }) => (
-  <td class="number">{sat !== undefined && <Sat msat={toMsat(BigInt(sat))} unit={false} />}</td>
+  <td class="number">{sat !== undefined && <Sat msat={toMsat(BigInt(sat))} />}</td>
 );
 
 const PAGE = 25;
@@ -224,7 +224,10 @@ function Payments(props: {
           placeholder="Payment hash, or its first digits"
           onInput={({ currentTarget }) => (wanted.value = pastedWord(currentTarget.value).toLowerCase())}
         />
-        <Table label="Table of payments" head={['Entry', 'When', 'From', { number: 'Sat' }, 'Payment hash', 'Outcome']}>
+        <Table
+          label="Table of payments"
+          head={['Entry', 'When', 'From', { number: 'Amount' }, 'Payment hash', 'Outcome']}
+        >
           {found.slice(offset.value, offset.value + PAGE).map((payment, index) => (
             <tr key={index}>
               <th scope="row">
@@ -235,7 +238,7 @@ function Payments(props: {
               <td>{localTime(payment.timeMs)}</td>
               <td>{payment.direction === 'offered' ? 'us' : 'the peer'}</td>
               <td class="number">
-                <Sat msat={payment.amountMsat} unit={false} />
+                <Sat msat={payment.amountMsat} />
               </td>
               <td>
                 <Id of={payment.paymentHash} what="payment hash" /> <SequenceLink paymentHash={payment.paymentHash} />

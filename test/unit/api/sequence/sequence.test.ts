@@ -288,9 +288,9 @@ describe('an HTLC that ends on chain', { timeout: 60_000 }, () => {
     const sequence = await whole(mesh, hash);
     expect(outcomesOf(sequence)).toEqual(['paid', 'claimed']);
     expect(eventsOf(mesh, sequence).slice(2)).toEqual([
-      'carol fails the channel with bob, which must now end on chain.',
+      'carol fails the channel with bob, which must now close on chain.',
       expect.stringMatching(/^carol's commitment 2 closes the channel in block/),
-      expect.stringMatching(/^carol takes HTLC 0 with the preimage in block/),
+      expect.stringMatching(/^carol claims HTLC 0 with the preimage in block/),
     ]);
     expect(arrowsOf(mesh, sequence).slice(-6)).toEqual([
       'carol claimed bob',
@@ -310,7 +310,7 @@ describe('an HTLC that ends on chain', { timeout: 60_000 }, () => {
     await mineUntil(mesh, 'the payment fails', () => alice.node.payments.getPayment(hash).status === 'failed');
     const sequence = sequenceOf([...bobs, ...(await tracesOf([alice], hash))], new Set());
     expect(outcomesOf(sequence)).toEqual(['timedOut']);
-    expect(eventsOf(mesh, sequence).at(-1)).toMatch(/^alice takes HTLC 0 back after its expiry/);
+    expect(eventsOf(mesh, sequence).at(-1)).toMatch(/^alice reclaims HTLC 0 after its expiry/);
   });
 
   it('stays paid if a revoked commitment brings it back, and the penalty is shown', async () => {

@@ -8,7 +8,9 @@ import { renderState } from '../../../../src/common/state-text.ts';
 import { auditLines, verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { compareAudits } from '../../../../src/features/audit/compare.ts';
+import { readEntryLine } from '../../../../src/features/audit/entry-line.ts';
 import { readHeader } from '../../../../src/features/audit/header.ts';
+import { versionFor } from '../../../../src/features/audit/version.ts';
 import {
   hashState,
   rowText,
@@ -76,7 +78,9 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
       const { agrees, failure, divergence } = compare(files[one]![0], files[other]![1]);
       expect([agrees, failure, divergence]).toEqual([true, undefined, undefined]);
     }
-    expect(['signed', 'replaced', 'open'].map((stage) => readHeader(files[stage]![0][0]!).version)).toEqual([5, 6, 6]);
+    const exported = ['signed', 'replaced', 'open'].map((stage) => files[stage]![0]);
+    expect(exported.map((lines) => versionFor(lines.slice(1).map(readEntryLine)))).toEqual([5, 6, 6]);
+    expect(exported.map(([header]) => readHeader(header!).version)).toEqual([7, 7, 7]);
   });
 
   it('lists the attempts, and then both contributions to the one in the chain', () => {
@@ -98,7 +102,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
     );
     const text = storyIn(files.open![1]);
     expect(text).toContain(
-      `The peer opened the channel with 1000000 sat, and this node added 400000 sat; this node paid ${feeSat} sat of the fee`,
+      `The peer opened the channel with 1000000 sat, and bob added 400000 sat; bob paid ${feeSat} sat of the fee`,
     );
     expect(text).not.toMatch(/splice|gave/);
     const story = verifyTexts(files.spliced![0]).story!;
@@ -166,7 +170,7 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
       expect(faultOf((entry) => entry)).toBeUndefined();
       expect(faultOf(shifted)).toMatch(/signature/);
       const larger = part(({ inputs }) => ({ inputs: inputs.map((each) => ({ ...each, amountSat: 4_000_000n })) }));
-      expect(faultOf(larger)).toMatch(/is not the one that its transaction makes/);
+      expect(faultOf(larger)).toMatch(/does not match the output of its previous transaction/);
     });
 
     it('is caught with a first checkpoint that credits the wrong side', () => {

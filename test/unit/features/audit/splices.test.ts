@@ -176,7 +176,7 @@ describe('a channel with three splices', () => {
       const larger = requested(({ inputs }) => ({
         inputs: inputs.map((each) => ({ ...each, amountSat: 4_000_000n })),
       }));
-      expect(faultOf(alice, larger)).toMatch(/the coin .* is not the one that its transaction makes/);
+      expect(faultOf(alice, larger)).toMatch(/the UTXO .* does not match the output of its previous transaction/);
     });
 
     it('is caught without the signature for one funding, of either side', () => {
@@ -324,7 +324,7 @@ describe('the file of a channel', () => {
       });
       const report = verifyTexts(await exportOf(bob));
       expect(report).toMatchObject({ holds: true, fundings: [{ status: 'current' }, { status: 'pending' }] });
-      expect(report.notChecked.join()).toContain('they hold a preimage');
+      expect(report.notChecked.join()).toContain('they contain a preimage');
     }));
 
   it('verifies after an aborted attempt, and a force close that wins against a splice', () =>

@@ -195,16 +195,18 @@ describe("a channel's story", { timeout: 60_000 }, () => {
       ['balance in the revoked state', 'penalty'],
       [],
       ['closing fee, paid by this node', 'sweep fees, from this node'],
-      ["this node's, for CPFP", "the peer's, for CPFP"],
+      ['for CPFP by this node', 'for CPFP by the peer'],
     ]);
   });
 
   it("names the nodes by their aliases, and credits a watchtower's penalty only if the file notes it", async () => {
     const [bob] = (await guarded()).slice(-1);
     const { holds, story, notChecked } = verifyTexts(bob!.exported.trimEnd().split('\n'));
-    expect([holds, story!.headline]).toEqual([true, 'mallory cheated, and was punished by a watchtower']);
+    expect([holds, story!.headline]).toEqual([true, 'The peer cheated, and was punished by a watchtower']);
     expect(textsOf(story!)[3]).toMatch(/^A watchtower's penalty transaction claimed \d+ sat for bob\.$/);
-    expect(JSON.stringify(story)).not.toMatch(/this node|the peer/i);
+    // The channel was never announced, so Bob does not know Mallory's alias.
+    expect(story!.aliases).toEqual({ node: 'bob' });
+    expect(JSON.stringify(story)).not.toMatch(/this node/i);
     expect(notChecked.join()).toContain('the aliases of the nodes, and that a watchtower broadcast');
     const withoutNotes = verifyTexts(bob!.auditFile().trimEnd().split('\n')).story!;
     expect(textsOf(withoutNotes)[3]).toMatch(/^A penalty transaction claimed \d+ sat for this node\.$/);
@@ -297,6 +299,7 @@ it.each([
 ])('the alias %j cannot change the meaning of a sentence', (remoteAlias, text) => {
   const aliases = aliasesOf({ localAlias: 'alice', remoteAlias, towerPenalties: [] });
   expect(withAliases('This node paid the peer', aliases)).toBe(text);
+  expect(withAliases('It said: “this node” and the peer”', aliases)).toBe('It said: “this node” and the peer”');
 });
 
 it('a plot of 100,000 entries stays small, and keeps its end and its rare marks', () => {

@@ -236,7 +236,7 @@ describe('a file that somebody else made', () => {
     ['a spreadsheet has saved', (text) => text.replaceAll(/^.+$/gm, (line) => `"${line.replaceAll('"', '""')}"`)],
     ['a spreadsheet has saved', (text) => text.replaceAll(',', '\t')],
     ['a spreadsheet has saved', (text) => text.replaceAll('"', '')],
-    ['laid out the JSON', (text) => JSON.stringify(JSON.parse(text.split('\n')[0]!), undefined, 2)],
+    ['reformatted the JSON', (text) => JSON.stringify(JSON.parse(text.split('\n')[0]!), undefined, 2)],
     ['were wrapped', (text) => text.replaceAll(/.{76}/g, '$&\r\n')],
     ['as on an old Mac', (text) => text.replaceAll('\n', '\r')],
     ['this gzip is damaged', (text) => gzipSync(text).subarray(0, -100)],

@@ -2,6 +2,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { readHeader } from '../../../../src/features/audit/header.ts';
+import { versionOfJournal } from '../../../../src/features/audit/version.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { exportOf, SplicedChannel } from '../../../harness/audit/spliced-channel.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
@@ -27,15 +28,18 @@ async function setUp() {
     await mesh.runFor(10_000);
     await usable(mesh);
   }
+  /** Returns the version that the entries need. The export itself has version 7, since these nodes have aliases. */
   async function versionOf(node: MeshNode): Promise<number> {
     const lines = await mesh.outcome(exportOf(node));
     expect(verifyTexts(lines).failure).toBeUndefined();
-    return readHeader(lines[0]!).version;
+    const { version, numEntries, notes } = readHeader(lines[0]!);
+    expect([version, notes?.localAlias]).toEqual([7, node.name]);
+    return mesh.outcome(versionOfJournal(node.node.channelStore, 0, numEntries - 1));
   }
   return { channel, mesh, alice, bob, reconnect, versionOf };
 }
 
-it('a file has version 1 until one of its entries names a peer that can splice', async () => {
+it('a journal needs only version 1 until one of its entries names a peer that can splice', async () => {
   const { channel, alice, bob, reconnect, versionOf } = await setUp();
   await reconnect(false);
   expect([await versionOf(alice), await versionOf(bob)]).toEqual([1, 1]);

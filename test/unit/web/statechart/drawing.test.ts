@@ -10,6 +10,7 @@ import { waysFrom } from '../../../../src/web/dashboard/ui/chart/ways.ts';
 import { BOLTS_COMMIT, splitCitation } from '../../../../src/web/statechart/bolt-links.ts';
 import { chartOf } from '../../../../src/web/statechart/charts.ts';
 import { dashboardData, documents, drawAll } from '../../../../src/web/statechart/files.ts';
+import { fitted } from '../../../../src/web/statechart/fitted.ts';
 import type { Box, LaidOutChart } from '../../../../src/web/statechart/laid-out.ts';
 import { layOut } from '../../../../src/web/statechart/layout.ts';
 import { chartNames, type ChartName } from '../../../../src/web/statechart/names.ts';
@@ -117,6 +118,7 @@ describe.each(chartNames)('the drawing of %s', (name) => {
       if (link) expect(svg).toContain(`<a href="${link.url}"`);
     }
     for (const action of chart.transitions.flatMap(({ actions }) => actions)) expect(printed).toContain(action);
+    expect(printed).not.toMatch(/or \d+ more|\+ \d+ states|\[none left\]/);
     expect(svg).toContain('prefers-color-scheme:dark');
     const withoutLinks = svg
       .replace('http://www.w3.org/2000/svg', '')
@@ -144,6 +146,25 @@ it('the regions of the channel have no crossing, all but funding fit 680 pixels 
   expect(views.map((view) => tanglesOf(view).crossings)).toEqual([0, 0, 0, 0, 0, 0, 0]);
   const main = views.flatMap(({ links }) => links.filter(({ isMain }) => isMain));
   expect(main.map(({ points }) => points.at(-1)!.x > points[0]!.x)).toEqual(Array(6).fill(true));
+});
+
+it.each(['channel.lifecycle', 'channel.remoteCommitment', 'channel.localCommitment', 'channel.funding', 'htlc'])(
+  'the small layout of %s has each state and arrow of the machine, without a crossing or an overlap',
+  (id) => {
+    const original = all.flatMap(({ laidOut }) => firstViews(laidOut)).find(({ region }) => region === id)!;
+    const view = fitted(original);
+    expect(view, 'give the new state or arrow a position in fitted.ts').not.toBe(original);
+    expect(tanglesOf(view)).toEqual({ crossings: 0, shared: 0, overlaps: 0, struck: 0, labelDistance: 0 });
+    const boxOf = (state: string): Box => view.shapes.find((shape) => shape.id === state)!;
+    for (const { from, to, points } of view.links)
+      expect([distance(points[0]!, boxOf(from)), distance(points.at(-1)!, boxOf(to))], `${from} > ${to}`).toEqual([
+        0, 0,
+      ]);
+  },
+);
+
+it("a picture's file names the main cause of an arrow, and lists the others in its tooltip", () => {
+  expect(renderSvg(drawnOf('channel').laidOut)).toMatch(/<title>failure\nor disconnect\n[^<]*<\/title>.*>failure …</);
 });
 
 // With `negotiating` unfolded, five states of `funding` all have a path of their own to each other. No plane holds that.
@@ -180,7 +201,7 @@ it.each(['failed', 'normal'])('our commitment in a block lights one arrow from %
 it.each([
   ['opening.idle', 'we open / send open_channel → Peer must accept'],
   ['confirming.theirs.received', 'both ready [online] → Open for payments'],
-  ['shuttingDown.draining', '[no HTLC left] → Signing the close'],
+  ['shuttingDown.draining', '[no HTLCs] → Signing the close'],
   ['failed', 'funding spent [by us] → Closing on chain'],
   ['closing.mutual', 'block [resolved] → Closed'],
 ])('the usual way out of %s is told first', (state, way) => {

@@ -163,6 +163,7 @@ function Regions({ chart, value, course, label, subject, story, htlcChart }: Pro
           <Drawing key={isWhole.value} {...shared} regions={drawn} isQuiet={!isWhole.value} isFitted={!isWhole.value} />
         )
       )}
+      {subject === 'splice' && <p class="muted">The numbered steps are those of the latest splice attempt.</p>}
       {gap !== undefined && <p class="muted">{gap}</p>}
     </div>
   );

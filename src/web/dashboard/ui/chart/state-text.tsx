@@ -25,12 +25,15 @@ export function StateText(props: {
   const came = hops.findLast(({ to }) => isWithin(state.id, to));
   const ways = waysFrom(chart, state.id, next);
   const { text, link } = splitCitation(state.description ?? '');
-  const code = [...codeOf(state, chart), ...(state.tags.length > 0 ? [`tags: ${state.tags.join(', ')}`] : [])];
+  const code = [
+    `id: ${state.path.join('.') || state.id}`,
+    ...codeOf(state, chart),
+    ...(state.tags.length > 0 ? [`tags: ${state.tags.join(', ')}`] : []),
+  ];
   return (
     <>
       <p class="state-name">
         <strong>{titlePath(chart.nodes, state)}</strong>
-        <span class="mono muted">{state.path.join('.')}</span>
         {link !== undefined && (
           <a href={link.url} target="_blank" rel="noreferrer">
             {link.label}
@@ -51,16 +54,14 @@ export function StateText(props: {
           </>
         )}
       </p>
-      {code.length > 0 && (
-        <details>
-          <summary>Its events, guards and actions</summary>
-          {code.map((line, at) => (
-            <p key={at} class="mono">
-              {line}
-            </p>
-          ))}
-        </details>
-      )}
+      <details>
+        <summary>Its id, events, guards and actions</summary>
+        {code.map((line, at) => (
+          <p key={at} class="mono">
+            {line}
+          </p>
+        ))}
+      </details>
     </>
   );
 }

@@ -4,6 +4,8 @@ import { useRef } from 'preact/hooks';
 import { perVbyte } from '../../../../common/feerates.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { partId } from '../../../../devnet/cluster/dashboard-route.ts';
+import type { Aliases } from '../../../../features/audit/notes.ts';
+import { withAliases } from '../../../../features/audit/story/aliases.ts';
 import type { Topic } from '../../../../features/audit/story/types.ts';
 import { stateTitle } from '../../../statechart/titles.ts';
 import { harmless, shortId } from '../../lib/text.ts';
@@ -27,7 +29,7 @@ import { MoneyFlow, Summary, type Told } from './summary/summary.tsx';
 import { focusSlider, revealChart, Timeline, type TimelineProps } from './timeline.tsx';
 import { Transitions } from './transitions.tsx';
 
-const VIEWS = { lifecycle: 'Lifecycle', payments: 'With HTLCs', ends: 'Both ends' };
+const VIEWS = { lifecycle: 'Lifecycle', payments: 'HTLCs', ends: 'Both ends' };
 
 interface Props extends TimelineProps {
   readonly story: Told['story'];
@@ -88,7 +90,7 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
       ) : view === 'ends' ? (
         bothEnds
       ) : (
-        <Story {...{ shown, moment, isLive }} subject={view} story={links} />
+        <Story {...{ shown, moment, isLive }} subject={view} story={links} aliases={story?.aliases} />
       )}
     </>
   );
@@ -110,7 +112,7 @@ export function History({ story, source, ends, children, ...timeline }: Props) {
         {shown?.why === undefined ? (
           shown?.error !== undefined && <p class="problem">{harmless(shown.error, 500)}</p>
         ) : (
-          <Why why={shown.why} onEntry={showEntry} />
+          <Why why={shown.why} aliases={story?.aliases} onEntry={showEntry} />
         )}
         {shown?.closingTree !== undefined && (
           <ClosingTree root={shown.closingTree} isFolded={shown.state === 'closed'} />
@@ -261,20 +263,22 @@ function Outputs({ outputs }: { readonly outputs: readonly WatchedOutput[] }) {
 /** Says in a sentence why the channel ended, and shows the evidence. */
 function Why({
   why,
+  aliases,
   onEntry,
 }: {
   readonly why: NonNullable<Detail['why']>;
+  readonly aliases: Aliases | undefined;
   readonly onEntry: (sequence: number) => void;
 }) {
   return (
     <Panel title="Why it closed" class="why">
       <p>
-        <strong>{harmless(why.text, 600)}</strong>
+        <strong>{harmless(withAliases(why.text, aliases), 600)}</strong>
       </p>
       <ul class="evidence">
         {why.evidence.map(({ text, sequence, txid }, index) => (
           <li key={index}>
-            {harmless(text, 400)}
+            {harmless(withAliases(text, aliases), 400)}
             {sequence !== undefined && (
               <button type="button" class="link" onClick={() => onEntry(sequence)}>
                 entry {sequence}

@@ -27,7 +27,6 @@ export function HtlcChart({ htlcs, story }: { readonly htlcs: readonly Htlc[]; r
       compact
       isFitted
       {...{ tokens, story }}
-      value={htlcs.length === 0 ? 'free' : undefined}
       title={`HTLCs in flight: ${htlcs.length}`}
       label="Statechart of the HTLCs"
     />

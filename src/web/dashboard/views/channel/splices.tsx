@@ -7,17 +7,17 @@ import { Facts, Panel, Table } from '../../ui/panel.tsx';
 import type { Detail } from './shown.ts';
 
 /** Shows an amount with its sign. */
-function Change({ sat, unit = true }: { readonly sat: string; readonly unit?: boolean }) {
+function Change({ sat }: { readonly sat: string }) {
   const isNegative = sat.startsWith('-');
   return (
     <span class="amount">
       {isNegative ? '−' : sat === '0' ? '' : '+'}
-      <Sat msat={satToMsat(isNegative ? sat.slice(1) : sat)} unit={unit} />
+      <Sat msat={satToMsat(isNegative ? sat.slice(1) : sat)} />
     </span>
   );
 }
 
-const ATTEMPTS = ['Attempt', { number: 'Feerate' }, { number: 'Fee, sat' }, { number: 'Confirmations' }];
+const ATTEMPTS = ['Attempt', { number: 'Feerate' }, { number: 'Fee' }, { number: 'Confirmations' }];
 
 type Attempted = Pick<NonNullable<Detail['splice']>, 'txid' | 'attempts'>;
 
@@ -31,7 +31,7 @@ function Attempts({ label, of, depth }: { readonly label: string; readonly of: A
           </th>
           <td class="number">{perVbyte(feeratePerKw)}</td>
           <td class="number">
-            <Sat msat={satToMsat(feeSat)} unit={false} />
+            <Sat msat={satToMsat(feeSat)} />
           </td>
           <td class="number">{txid === of.txid ? depth : '–'}</td>
         </tr>
@@ -84,11 +84,11 @@ export function PendingSplice({ splice }: { readonly splice: NonNullable<Detail[
 const FORMER = [
   'Funding output',
   'Channel',
-  { number: 'Capacity, sat' },
+  { number: 'Capacity' },
   'Replaced by the splice',
-  { number: 'Our change, sat' },
-  { number: 'Their change, sat' },
-  { number: 'Our fee, sat' },
+  { number: 'Our change' },
+  { number: 'Their change' },
+  { number: 'Our fee' },
 ];
 
 export function FormerFundings({ outputs }: { readonly outputs: NonNullable<Detail['formerFundings']> }) {
@@ -102,19 +102,19 @@ export function FormerFundings({ outputs }: { readonly outputs: NonNullable<Deta
             </th>
             <td class="mono">{former.shortChannelId ?? '–'}</td>
             <td class="number">
-              <Sat msat={satToMsat(former.capacitySat)} unit={false} />
+              <Sat msat={satToMsat(former.capacitySat)} />
             </td>
             <td>
               <Id of={former.spliceTxid} what="txid" />
             </td>
             <td class="number">
-              <Change sat={former.localChangeSat} unit={false} />
+              <Change sat={former.localChangeSat} />
             </td>
             <td class="number">
-              <Change sat={former.remoteChangeSat} unit={false} />
+              <Change sat={former.remoteChangeSat} />
             </td>
             <td class="number">
-              <Sat msat={satToMsat(former.ownFeeSat)} unit={false} />
+              <Sat msat={satToMsat(former.ownFeeSat)} />
             </td>
           </tr>
         ))}

@@ -1,3 +1,5 @@
+import type { Aliases } from '../../../../features/audit/notes.ts';
+import { withAliases } from '../../../../features/audit/story/aliases.ts';
 import { harmless } from '../../lib/text.ts';
 import { ChannelChart, type Subject } from '../../ui/chart/channel-chart.tsx';
 import { Explained } from '../../ui/chart/explained.tsx';
@@ -24,8 +26,9 @@ export function Story(props: {
   readonly isLive: boolean;
   readonly subject: Subject;
   readonly story: StoryLinks;
+  readonly aliases: Aliases | undefined;
 }) {
-  const { shown, moment, isLive, subject, story } = props;
+  const { shown, moment, isLive, subject, story, aliases } = props;
   const isCurrent = JSON.stringify(moment?.stateValue) === JSON.stringify(shown.stateValue);
   // A live channel may be ahead of its latest known entry. How it got there is not known then.
   const course = isCurrent && moment ? moment : { taken: [], path: moment?.path };
@@ -36,7 +39,7 @@ export function Story(props: {
   return (
     <>
       <div class="told">
-        <Sentence text={moment?.story ?? ''} isAnnounced={!isLive} />
+        <Sentence text={withAliases(moment?.story ?? '', aliases)} isAnnounced={!isLive} />
         <header class="muted">{when}</header>
       </div>
       <ChannelChart {...picture} {...{ subject, story }} htlcChart={<HtlcChart htlcs={shown.htlcs} story={story} />} />

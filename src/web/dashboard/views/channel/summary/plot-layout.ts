@@ -1,6 +1,6 @@
 /** Lays out a channel's balances over the entries of its journal, with marks above them. */
 import { maxOf, minOf, type Msat } from '../../../../../../protocols/units.ts';
-import { msatOf, share } from '../../../../../common/short-amounts.ts';
+import { msatOf } from '../../../../../common/short-amounts.ts';
 import type { Output } from '../../../api/types.ts';
 
 export type Plot = Output<'journalstory'>['plot'];
@@ -42,13 +42,13 @@ export function plotLayoutOf(plot: Plot, first: number, last: number, width: num
   });
   const maxMsat = stacks.reduce((max, { undecided }) => maxOf(max, undecided), 0n);
   const minMsat = stacks.reduce((min, { node }) => minOf(min, node), maxMsat);
-  const axis = numRows * ROW + AREA;
+  const top = numRows * ROW;
+  const axis = top + AREA;
   // No area may lie below a balance of zero.
   const bottom = minMsat === 0n ? axis : axis - MARGIN;
   const yOf = (amountMsat: Msat): number => {
-    if (amountMsat > maxMsat) return axis - AREA;
-    if (minMsat === maxMsat) return minMsat === 0n ? axis : axis - AREA / 2;
-    return bottom - (bottom - (axis - AREA + MARGIN)) * share(amountMsat - minMsat, maxMsat - minMsat);
+    if (minMsat === maxMsat) return amountMsat > maxMsat ? top : minMsat === 0n ? axis : axis - AREA / 2;
+    return Math.max(top, bottom - ((bottom - top - MARGIN) * Number(amountMsat - minMsat)) / Number(maxMsat - minMsat));
   };
   const areas = (['peer', 'undecided', 'node'] as const).map((party) => {
     const steps = stacks.map((stack) => `H${stack.x.toFixed(1)}V${yOf(stack[party]).toFixed(1)}`);
