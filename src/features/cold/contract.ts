@@ -136,7 +136,7 @@ export const methods = {
     input: z.strictObject({ txid: txidRef }),
     output: opening,
     cli: { verb: 'psbt cancel', args: ['txid'], example: `runnel psbt cancel ${TXID}` },
-    example: { input: { txid: TXID }, output: { ...example, state: 'cancelled', reason: 'its owner gave it up' } },
+    example: { input: { txid: TXID }, output: { ...example, state: 'cancelled', reason: 'the operator abandoned it' } },
   }),
   cold: method({
     summary: 'Show hot funds, funds moved to cold storage, and the status of the next transfer',
