@@ -22,7 +22,7 @@ export const ROWS = {
   'taking back': 'the fee for taking our UTXOs back from a dual funding',
   'sold channels': 'fees of channels that the node sells',
   lease: "the rest of a bought channel's lease",
-  'deep reorg': 'what a peer has paid us from a funding transaction or a splice that had enough confirmations',
+  'deep reorg': 'funds received over a confirmed funding transaction or splice',
   'old database': 'a channel, after a start from an earlier copy of the whole folder',
   'in doubt': 'HTLCs in a channel with unverified state',
   stream: 'payments and earnings in a stream channel',
