@@ -1,7 +1,6 @@
 /** Looks up the aliases of a route's hops, for which the API's responses have only node ids. */
 import type { Client } from '../sdk/client/client.ts';
 import type { Aliases } from './render/names.ts';
-import { type Aliases } from './render/names.ts';
 
 const TIMEOUT_MS = 2_000;
 

@@ -5,7 +5,7 @@ import type { Progress } from './follow.ts';
 import type { LinkUse } from './links.ts';
 import type { LocalVerb } from './local/local-verbs.ts';
 import type { Surroundings } from './main.ts';
-import { type Aliases } from './render/names.ts';
+import type { Aliases } from './render/names.ts';
 import type { VerbCall } from './verbs.ts';
 
 /** What the user has written, by the names of the fields. Nobody has checked it yet. */

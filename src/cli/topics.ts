@@ -6,7 +6,7 @@ import * as features from '../features/commands.ts';
 import type { Commands, MethodCommand, Topic } from './command.ts';
 import { coreCommands } from './commands/core.ts';
 import { createLocalVerb, type LocalCall, type LocalVerb } from './local/local-verbs.ts';
-import { type Aliases } from './render/names.ts';
+import type { Aliases } from './render/names.ts';
 import { createVerb, type Verb, type VerbCall } from './verbs.ts';
 
 type Entry = MethodCommand | LocalVerb | 'program';

@@ -233,10 +233,11 @@ export const channelsMethods = {
     example: { input: {}, output: { channels: [exampleSummary] } },
   }),
   channel: method({
-    summary: 'Show everything about one channel',
+    summary: 'Show one channel',
     description:
       "Shows the channel's states, commitment transactions, HTLCs, limits, fees and latest journal entries. For a " +
-      'closing channel, it also shows the reason for the close, and the closing and sweep transactions.',
+      'closing channel, it also shows the reason for the close, and the closing and sweep transactions. The ' +
+      'command prints only a summary unless --verbose is set.',
     http: { method: 'GET', path: '/v1/channels/{channel}' },
     needs: ['read'],
     input: z.strictObject({ channel: channelRef }),
@@ -287,11 +288,9 @@ export const channelsMethods = {
           .meta({ description: 'Proportional fee, in millionths of the forwarded amount' }),
         // The configuration has the same limit. With fewer blocks, an HTLC could be lost between its incoming and its
         // outgoing side.
-        cltvExpiryDelta: integer(34, 2_016)
-          .optional()
-          .meta({
-            description: 'CLTV delta: blocks between the expiries of the incoming and the outgoing HTLC, 34 to 2016',
-          }),
+        cltvExpiryDelta: integer(34, 2_016).optional().meta({
+          description: 'CLTV delta: blocks between the expiries of the incoming and the outgoing HTLC, 34 to 2016',
+        }),
         followBalance: z
           .boolean()
           .optional()

@@ -260,7 +260,7 @@ describe('what a verb says when it fails', () => {
     writeApiFile(dataDir, (other.address() as { port: number }).port);
     expect(await runnel('getinfo')).toMatchObject({
       status: 6,
-      stderr: expect.stringContaining('is not from a Runnel node'),
+      stderr: expect.stringContaining('is not that of a Runnel node'),
     });
     other.close();
   });

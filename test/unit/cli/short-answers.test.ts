@@ -48,7 +48,7 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
   await mesh.wait(5_000);
   await mesh.mine(1);
   const closed =
-    /^state +closing\n.*\nclosing transaction +\w{64}\nclosing fee +\S+ sat.*\nback in the wallet +[1-9]\S+ sat/;
+    /^state +closing\n.*\nclosing transaction +\w{64}\nclosing fee +\S+ sat.*\nback in the wallet +\d+\u202f\d{3} sat/;
   await check(['close', 'bob', '--wait'], closed, /our commitment \d[^]*last journal entries/);
   const file = join(dataDir, 'channel.audit');
   await run(['audit', 'export', 'bob', '--out', file], { environment });

@@ -59,7 +59,7 @@ describe('runnel stream open', () => {
     const fetched = await runnel('fetch', url, '--max-sat', '1');
     expect(fetched.stderr).toBe('cost 0.25 sat, by stream channel; 19\u202f645.75 sat left in it\n');
     const next = await runnel('fetch', url, '--max-sat', '1');
-    expect(next.stderr).toContain('; 19645.500 sat left in it');
+    expect(next.stderr).toContain('; 19\u202f645.5 sat left in it');
     expect(wallet.paidMsat).toBe(0n);
   });
 

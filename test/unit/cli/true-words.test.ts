@@ -47,15 +47,17 @@ it('shows a channel as paused while a reorg has its funding out of the chain, an
   await mesh.mine(5);
   await mesh.reorg(6);
   await mesh.runFor(1_000);
-  expect(await said('channels')).toContain('normal (funding unconfirmed) paused 700000 700000 0 0 0 0');
-  expect(await said('channel', bob.nodeId)).toContain('paused until its funding confirms');
+  expect(await said('channels')).toContain(
+    'normal (funding unconfirmed) awaiting funding 700 000 sat 700 000 sat 0 sat 0 sat 0 sat 0',
+  );
+  expect(await said('channel', bob.nodeId)).toContain('connection awaiting funding');
   expect(await said('keysend', bob.nodeId, '5')).toContain('or the channels are quiescent');
   const pending = await said('pending');
   expect(pending).toContain('What to do: wait: the channel resumes once its funding transaction confirms again');
   expect(pending).not.toContain('no other channel');
   await mesh.mine(1);
   await mesh.runFor(1_000);
-  expect(await said('channels')).toMatch(/normal online 700000 700000 0 6\d{5} /);
+  expect(await said('channels')).toMatch(/normal online 700 000 sat 700 000 sat 0 sat 6\d\d \d{3} sat /);
 });
 
 it("quotes a peer's refusal of a channel as the peer's", async () => {
@@ -69,7 +71,7 @@ it("quotes a peer's refusal of a channel as the peer's", async () => {
 
 describe('"back in the wallet"', () => {
   const backSat = (text: string): bigint[] =>
-    [...text.matchAll(/back in the wallet:? (\d+)/g)].map(([, digits]) => BigInt(digits!));
+    [...text.matchAll(/back in the wallet ([\d ]+) sat/g)].map(([, digits]) => BigInt(digits!.replaceAll(' ', '')));
 
   it('is what the wallet got from a penalty', async () => {
     await gather();

@@ -1,5 +1,4 @@
 /** Writes the books as one page of HTML, which has no script and loads nothing. */
-import type { Msat } from '../../../../protocols/units.ts';
 import { formatMsat, grouped } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { timeInZone } from '../../../common/local-time.ts';

@@ -51,12 +51,13 @@ const NAMES_AN_ID = /[0-9a-f]{64}/;
 export function briefReport(report: AuditReport): string {
   const { failure, story, channel, notChecked } = report;
   const parties =
-    channel && `${nodeName(channel.nodeId, undefined)}, with the peer ${nodeName(channel.peerId, undefined)}`;
+    channel &&
+    `${nodeName(channel.nodeId, story?.aliases?.node)}, with ${nodeName(channel.peerId, story?.aliases?.peer)}`;
   return [
     headlineOf(report),
     failure && section('WHAT IS WRONG', failureText(failure)),
     channel &&
-      `Channel ${channel.shortChannelId ?? channel.channelId.slice(0, 16)} on ${channel.network}, of the node ${parties}:`,
+      `Channel ${channel.shortChannelId ?? channel.channelId.slice(0, 16)} on ${channel.network}, exported by ${parties}:`,
     story && storyText(story).replace(/^/gm, '  '),
     ...notChecked.filter((each) => NAMES_AN_ID.test(each)).map((each) => paragraph(`Not proven: ${each}.`)),
     notChecked.length > 0 &&
