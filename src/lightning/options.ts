@@ -26,40 +26,40 @@ import type { Weights } from './routing/weights.ts';
 import type { FeatureTerms } from './slots.ts';
 import type { StreamMargins } from './streams/margins.ts';
 
-/** A node needs these things from outside. A simulation passes another clock, network and chain than a daemon. */
+/** The dependencies and settings of a node. A simulation supplies its own clock, network and chain. */
 export interface LightningOptions extends FeatureTerms {
   readonly database: Database;
   readonly signer: Signer;
   readonly chain: Chain;
   /**
-   * The same chain over separate connections. Gossip looks up outputs by the hundred and must not delay the rest.
-   * Default: `chain`.
+   * A separate connection to the chain backend, so that gossip's many output lookups do not delay other calls. Default:
+   * `chain`.
    */
   readonly gossipChain?: Pick<Chain, 'outputAt' | 'tip'>;
-  /** Whether the chain's backend must be missing blocks: see `TipAge`. Parts ask `Waking` instead. Default: never. */
+  /** Whether the backend's tip is stale (see `TipAge`). Other modules should query `Waking` instead. Default: never. */
   readonly isChainOld?: () => boolean;
-  /** Whether a full node behind the chain relays zero-fee commitments: see `relaysZeroFee`. Default: it does. */
+  /** Whether the full node backend relays zero-fee commitments (see `relaysZeroFee`). Default: true. */
   readonly relaysZeroFee?: (() => boolean) | undefined;
-  /** Tells of a change of network: see `SleepWatch`. Default: there is none. */
+  /** Returns a local address that has disappeared, which signals a network change (see `SleepWatch`). Default: none. */
   readonly lostAddress?: () => string | undefined;
   /** The chain's name as bitcoind spells it, and the hash of its first block as BOLT 7 uses it. */
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly network: Network;
-  /** The node finds gossip peers through these. Without them it looks for none. */
+  /** The sources for discovering gossip peers. If omitted, discovery is disabled. */
   readonly peerSources?: PeerSources | undefined;
   readonly towerTransport: TowerTransport;
-  /** The node checks an own tower's penalties with this. */
+  /** Loads the script interpreter that verifies test penalties from the owner's tower. */
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
   /** See `CoverOptions.minGainSat` (default 0). */
   readonly towerMinGainSat?: Sat;
-  /** Looks up Lightning addresses and LNURLs. Without it the node pays none. */
+  /** Resolves Lightning addresses and LNURLs. If omitted, the node cannot pay them. */
   readonly addresses?: Addresses | undefined;
   /** The sources and checks of exchange rates. Without them the node converts no prices. */
   readonly rates?: RateSettings | undefined;
-  /** Turns an address to listen at, such as `0.0.0.0:9735`, into those that peers can dial. Default: itself. */
+  /** Maps a listening address, such as `0.0.0.0:9735`, to addresses that peers can dial. Default: unchanged. */
   readonly dialable?: (address: string) => string[];
-  /** The version of Runnel, which audit files name. */
+  /** The version of Runnel, which is recorded in audit files. */
   readonly version: string;
   readonly clock: Clock;
   /** Checks the signatures of gossip. A daemon uses threads for it. */
@@ -67,64 +67,64 @@ export interface LightningOptions extends FeatureTerms {
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
   readonly channelPolicy: ChannelPolicy;
-  /** The node takes payments of this much in flight although its coins could not claim them: see `FeeReserve`. */
+  /** The maximum value of HTLCs in flight whose on-chain claims the wallet could not pay for. See `FeeReserve`. */
   readonly maxUnbackedSat?: Sat;
   /** The limits on the money at risk with one peer, and with all (default: see `riskLimits`). */
   readonly maxPeerRiskSat?: Sat | undefined;
   readonly maxRiskSat?: Sat | undefined;
   /** The channels that the owner opens are private unless the call says otherwise (default: they are announced). */
   readonly opensPrivately?: boolean;
-  /** The channels that the owner opens have zero-fee commitments where both sides can (default: anchors). */
+  /** The channels that the owner opens have zero-fee commitments if both sides support them (default: anchors). */
   readonly opensZeroFee?: boolean;
   /** The node refuses all zero-fee channels that peers open (default: see `zeroFeeRefusal`). */
   readonly refusesZeroFee?: boolean;
-  /** These peers may use the channels that they open before the funding confirms (default: none). */
+  /** The peers from which we accept zero-conf channels (default: none). */
   readonly zeroConfPeers?: readonly NodeId[];
   /** The node offers option_dual_fund (default: no). */
   readonly dualFunding?: boolean;
-  /** The node adds this to the dual-funded channels that peers open (default: nothing). */
+  /** Our contributions to dual-funded channels that peers open (default: none). */
   readonly contributions?: ContributionRule | undefined;
   /** Only these peers may begin a splice (default: all). */
   readonly splicePeers?: readonly NodeId[] | undefined;
-  /** The secrets that providers demand of this node (default: none). */
+  /** The access tokens that LSPs require from us (default: none). */
   readonly providerTokens?: ReadonlyMap<NodeId, string>;
-  /** Names cold storage (default: all money stays with the node). */
+  /** The cold storage wallet (default: all funds stay in the node's wallet). */
   readonly cold?: (Omit<ColdWallet, 'descriptor'> & { readonly descriptor: string }) | undefined;
   /** The node does not offer `option_simple_close`, so the opener pays for each mutual close. */
   readonly legacyClose?: boolean;
-  /** These rules for stream channels replace the chain's usual ones (`marginsOf`). */
+  /** Overrides the network's default policy for stream channels (`marginsOf`). */
   readonly streamMargins?: Partial<StreamMargins>;
   readonly forwardingPolicy: ChosenPolicy;
-  /** The limit on how often a fee that follows the balance changes (default `DEFAULT_UPDATE_RATE`). */
+  /** The rate limit on updates of balance-dependent fees (default `DEFAULT_UPDATE_RATE`). */
   readonly feeUpdateRate?: UpdateRate;
-  /** One peer's forwards may take this much of a channel (default `DEFAULT_PEER_SHARES`). */
+  /** The share of a channel that one peer's forwards may use (default `DEFAULT_PEER_SHARES`). */
   readonly peerShares?: PeerShares;
   readonly journalLimits?: JournalLimits;
-  /** See `SigningDelay`. By default no signature waits, since a test's clock may stand still. */
+  /** See `SigningDelay`. Disabled by default, since a test's clock may stand still. */
   readonly signingDelayMs?: number;
-  /** The router weighs fees, time and the risk of failure by these (default `DEFAULT_WEIGHTS`). */
+  /** The router's weights for fees, time and failure risk (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;
   readonly profile: {
     readonly alias: string;
     readonly rgbColor: Uint8Array;
-    /** The node announces these Lightning addresses (host:port), or those that it listens on if there are none. */
+    /** The addresses (host:port) to announce. If empty, the node announces its listening addresses. */
     readonly announce: readonly string[];
     /** If true, the `node_announcement` names no address. */
     readonly isUnlisted?: boolean;
   };
   readonly peerTiming?: Partial<PeerTiming>;
   readonly announcerTimes?: Partial<AnnouncerTimes>;
-  /** The wallet watches so many unused addresses, also in a restore. Simulations save time by a small number. */
+  /** The wallet's gap limit, which also applies to a restore. Simulations use a small value to save time. */
   readonly addressGap?: number;
   /** The file of the channel backup. Without it no backup is kept. */
   readonly backupFile?: BackupFile;
-  /** Says what was damaged, if the database had to be made anew before this start. */
+  /** Describes the corruption, if the database had to be rebuilt before this start. */
   readonly repaired?: string | undefined;
-  /** This start restores something from a backup or an old seed. */
+  /** What to restore at startup, from a backup or an existing seed. */
   readonly recovery?: Recovery;
-  /** Calls back soon, but never at once. A daemon uses `setImmediate`. */
+  /** Runs the callback soon, but never synchronously. A daemon uses `setImmediate`. */
   readonly schedule: (run: () => void) => void;
-  /** Calls back when the outputs so far have left. If it is missing, the node prepares no keys ahead. */
+  /** Runs the callback once pending messages have been sent. If omitted, the node does not precompute keys. */
   readonly whenIdle?: (run: () => void) => void;
   /** Called when the node cannot go on, for example because its store fails. */
   readonly onFatal: (error: unknown) => void;

@@ -1,4 +1,4 @@
-/** Lists the decisions about money that the core leaves to a feature. Each has exactly one owner. */
+/** The decisions about money that the core delegates to features. Exactly one feature implements each slot. */
 import type { Purchase } from '../../machines/liquidity/purchase.ts';
 import type { Msat, NodeId, Sat } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
@@ -11,12 +11,12 @@ import type { InvoiceRecord } from './payments/records.ts';
 import type { Stake } from './risk/stakes.ts';
 
 export interface Slots {
-  /** Makes every invoice, since its payment may have to buy a channel, and says why one cannot be paid. */
+  /** Creates all invoices, since receiving may require buying a channel, and explains why an invoice is unpayable. */
   readonly inbound: InboundSlot;
-  /** Decides which just-in-time channels the node takes, and what it receives over them. */
+  /** Decides which just-in-time channels the node accepts, and what it receives over them. */
   readonly jit: JitGate & {
     expects(nodeId: NodeId, message: MessageOf<'open_channel'>): boolean;
-    /** Tells whether the owner has named this LSP, or the node is buying a channel from it. */
+    /** Returns whether the owner has configured this LSP, or the node is buying a channel from it. */
     isOwnLsp(nodeId: NodeId): boolean;
   };
   readonly purchases: {
@@ -29,12 +29,12 @@ export interface Slots {
   readonly soldChannels: {
     /** Returns why the owner should not close an open channel yet, if it is leased. */
     leaseWarning(channel: LiveChannel): string | undefined;
-    /** Returns why no rule of the node may take money out of a channel: it is leased, or is yet to be paid for. */
+    /** Returns why automatic rules must not move funds out of a channel: it is leased, or its fee is still unpaid. */
     reasonToKeep(channel: LiveChannel): string | undefined;
-    /** Tells whether the seller's budget has room for the dust that a change adds to a channel. */
+    /** Returns whether our LSP budget allows the additional dust exposure `changeMsat` in a channel. */
     mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean;
   };
-  /** Follows the coins of the fundings that an outside wallet pays for, within the transaction of each block. */
+  /** Tracks the inputs of externally funded channels. It runs within each block's database transaction. */
   readonly outsideCoins: { handleChainEvent(event: ChainEvent): void; watchedScripts(): Uint8Array[] };
 }
 
@@ -47,13 +47,13 @@ export const slotNames = Object.keys({
   outsideCoins: 0,
 } satisfies Record<keyof Slots, 0>);
 
-/** The core must know these consequences of the features' settings before it is made. Each has one owner too. */
+/** Values from feature settings that the core needs at construction. Exactly one feature provides each value. */
 export interface FeatureTerms {
-  /** New channels with these peers have this `to_self_delay`, in place of the one for all other peers. */
+  /** Per-peer overrides of `to_self_delay` for new channels. */
   readonly toSelfDelays?: ReadonlyMap<NodeId, number>;
   /** A purchase of liquidity may put this much at risk with one peer. The default limits leave room for it. */
   readonly maxPurchaseRiskSat?: Sat;
-  /** The node sells channels, and says so in its feature bits. */
+  /** Whether the node acts as an LSP, which it advertises in its feature bits. */
   readonly isProvider?: boolean;
 }
 
@@ -62,31 +62,31 @@ export interface Range {
   readonly maxMsat: Msat;
 }
 
-/** A payment arrives now if its amount lies in one of these ranges. */
+/** The ranges of amounts that the node can currently receive. */
 export interface Receivable {
   readonly channels: Range | undefined;
-  /** A payment of such an amount buys a channel. Text says why none does. */
+  /** The amounts that can be received by buying a channel, or the reason why no channel can be bought. */
   readonly purchase: Range | string;
 }
 
 export interface Obstacle {
   /**
-   * With `possible` the payment may arrive all the same. With `passing` it fails now, but the cause should end by itself.
-   * With `lasting` it fails until somebody acts.
+   * `possible`: the payment may still succeed. `passing`: it fails now, but the cause is temporary. `lasting`: it fails
+   * until somebody intervenes.
    */
   readonly kind: 'possible' | 'passing' | 'lasting';
-  /** This follows "cannot be paid" or "may fail". It tells what the channels hold, so it is not for every token. */
+  /** Printed after "cannot be paid" or "may fail". It reveals channel balances, so not every token may see it. */
   readonly reason: string;
-  /** The alarm has this advice, where more inbound liquidity is not the cure. */
+  /** The advice for the alarm, if more inbound liquidity would not solve the problem. */
   readonly advice?: string;
 }
 
 export interface InboundSlot {
   receivable(): Promise<Receivable>;
   createInvoice(request: InvoiceRequest & { readonly label?: string }): Promise<InvoiceRecord>;
-  /** Writes an open invoice anew if other route hints would make it payable. */
+  /** Encodes an open invoice again if different route hints would make it payable. */
   renew(invoice: InvoiceRecord): Promise<InvoiceRecord>;
-  /** Hears of a new invoice whose warning the owner does not see. */
+  /** Called for a new invoice that goes directly to a payer, so that the owner would not see its warning. */
   handedOut(invoice: InvoiceRecord): void;
   obstacleOf(invoice: InvoiceRecord): Obstacle | undefined;
   obstacleOfNew(paymentHash: Uint8Array, askedMsat: Msat | undefined): Obstacle | undefined;

@@ -8,15 +8,12 @@ import { pastedWord } from '../../common/input/clean.ts';
 import { backupContent, type BackupContent } from './backup-content.ts';
 import { BackupError } from './errors.ts';
 
-/**
- * A backup's text may have at most this many bytes, since it may come from a stranger. This is enough for some ten
- * thousand channels.
- */
+/** The size limit for a backup, which is untrusted input. It is enough for at least ten thousand channels. */
 export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
 
 /**
- * A backup with stream channels has version 2, and one that names a channel's type or a dual funding has version 3.
- * Versions of Runnel that do not know such channels then ask for a later one, and still read all other backups.
+ * We write the lowest format version that suffices, so that older releases can read as many backups as possible. Stream
+ * channels need version 2. Explicit channel types and dual-funded channels need version 3.
  */
 const VERSIONS = { plain: 1, withStreams: 2, withTypes: 3 } as const;
 const LATEST = VERSIONS.withTypes;
@@ -26,7 +23,7 @@ export const TAG_BYTES = 16;
 const FORMAT = /^(runnel-channel-backup v([1-9][0-9]{0,8}) ([a-z0-9]{1,16}) ([0-9a-f]{16})) ([A-Za-z0-9+/]+={0,2})$/;
 
 export interface BackupOwner {
-  /** The chain's name as bitcoind has it. */
+  /** The chain's name as reported by bitcoind. */
   readonly network: string;
   readonly nodeId: Uint8Array;
   readonly cipher: BackupCipher;
@@ -49,8 +46,8 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
 }
 
 /**
- * Reads a text that `encodeBackup` wrote, also if it was wrapped since. The text may come from anyone, so this throws `BackupError` unless this
- * node's own seed encrypted it, unaltered, for this network.
+ * Decodes the output of `encodeBackup`, even if it was line-wrapped. The text is untrusted: this throws `BackupError`
+ * unless it is intact and was encrypted with our seed for this network.
  */
 export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOwner): BackupContent {
   if (text.length > MAX_BACKUP_BYTES) {
@@ -102,7 +99,7 @@ function open(base64: string, cipher: BackupCipher, header: string): BackupConte
   throw damaged(`its content is not that of a backup: ${issue?.path.join('.')}: ${issue?.message}`);
 }
 
-/** Decodes base64 and accepts only one text for the same bytes: the unused bits of the last character must be zero. */
+/** Decodes canonical base64 only: the unused bits of the last character must be zero. */
 function fromBase64(text: string): Uint8Array {
   try {
     return base64.decode(text);
@@ -119,8 +116,8 @@ const damaged = (why: string): BackupError =>
 const HEADER_WORDS = 4;
 
 /**
- * Returns a backup as the one line that it was made as. Nobody has another copy after a loss, so a text still counts
- * that an editor, a mail or `backup export --json` has wrapped: base64 has no white space, no quotes and no `>` in it.
+ * Restores a backup to a single line after an editor, an email client or `backup export --json` has wrapped it. We are
+ * lenient because this may be the owner's only copy. Whitespace, quotes and `>` never occur in base64.
  */
 function backupLine(text: string): string {
   const words = pastedWord(textInJson(text) ?? text)
@@ -129,7 +126,7 @@ function backupLine(text: string): string {
   return [...words.slice(0, HEADER_WORDS), words.slice(HEADER_WORDS).join('')].join(' ');
 }
 
-/** Returns the backup in an answer of the API. Returns undefined for any other text. */
+/** Extracts the backup from a JSON response of the API. Returns undefined for any other text. */
 function textInJson(text: string): string | undefined {
   if (!/^[\s\ufeff]*\{/.test(text)) return undefined;
   try {

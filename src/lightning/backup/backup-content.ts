@@ -20,7 +20,7 @@ export interface BackupContent {
   /** No channel has used this index or a higher one. */
   readonly nextChannelIndex: number;
   readonly channels: readonly BackupChannel[];
-  /** Left out if there is none, since earlier versions of Runnel refuse a field that they do not know. */
+  /** Omitted if empty, since earlier versions of Runnel reject unknown fields. */
   readonly streams?: readonly BackupStream[];
 }
 
@@ -42,7 +42,7 @@ const point = z.custom<Uint8Array>((value) => value instanceof Uint8Array && sec
 const amount = (max: bigint) => z.bigint().min(0n).max(max);
 const integer = (max: number) => z.int().min(0).max(max);
 const height = integer(499_999_999);
-/** BIP 32: a hardened step has 31 bits. */
+/** BIP 32: a hardened child index has 31 bits. */
 const channelIndex = integer(0x7fff_fffe);
 
 const address = z.string().refine(isPeerAddress, { error: 'expected a multiaddr' });
@@ -71,12 +71,12 @@ const channel = z.strictObject({
   announce: z.boolean(),
   // The field is left out for a channel with anchors.
   channelType: bytes(1, 8).optional(),
-  // Only a dual-funded channel has these two.
+  // These two fields are set only for a dual-funded channel.
   dualFunding: z.strictObject({ localContributionSat: amount(MAX_SAT), localFeeSat: amount(MAX_SAT) }).optional(),
   seeksFunding: z.literal(true).optional(),
   fundingSatoshis: amount(MAX_SAT),
   funding: z.strictObject({ txid: bytes(32), outputIndex: integer(0xffff) }),
-  // The field is left out while no block holds the funding transaction.
+  // Omitted while the funding transaction is unconfirmed.
   shortChannelId: amount(MAX_U64).optional(),
   local: side,
   remote: side,

@@ -1,7 +1,7 @@
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { Sat } from '../../../protocols/units.ts';
 
-/** What a backup holds of a stream channel over which its node pays. With the seed, it is enough for the refund. */
+/** The backup of an outgoing stream channel. Together with the seed, it is enough to claim the refund. */
 export interface BackupStream {
   readonly channelIndex: number;
   readonly funding: Outpoint;

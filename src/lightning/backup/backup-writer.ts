@@ -15,7 +15,7 @@ import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-
 import type { BackupStream } from './backup-stream.ts';
 import { BackupError } from './errors.ts';
 
-/** What identifies a channel of any kind in a backup. */
+/** The fields that identify a Lightning channel or a stream channel in a backup. */
 export type KnownInBackup = Pick<BackupChannel, 'channelIndex' | 'funding'>;
 
 export interface BackupWriterOptions {
@@ -24,16 +24,16 @@ export interface BackupWriterOptions {
   readonly owner: BackupOwner;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
-  /** The channels that are not ended. */
+  /** Returns the channels that are not fully closed. */
   readonly channels: () => Iterable<LiveChannel>;
-  /** The stream channels over which the node pays, and which are not ended. */
+  /** Returns the outgoing stream channels that are not fully closed. */
   readonly streams: () => readonly BackupStream[];
   readonly nextChannelIndex: () => number;
-  /** Returns addresses at which a peer was reached or says that it can be reached, the most likely one first. */
+  /** Returns a peer's known and advertised addresses, the most promising first. */
   readonly addressesOf: (nodeId: NodeId) => readonly string[];
   /** No block below this height has a transaction of the wallet. */
   readonly walletHeight: () => number;
-  /** Called when the content has changed, with or without a file. */
+  /** Called when the backup's content changes, even if no file is configured. */
   readonly onChanged?: () => void;
   /** Called after a new backup is on disk. The callback must not throw. */
   readonly onWritten: (numChannels: number) => void;
@@ -42,14 +42,15 @@ export interface BackupWriterOptions {
 }
 
 /**
- * Keeps the backup file in step with the channels. The file is written when a channel is added, confirmed or over, or
- * when it has another funding or its peer a new address, but never for a payment. This happens after the turn is in the
- * database and before any of its effects leave the node. So every funding transaction that is broadcast, or whose
- * signatures the peer gets, has its channel in the backup.
+ * Keeps the static channel backup file up to date. It is rewritten when a channel is added, confirmed or closed, or
+ * when a funding output or peer address changes, but never for a payment.
+ *
+ * The write happens after the turn is committed and before its effects run. A channel is therefore always in the backup
+ * before we broadcast its funding transaction or send our signatures for it.
  */
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
-  /** The channels in the backup as they were when it changed for them, and the addresses of each peer. */
+  /** The channel fields and peer addresses as last backed up, used to detect changes. */
   readonly #listed = new Map<number, Listed>();
   readonly #addresses = new Map<NodeId, string>();
   #isDue = false;
@@ -60,9 +61,10 @@ export class BackupWriter {
   }
 
   /**
-   * Brings the file up to date when the node starts. If another seed made the file, it is set aside, and this returns
-   * its new name. Throws `BackupError` `backup_not_restored` if the file is ours and has channels that the node does
-   * not know. Either those are lost or the database is an old one, and a new backup would lose them for good.
+   * Updates the file at startup. A file from another seed is renamed, and its new name is returned.
+   *
+   * Throws `BackupError` `backup_not_restored` if our own file has channels that the database lacks. The database is
+   * then lost or stale, and overwriting the file would lose those channels permanently.
    */
   start(isKnown: (channel: KnownInBackup) => boolean): string | undefined {
     const { file, owner } = this.#options;
@@ -108,7 +110,7 @@ export class BackupWriter {
     if (known !== undefined && known !== this.#addressesOf(nodeId).join(' ')) this.#demand();
   }
 
-  /** Call this when a turn is on disk and none of its effects have left the node yet. */
+  /** Call this after a turn is committed and before its effects run. */
   committed(): void {
     if (this.#isDue && !this.#hasFailed) this.#write();
   }
@@ -124,7 +126,7 @@ export class BackupWriter {
     return { text: encode(), numChannels };
   }
 
-  /** Returns what a backup holds now. */
+  /** Returns the current backup content. */
   content(): BackupContent {
     const { owner, clock, channels, walletHeight, nextChannelIndex } = this.#options;
     const streams = this.#options.streams();
@@ -148,13 +150,13 @@ export class BackupWriter {
     };
   }
 
-  /** Fixes what a backup holds now, and returns the function that makes its text. */
+  /** Captures the current backup content, and returns a function that encodes it. */
   #draft(): { readonly encode: () => string; readonly numChannels: number } {
     const { owner, randomBytes } = this.#options;
     const [content, nonce] = [this.content(), randomBytes(NONCE_BYTES)];
     const encode = (): string => {
       const text = encodeBackup(content, owner, nonce);
-      // A broken backup must show before it replaces a good one.
+      // Verify that the new backup can be decoded before it replaces the old one.
       decodeBackup(text, owner);
       return text;
     };
@@ -176,7 +178,7 @@ export class BackupWriter {
       file.write(draft.encode);
       numChannels = draft.numChannels;
     } catch (error) {
-      // The next turns do not try again, since the disk may stay as it is for long. `retry` does.
+      // A disk error may persist, so do not try again in every turn. Leave that to `retry`.
       this.#hasFailed = true;
       onProblem(error);
       return;
@@ -229,9 +231,6 @@ export interface BackupFile {
    * Throws `StorageError`, and what `encode` throws.
    */
   write(encode: () => string): void;
-  /**
-   * Renames the present backup and returns its new name. It does not belong to this node, but somebody may still want
-   * it.
-   */
+  /** Renames the existing backup file and returns its new name. Used to preserve a backup of another node. */
   setAside(): string;
 }

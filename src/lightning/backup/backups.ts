@@ -27,19 +27,19 @@ import { numChannelsIn } from './copy-codec.ts';
 import { BackupError } from './errors.ts';
 import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
 
-/** A start is to restore this. */
+/** Specifies what to restore at startup. */
 export interface Recovery {
   /** The text of a channel backup. */
   readonly backup?: string;
-  /** The first block that may hold coins of the wallet. If a backup names an earlier one, that counts. */
+  /** The first block to scan for wallet UTXOs. If the backup specifies an earlier height, that height is used. */
   readonly scanFromHeight?: number;
-  /** The height that was written down with the seed's words. A backup and `scanFromHeight` each come before it. */
+  /** The birth height recorded with the seed phrase. A backup or `scanFromHeight` takes precedence. */
   readonly birthHeight?: number;
-  /** The search for coins looks so many addresses beyond the last one that was paid. */
+  /** The gap limit for the rescan: the number of addresses to check after the last used one. */
   readonly addressGap?: number;
   /**
-   * The source of the seed, if this start has not made it: the data folder, or its words. At a first start such a seed
-   * may have coins and channels that this database does not know.
+   * Set if the seed is not new: it was `found` in the data folder, or `restored` from its phrase. On a first start,
+   * such a seed may have funds and channels that the database does not know.
    */
   readonly seed?: 'found' | 'restored';
 }
@@ -59,7 +59,7 @@ export interface BackupsOptions {
   readonly streams: Streams;
   readonly streamStore: Pick<StreamStore, 'known'>;
   readonly wallet: Wallet;
-  /** The default of `Recovery.addressGap`, in place of the one that finds all coins. */
+  /** Overrides `RESTORE_GAP` as the default of `Recovery.addressGap`. */
   readonly addressGap?: number;
   readonly feed: ChainFeed;
   readonly peers: PeerManager;
@@ -69,20 +69,20 @@ export interface BackupsOptions {
 }
 
 /**
- * The first channel index after a start with an old seed but without a backup. Channels of the past may have used any
- * low index, and no index may be used twice. So new ones begin at a random number in the upper half.
+ * The range of the first channel index when an existing seed is used without a backup. Earlier channels may have used
+ * any low index, and indexes must not be reused, so we start at a random index in the upper half.
  */
 const UNKNOWN_PAST_BASE = 2 ** 30;
 const UNKNOWN_PAST_RANGE = 2 ** 29;
-/** The key of the alarm: a node has one backup. */
+/** The alarm key is constant, since a node has only one backup. */
 const ALARM_KEY = 'backup';
 
-/** Keeps the node's channel backup, exports it, checks a given one, and restores from it. */
+/** Maintains, exports, verifies and restores the static channel backup. */
 export class Backups {
   readonly #options: BackupsOptions;
   readonly owner: BackupOwner;
   readonly #writer: BackupWriter;
-  /** The height at the first start. The wallet has no coins below it. */
+  /** The height at the first start. The wallet has no UTXOs below it. */
   #firstHeight = 0;
   /** The channels that this process has restored, whose peers must still be found. */
   #restored: readonly BackupChannel[] = [];
@@ -154,14 +154,14 @@ export class Backups {
     }
   }
 
-  /** Stores where the peers of restored channels may be found, also after a restart. */
+  /** Persists the addresses of the restored channels' peers, so that we can still reach them after a restart. */
   suggestAddresses(restored: readonly BackupChannel[]): void {
     for (const { remoteNodeId, addresses } of restored) {
       if (addresses[0] !== undefined) this.#options.peers.suggestAddress(hexOf(remoteNodeId), addresses[0]);
     }
   }
 
-  /** The node began with an old seed and without a backup, and has had no channel since. */
+  /** Whether the node started from an existing seed without a backup, and has had no channel since. */
   get isPastUnknown(): boolean {
     const { channels } = this.#options;
     if (this.#hasHadChannels || channels.nextIndex < UNKNOWN_PAST_BASE) return false;
@@ -169,7 +169,7 @@ export class Backups {
     return !this.#hasHadChannels;
   }
 
-  /** Sets the one listener that hears when the backup's content has changed. */
+  /** Sets the single listener for changes to the backup's content. */
   onChange(listener: () => void): void {
     this.#onChange = listener;
   }
@@ -178,7 +178,7 @@ export class Backups {
     return this.#writer.content();
   }
 
-  /** Plans a restore from a peer's copy. Such a copy comes with each connection, so live channels cost no check. */
+  /** Plans a restore from a peer storage backup. This runs on every connection, so it skips live channels unchecked. */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
     const { channels, streams, signer } = this.#options;
     const mayBeLost = ({ channelIndex }: KnownInBackup): boolean =>
@@ -192,7 +192,7 @@ export class Backups {
     return this.#writer.current();
   }
 
-  /** The content of a backup, and what a restore of it would do here. Throws `BackupError` if it cannot be restored. */
+  /** Decodes a backup and plans its restore, without changing anything. Throws `BackupError` if it is unusable. */
   verify(text: string): { readonly content: BackupContent; readonly plan: RestorePlan } {
     const content = decodeBackup(text, this.owner);
     return { content, plan: this.#plan(content) };
@@ -215,7 +215,7 @@ export class Backups {
     this.#writer.retry();
   }
 
-  // These methods make it a participant in turns.
+  // `persist`, `committed` and `reset` implement the dispatcher's participant interface.
 
   persist(): void {}
 
@@ -312,7 +312,7 @@ export class Backups {
     return channels.get(channel.channelIndex) !== undefined || this.#known().some((known) => isSame(channel, known));
   }
 
-  /** Returns every channel of either kind on disk, ended or not. */
+  /** Returns all stored Lightning and stream channels, including closed ones. */
   #known(): KnownChannels {
     const { channels, streamStore } = this.#options;
     return [...channels.known(), ...streamStore.known()];

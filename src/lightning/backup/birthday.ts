@@ -3,28 +3,28 @@ import { KNOWN_BLOCKS } from '../../bitcoin/chain/identity.ts';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 
 /**
- * These blocks were mined in 2025 or before, and Runnel's first release is of November 2026. Bitcoin Core 30 names
- * them in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes valid. Signet has none here:
- * anybody can begin a new signet, which has the same name and first block.
+ * Heights that predate every Runnel wallet: these blocks were mined by 2025, and Runnel was first released in November
+ * 2026. They are the assumeutxo or assumevalid heights in Bitcoin Core 30's `src/kernel/chainparams.cpp`. Signet has no
+ * entry, since custom signets share its name and genesis block.
  */
 const BIRTHDAYS: Readonly<Record<string, number>> = { main: 910_000, test: 4_550_000, testnet4: 90_000 };
 
 /**
- * Returns the birth height of a new seed: a height that the chain had passed when this version was made. An estimate
- * from the clock would be later, but a clock that is ahead would then hide coins from a restore.
+ * Returns the birth height for a new seed: a block that was already mined when this version was released. We do not
+ * estimate it from the clock, since a clock that is ahead would make a restore miss UTXOs.
  */
 export const birthHeightOn = (chainName: string): number | undefined => KNOWN_BLOCKS[chainName]?.height;
 
 /**
- * Returns a height below which no block of the network pays to an address that Runnel gave out. `isLight` stands for a
- * light node on the default signet, whose checkpoint is older than Runnel.
+ * Returns a height below which no block of the network pays to an address that Runnel gave out. `isLight` means a light
+ * node on the default signet, whose checkpoint is older than Runnel.
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
 
 /**
- * Returns the height from which a restore searches for the coins of a seed. A birth height counts only on the chain that
- * it was meant for, and only up to the height that this version gives out, since a later one may be miscopied.
+ * Returns the height at which a restore starts scanning. `birthHeight` is used only if the chain contains our known
+ * block. It is capped at that block's height, since a higher value may be a transcription error.
  */
 export async function firstHeightOfSeed(
   chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,

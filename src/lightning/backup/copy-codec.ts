@@ -1,4 +1,4 @@
-/** Makes and reads the copies of the channel backup that peers store (BOLT 1, "Peer storage"). */
+/** Encodes and decodes the channel backups that peers store for us (BOLT 1, "Peer storage"). */
 import { concat, fromString } from 'uint8arrays';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
@@ -10,14 +10,14 @@ import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
 import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 
-/** Each copy has the largest size that BOLT 1 allows, so that its size tells nothing. */
+/** Every backup is padded to the maximum size that BOLT 1 allows, so that its size leaks nothing. */
 export const COPY_BYTES = 65_531;
 const VERSION = 1;
 /** The encrypted part is the version (1 byte), a length (2 bytes), the content as deflated JSON, and zeros. */
 const HEAD_BYTES = 3;
 const PLAIN_BYTES = COPY_BYTES - NONCE_BYTES - TAG_BYTES;
 
-/** A copy opens only for its holder, so that nobody can hand it in under any number of other ids. */
+/** The associated data binds a backup to the peer that stores it, so it cannot be replayed from other node ids. */
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
 
@@ -26,13 +26,13 @@ const packed = (content: BackupContent): Uint8Array => deflateText(encodeJson(co
 export const numChannelsIn = ({ channels, streams = [] }: Pick<BackupContent, 'channels' | 'streams'>): number =>
   channels.length + streams.length;
 
-/** Returns a hash that is the same for copies with the same channels, whenever they were made. */
+/** Hashes a backup's channels, ignoring its creation time. */
 export const digestOf = ({ channels, streams }: BackupContent): string =>
   hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
- * Returns the backup without the channels that peers alone fund and that no block has confirmed. Strangers can make those
- * for nothing, and the node may forget them, so an old copy would show them as lost.
+ * Removes unconfirmed channels to which we contributed no funds. Anybody can open these for free, and we may forget
+ * them, so an old peer storage backup would wrongly show them as lost.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,
@@ -40,8 +40,9 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
 });
 
 /**
- * Returns as much of the backup as fits into a copy. The holder's own channels come first, then those of the next
- * peers in the order of their ids, around and around. So each copy leads to peers whose copies go on from there.
+ * Returns as much of the backup as fits into peer storage. Channels with `holder` come first, followed by the other
+ * peers in cyclic order of node id. A partial backup thus leads to further peers, whose backups contain the next
+ * channels.
  */
 export function copyFor(content: BackupContent, holder: NodeId): BackupContent {
   const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;
@@ -82,8 +83,8 @@ export function encodeCopy(content: BackupContent, owner: BackupOwner, holder: N
 }
 
 /**
- * Reads what a peer returned. It is `foreign` unless this node's seed encrypted it for this peer and network, and
- * `unreadable` if a later version of Runnel did.
+ * Decrypts a blob that a peer returned. The result is `foreign` if our seed did not encrypt it for this peer and
+ * network, and `unreadable` if a newer version of Runnel wrote it.
  */
 export function decodeCopy(
   blob: Uint8Array,

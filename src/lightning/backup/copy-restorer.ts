@@ -39,11 +39,11 @@ export interface RestorerParts {
 export interface CopyRestorerOptions
   extends RestorerParts, Pick<LightningOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
   readonly store: CopyStore;
-  /** Called when the node has all channels of this peer's copy. */
+  /** Called once all channels from this peer's backup are restored. */
   readonly onRestored: (nodeId: NodeId) => void;
 }
 
-/** Says how far the restore from one peer's copy has come. */
+/** The progress of a restore from one peer storage backup. */
 export interface RestoreProgress extends Omit<FoundCopy, 'blob'> {
   readonly state: 'waiting' | 'scanning' | 'failed' | 'done';
   readonly height?: number;
@@ -63,15 +63,15 @@ const soughtScript = (lost: BackupChannel | BackupStream): Uint8Array | undefine
   'seeksFunding' in lost ? fundingScriptOf(lost) : undefined;
 
 /**
- * Restores the channels that a peer's copy has and the node lacks, one copy after the other, while the node runs.
+ * Restores missing channels from peer storage backups, one backup at a time, while the node is running.
  *
- * It reads the old blocks beside the node's own place in the chain, so no live channel sees them. The channels then
- * come into being in one turn, with their whole history. One that is long closed ends in that turn, and stays known.
+ * It rescans old blocks with a separate chain follower, so live channels do not see them again. It then creates the
+ * channels and replays their on-chain history in a single turn. A channel that closed long ago is stored as closed.
  */
 export class CopyRestorer {
   readonly #options: CopyRestorerOptions;
   readonly #jobs = new Map<NodeId, Job>();
-  /** The indexes of channels whose funding never confirmed. */
+  /** The indexes of channels whose funding transaction never confirmed. */
   readonly #unfunded = new Set<number>();
   #isBusy = false;
   #isStopped = false;
@@ -81,7 +81,7 @@ export class CopyRestorer {
     this.#options = options;
   }
 
-  /** Goes on with what the last process left. Call this once the node follows the chain. */
+  /** Resumes restores that a restart interrupted. Call this once the node follows the chain. */
   start(): void {
     const { store, backups } = this.#options;
     for (const found of store.found()) {
@@ -96,12 +96,12 @@ export class CopyRestorer {
     this.#stopScan();
   }
 
-  /** Takes a copy that a peer has returned, and tells whether the node needs it. */
+  /** Handles a backup that a peer returned. Returns whether it has channels that we need to restore. */
   take(nodeId: NodeId, content: BackupContent, blob: Uint8Array): boolean {
     const { store, channels, chainHash, dispatcher, clock, logger } = this.#options;
     const plan = this.#plan(content);
     const numChannels = lostIn(plan).length;
-    // This cannot wait for the scan: a channel that opens meanwhile must not get the keys of a lost one.
+    // Advance the index before the rescan, so that a channel opened in the meantime cannot reuse a lost channel's keys.
     const nextIndex = (numChannels > 0 ? plan : content).nextChannelIndex;
     if (nextIndex > channels.nextIndex) dispatcher.run((turn) => channels.recover([], chainHash, nextIndex, turn));
     if (numChannels === 0 || this.#jobs.has(nodeId)) return numChannels > 0;
@@ -116,7 +116,7 @@ export class CopyRestorer {
     return true;
   }
 
-  /** Tells whether a channel is about to be restored. */
+  /** Returns whether a channel is about to be restored. */
   expects(channelId: Uint8Array): boolean {
     const id = hexOf(channelId);
     return [...this.#jobs.values()].some(({ content }) => content.channels.some((each) => channelIdIn(each) === id));
@@ -191,13 +191,13 @@ export class CopyRestorer {
       { numChannels: plan.restored.length, numOpen: open.length, numStreams: plan.streams.length },
       "the channels of a peer's copy are restored: the node asks the peers to close those that are open",
     );
-    // A restored channel asks for its close at the start of a connection.
+    // Force a reconnect, since a restored channel asks its peer to close only at the start of a connection.
     for (const nodeId of new Set(open.map(({ remoteNodeId }) => hexOf(remoteNodeId))))
       if (peers.isUp(nodeId)) await peers.disconnect(nodeId, 'a channel with this peer is restored');
     void backups.reachPeers(open);
   }
 
-  /** Reads blocks up to the one at which the node is, and runs `finish` in a turn in which both are the same. */
+  /** Rescans up to the node's chain tip, and runs `finish` in a turn in which the rescan is exactly at that tip. */
   #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
     const { chain, dispatcher, feed } = this.#options;
     return new Promise<T>((resolve, reject) => {
@@ -215,7 +215,7 @@ export class CopyRestorer {
     }).finally(() => this.#stopScan());
   }
 
-  /** Adds the lost channels, and takes them through the blocks that concern them. Returns what it has added. */
+  /** Creates the lost channels and replays the relevant blocks to them. Returns the plan that was applied. */
   #adopt(content: BackupContent, history: FundingHistory, turn: Turn): RestorePlan {
     const { backups, channels, streams, feed, chainHash, signer } = this.#options;
     const isUnfunded = (lost: BackupChannel | BackupStream): boolean =>
@@ -223,7 +223,7 @@ export class CopyRestorer {
       !history.isConfirmed(lost.funding, soughtScript(lost));
     for (const lost of lostIn(this.#plan(content))) if (isUnfunded(lost)) this.#unfunded.add(lost.channelIndex);
     const plan = this.#plan(content);
-    // What a channel watches in one block follows from the blocks before it, so each step is handled before the next.
+    // Deliver each block's events immediately, since they determine which outputs a channel watches in the next block.
     const step = (work: (within: Turn) => void): void => {
       const events: TurnEvent[] = [];
       work({ ...turn, dispatch: (event) => void events.push(event) });

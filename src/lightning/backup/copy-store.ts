@@ -18,26 +18,26 @@ export const copyMigrations: readonly Migration[] = [
   },
 ];
 
-/** A peer holds this copy of the backup, as far as this node knows. */
+/** Describes the backup that we believe a peer stores for us. */
 export interface CopyRecord {
   readonly nodeId: NodeId;
   readonly digest: string;
   readonly numChannels: number;
   readonly madeAtMs: number;
-  /** Undefined until the peer has shown that it holds this copy: nothing else acknowledges it. */
+  /** When the peer returned this backup, or undefined if it has not. Peer storage has no other acknowledgment. */
   readonly returnedAtMs: number | undefined;
 }
 
-/** A peer returned a copy with channels that the node lacked. */
+/** A backup that a peer returned with channels that were missing from our database. */
 export interface FoundCopy {
   readonly nodeId: NodeId;
   readonly numChannels: number;
   readonly foundAtMs: number;
-  /** The copy stays here until its channels are restored, since the peer may not return it again. */
+  /** The backup stays here until its channels are restored, since the peer may not return it again. */
   readonly blob: Uint8Array | undefined;
 }
 
-/** Stores what the node knows of its backup's copies at peers. */
+/** Tracks which backup each peer stores for us. */
 export class CopyStore {
   readonly #database: Database;
 
@@ -64,12 +64,12 @@ export class CopyStore {
     this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
   }
 
-  /** Returns when the latest backup was made that this peer was sent. Unlike a record, no peer can set that time back. */
+  /** Returns the creation time of the newest backup sent to this peer. Returning an older backup does not lower it. */
   lastSentMs(nodeId: NodeId): number | undefined {
     return this.#database.get<{ ms: number }>('SELECT made_at AS ms FROM sent_backups WHERE node_id = ?', nodeId)?.ms;
   }
 
-  /** Must be called before the backup leaves. */
+  /** Must be called before the backup is sent. */
   noteSent(nodeId: NodeId, madeAtMs: number): void {
     const latestMs = Math.max(madeAtMs, this.lastSentMs(nodeId) ?? 0);
     this.#database.run('INSERT OR REPLACE INTO sent_backups VALUES (?, ?)', nodeId, latestMs);
@@ -79,7 +79,7 @@ export class CopyStore {
     if (this.digestAt(nodeId) !== undefined) this.#database.run('DELETE FROM backup_copies WHERE node_id = ?', nodeId);
   }
 
-  /** Returns the copies that were needed, the oldest first. */
+  /** Returns the backups that contained missing channels, oldest first. */
   found(): FoundCopy[] {
     return this.#database
       .all<FoundCopy>(

@@ -1,7 +1,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
 export type BackupErrorCode =
-  /** The text is not a backup, was cut short or altered, or has channels that this seed does not make. */
+  /** The text is not a backup, was truncated or altered, or has channels whose keys do not derive from this seed. */
   | 'backup_damaged'
   | 'backup_of_another_seed'
   | 'backup_of_another_network'
@@ -9,11 +9,11 @@ export type BackupErrorCode =
   | 'backup_version'
   /** The file in the data folder has channels that the database does not have. */
   | 'backup_not_restored'
-  /** The node has channels of its own. To look for others, it would have to search the chain again. */
+  /** The node already has channels, so it cannot rescan the chain for a restore. */
   | 'backup_node_in_use'
   | 'backup_unreadable';
 
-/** Thrown for a channel backup that cannot be used, or not on this node. */
+/** Thrown for a channel backup that is invalid or cannot be restored on this node. */
 export class BackupError extends RunnelError {
   declare readonly code: BackupErrorCode;
 

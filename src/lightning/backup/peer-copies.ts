@@ -21,44 +21,44 @@ import type { CopyRecord, CopyStore } from './copy-store.ts';
 export interface PeerCopiesOptions
   extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
   readonly store: CopyStore;
-  /** Gets each copy that a peer returns, and tells whether it has channels that the node lacks. */
+  /** Called with each backup that a peer returns. Returns whether it has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
-  /** Called when a peer returns a backup that is later than the last one that the database remembers sending it. */
+  /** Called when a peer returns a newer backup than any that we recorded as sent, which proves our database stale. */
   readonly onDatabaseOld: () => void;
-  /** Runs a use of the database, and logs its failure: channels work without these copies. */
+  /** Runs a database operation and only logs a failure, since channels work without peer storage. */
   readonly tried: (use: () => void) => void;
 }
 
-/** Says what one peer holds of the backup. */
+/** The status of our backup at one peer. */
 export interface CopyStatus {
   readonly nodeId: NodeId;
   readonly state: 'current' | 'outdated' | 'none' | 'unsupported';
   readonly record: CopyRecord | undefined;
-  /** So many channels of the backup do not fit into this peer's copy. */
+  /** The number of channels that do not fit into this peer's backup. */
   readonly numLeftOut: number;
 }
 
 interface Link {
   readonly actor: LiveActor<PeerCopyEvent, PeerCopyEffect | Unexpected, PeerCopyState, undefined>;
   cancelTimer: () => void;
-  /** A peer returns its copy once a connection. Others are not worth decrypting. */
+  /** Whether the peer has returned our backup on this connection. Further blobs are ignored without decrypting them. */
   hasReturned: boolean;
-  /** The peer has its copy of the backup with this digest. */
+  /** The digest of the full backup at the time when we last brought this peer up to date. */
   servedDigest?: string | undefined;
 }
 
-/** A peer can change the backup by changing its address, and each change costs a copy for each other peer. */
+/** Rate-limits `peer_storage` messages. By changing its address, one peer could trigger a resend to all other peers. */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
 
-/** Keeps a copy of the channel backup with each peer that has a channel with this node and offers storage. */
+/** Keeps our channel backup up to date at each channel peer that offers `option_provide_storage`. */
 export class PeerCopies {
   readonly #options: PeerCopiesOptions;
   readonly #links = new Map<NodeId, Link>();
   readonly #sends: RateLimiter;
   /**
-   * All copies are made from this, until the backup changes. A stranger's unfunded channel changes the backup but not
-   * this digest, so it does not cost a compression for each peer.
+   * The cached content from which each peer's backup is built. Unconfirmed inbound channels do not affect the digest,
+   * so an attacker cannot use them to make us recompress the backup for every peer.
    */
   #source: { readonly content: BackupContent; readonly digest: string } | undefined;
 
@@ -76,7 +76,7 @@ export class PeerCopies {
     this.#step(nodeId, { type: 'connected' });
   }
 
-  /** Takes the blob of a `peer_storage_retrieval`. Anything but this node's own copy for this peer is ignored. */
+  /** Handles `peer_storage_retrieval`. The blob is ignored unless we encrypted it for this peer. */
   returned(nodeId: NodeId, blob: Uint8Array): void {
     const { backups, store, clock, logger, isNeeded, onDatabaseOld, tried } = this.#options;
     const link = this.#links.get(nodeId);
@@ -85,13 +85,14 @@ export class PeerCopies {
     link.servedDigest = undefined;
     const content = decodeCopy(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
-    // A copy counts as needed unless the node is sure that it has all channels of it.
+    // Treat the backup as needed unless we can verify that we have all its channels.
     let needed = true;
     if (content === 'unreadable')
       logger.warn({ peer: nodeId }, 'a later version of Runnel made the backup that this peer holds: it stays there');
     else
       tried(() => {
-        // Only this node can encrypt a backup, so a later one is proof. An earlier one proves nothing: a peer may keep it.
+        // Only we can encrypt a backup, so a newer one proves that our database is stale. An older one proves nothing,
+        // since the peer may have ignored our updates.
         if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
           onDatabaseOld();
           store.noteSent(nodeId, content.createdAtMs);
@@ -111,7 +112,7 @@ export class PeerCopies {
     for (const nodeId of this.#links.keys()) this.#step(nodeId, { type: 'changed' });
   }
 
-  /** Sends the copy again, since some peers drop one that comes before they count a channel as open. */
+  /** Sends the backup again, since some peers discard a backup that arrives before they consider the channel open. */
   channelOpened(nodeId: NodeId): void {
     const { store, tried } = this.#options;
     const link = this.#links.get(nodeId);
@@ -121,7 +122,7 @@ export class PeerCopies {
     this.#step(nodeId, { type: 'changed' });
   }
 
-  /** Lists the peers that have channels in the backup or hold a copy. */
+  /** Lists the peers that have channels in the backup or store a backup for us. */
   status(): CopyStatus[] {
     const { backups, store, peers } = this.#options;
     const content = withoutUnfunded(backups.content());

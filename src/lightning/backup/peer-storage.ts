@@ -12,7 +12,7 @@ import { PeerCopies } from './peer-copies.ts';
 
 type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
 
-/** Joins both directions of BOLT 1, "Peer storage": this node's backup at its peers, and their blobs here. */
+/** Implements both sides of BOLT 1, "Peer storage": peers store our backup, and we store their blobs. */
 export class PeerStorage {
   readonly held: HeldBlobs;
   readonly copies: PeerCopies;
@@ -43,7 +43,7 @@ export class PeerStorage {
     backups.onChange(() => this.copies.backupChanged());
   }
 
-  /** Call this before the peer's channels hear of a connection: its blob must precede `channel_reestablish`. */
+  /** Call this before notifying the peer's channels, since its blob must be sent before `channel_reestablish`. */
   peerChanged(nodeId: NodeId, isUp: boolean): void {
     const blob = isUp ? this.held.get(nodeId) : undefined;
     if (blob !== undefined) this.#parts.peers.send(nodeId, [encodeMessage({ type: 'peer_storage_retrieval', blob })]);
@@ -62,8 +62,8 @@ export class PeerStorage {
   }
 
   /**
-   * Tells whether a channel that the node does not know may be one that it has lost. The peer then gets no `error`:
-   * it would close the channel, and might drop the only copy with it, before the node can follow the close.
+   * Returns whether an unknown channel id could belong to a channel that we lost. If so, we send no `error`. The peer
+   * would force close, and might delete our only backup before we can use it to claim our funds.
    */
   mayBeLost(channelId: Uint8Array): boolean {
     return this.#parts.backups.isPastUnknown || this.restorer.expects(channelId);

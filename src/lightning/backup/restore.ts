@@ -8,15 +8,14 @@ import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 
 /**
- * A restore leaves this many indexes above those of the backup unused. Channels that the backup did not know of may
- * have had them, and keys must never be used twice: a peer that learnt the revocation secrets of the old channel could
- * punish the new one.
+ * A restore skips this many channel indexes, since channels opened after the backup may have used them. Keys must never
+ * be reused: a peer with the old channel's revocation secrets could steal the new channel's funds.
  */
 const PASSED_OVER_INDEXES = 100_000;
-/** BIP 32: a hardened step has 31 bits. */
+/** BIP 32: a hardened child index has 31 bits. */
 const MAX_NEXT_INDEX = 0x7fff_ffff;
 
-/** Returns the next index of a node that may have forgotten channels from `nextIndex` on. */
+/** Returns a safe next index, assuming that lost channels may have used indexes from `nextIndex` upwards. */
 export const pastUnknownIndexes = (nextIndex: number): number =>
   Math.min(nextIndex + PASSED_OVER_INDEXES, MAX_NEXT_INDEX);
 
@@ -33,7 +32,7 @@ export interface RestorePlan {
 /** Lists the channels that the node has on disk, live or ended. */
 export type KnownChannels = readonly Pick<ChannelData, 'channelIndex' | 'funding'>[];
 
-/** The part of a signer that tells whose a channel is. */
+/** The signer method needed to verify that a channel's keys derive from our seed. */
 export interface PublicKeys {
   channel(channelIndex: number): Pick<ChannelSigner, 'publicKeys'>;
 }
@@ -51,7 +50,7 @@ export function planRestore(content: BackupContent, known: KnownChannels, signer
   };
 }
 
-/** Tells whether two channels have the same keys or the same funding output. */
+/** Returns whether two channels have the same keys or the same funding output. */
 export function isSame(channel: KnownInBackup, { channelIndex, funding }: KnownChannels[number]): boolean {
   if (channel.channelIndex === channelIndex) return true;
   return (
@@ -79,5 +78,5 @@ function requireOwnKeys(channel: BackupChannel, signer: PublicKeys): void {
   );
 }
 
-/** Returns a channel of a backup without its peer's addresses, which belong in no channel's row or journal. */
+/** Strips the peer's addresses from a backed-up channel, to keep them out of the channel's row and journal. */
 export const withoutAddresses = ({ addresses: _addresses, ...channel }: BackupChannel): StaticChannel => channel;

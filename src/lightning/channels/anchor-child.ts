@@ -4,8 +4,8 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
 
 /**
- * Returns the wallet's transaction that spends an anchor which the channel takes for unspent. A channel does not wait
- * for the child of its commitment, so a block may take that child after the channel is over.
+ * Returns the wallet's CPFP transaction for an anchor that the channel still considers unspent. The channel does not
+ * wait for that transaction, so it may confirm after the channel is fully closed.
  */
 export function unseenChildOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
   const { kind, spend, outpoint } = row;
@@ -18,7 +18,7 @@ const AS_OURS: Partial<Record<OutputRow['state'], OutputRow['state']>> = {
   takeBuried: 'claimBuried',
 };
 
-/** Returns the row as ours if the wallet's transaction has spent a shared anchor. The channel cannot tell whose that is. */
+/** Marks a shared anchor as spent by us if our wallet made the spend. The channel alone cannot tell who spent it. */
 export function withOwnChild(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
   const { spend } = row;
   if (!isSharedAnchor(row) || spend === undefined) return row;

@@ -4,12 +4,12 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { backoff } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** A peer has this long for an answer. lnd and eclair also give it a minute, LDK one to two. */
+/** The initial timeout for a peer's response. lnd and eclair also allow one minute, and LDK one to two. */
 const FIRST_PATIENCE_MS = 60_000;
 
 /**
- * The wait grows up to this limit. A peer that never answers for one channel may serve others well, and each new
- * connection interrupts them.
+ * The timeout backs off up to this limit. Each timeout causes a reconnect, which also interrupts the peer's other
+ * channels, even if they work well.
  */
 const LONGEST_PATIENCE_MS = 3_600_000;
 
@@ -19,18 +19,18 @@ export interface AnswerWatchOptions {
 }
 
 interface Wait {
-  /** The number of the message that is due, or undefined if none is. */
+  /** The sequence number of the message that we are waiting for, if any. */
   due: number | undefined;
-  /** The number of the last message that was due. A lost connection does not answer it. */
+  /** The last defined value of `due`. It is kept across a disconnect. */
   last: number | undefined;
-  /** The wait doubles each time the message does not come, until one comes. */
+  /** The current timeout. It doubles each time that it expires, and is reset when the message arrives. */
   patienceMs: number;
   cancelTimer: () => void;
 }
 
 /**
- * Sends `answerOverdue` to channels whose peer owes an answer. The timers are here and not in the chart, because a
- * chart that is replayed from a journal has no clock.
+ * Sends `answerOverdue` to a channel whose peer does not respond in time. The timers live outside the statechart, which
+ * must be replayable from a journal without a clock.
  */
 export class AnswerWatch {
   readonly #options: AnswerWatchOptions;

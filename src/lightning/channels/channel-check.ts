@@ -14,8 +14,8 @@ import { hashState, rowText } from './journal.ts';
 import { replayChannel } from './replay.ts';
 
 /**
- * Returns the indexes of the channels that it has repaired. Throws `StorageError` if one cannot be repaired, if a row is
- * missing or of an earlier time, or if the channels are another node's.
+ * Returns the indexes of the repaired channels. Throws `StorageError` if a channel cannot be repaired, if a row is
+ * missing or stale, or if the channels belong to another node.
  */
 export function checkChannels(store: ChannelStore, signer: Signer): number[] {
   const { rows, checksumSum } = store.liveRows();
@@ -41,7 +41,8 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
     if (data.channelIndex !== index) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
-    // HTLCs have rows of their own, which the peer's signatures cover. All of these rows may be lost.
+    // The checksum does not cover the HTLC rows, so verify them against the peer's signatures. The stored HTLC
+    // signatures also reveal the case where all HTLC rows are missing.
     const hasHtlcs = htlcs.length > 0 || (data.localSignatures?.htlcSignatures.length ?? 0) > 0;
     if (hasHtlcs && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
       const keys = signer.channel(index);
@@ -63,14 +64,14 @@ function isLastOfJournal(store: ChannelStore, index: number, row: string): boole
 }
 
 function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
-  // A journal that cannot be read fails within the replay, which then says so.
+  // Read lazily, so that an unreadable journal is reported as a failed replay.
   const entries = (function* () {
     yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
   })();
   const replayed = replayChannel(entries);
   if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
-    // The journal has only the digests of onions, and the tables of HTLCs have the onions.
-    // A peer may have sent bytes that look like the stand-in of another packet.
+    // The journal stores only digests of onions, so restore the onions from the HTLC tables. Skip packets that look
+    // like digest placeholders, since a peer could have crafted them.
     const real = store.htlcs.packets().filter((packet) => !isStandIn(packet));
     const packets = new Map(real.map((packet) => [hexOf(standIn(packet)), packet]));
     return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);

@@ -7,7 +7,7 @@ export interface ChannelIndexesOptions {
   readonly signer: Signer;
 }
 
-/** Gives each channel its index. The signer derives the channel's keys from that, so no index is used twice. */
+/** Allocates channel indexes. A channel's keys are derived from its index, so an index must never be used twice. */
 export class ChannelIndexes {
   readonly #options: ChannelIndexesOptions;
   #next: number;
@@ -35,10 +35,10 @@ export class ChannelIndexes {
   }
 
   /**
-   * Takes back the index of an attempt to open a channel whose keys have signed nothing, if it was the last one. The
-   * next channel gets it, so that a stranger's attempts cannot use up the indexes.
+   * Releases the most recent index after a failed open whose keys signed nothing. The next channel reuses the index, so
+   * that an attacker cannot exhaust the indexes with failed opens.
    *
-   * The keys are kept too. Deriving them is the most expensive thing that a stranger's attempt causes.
+   * The keys are cached too, since deriving them is the most expensive work that such an attempt causes.
    */
   takeBack(index: number, keys: ChannelKeys): void {
     if (index !== this.#next - 1) return;
@@ -57,7 +57,7 @@ export class ChannelIndexes {
     if (this.#next !== this.#savedNext) this.#options.store.saveNextIndex(this.#next);
   }
 
-  /** Call this when the turn is on disk, before any index is taken back. */
+  /** Call this when the turn is on disk, before any index is released. */
   committed(): void {
     this.#savedNext = this.#next;
   }

@@ -1,12 +1,13 @@
 /**
  * Invariants of running and stored channels.
  *
- * 1. [checked in each turn] No step that breaks an invariant of the chart or of a forward is written: see `checkedSend`.
+ * 1. [checked in each turn] No step that breaks an invariant of the statechart or of a forward is written: see
+ *    `checkedSend`.
  * 2. A channel's row, its HTLCs and its journal are written together, and a replay of the journal gives that row.
  * 3. [checked at each start] No channel is missing, damaged, or older than the last commit: see `checkChannels`.
  * 4. An index whose keys have signed anything is never given to another channel.
- * 5. A frozen channel takes no update and revokes nothing. It still enforces its last stored state on chain.
- * 6. Our commitment of a channel with unverified state is broadcast only as `machines/doubt` allows.
+ * 5. A frozen channel accepts no update and revokes nothing. It still enforces its last stored state on chain.
+ * 6. If a channel's state is unverified, our commitment is broadcast only as `machines/doubt` allows.
  */
 import { equals } from 'uint8arrays';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
@@ -46,23 +47,23 @@ export interface ChannelManagerOptions {
   readonly signer: Signer;
   readonly clock: Clock;
   readonly policy: ChannelPolicy;
-  /** New channels with these peers have this delay in place of the policy's. */
+  /** Per-peer overrides of the policy's `to_self_delay` for new channels. */
   readonly toSelfDelays?: ReadonlyMap<NodeId, number> | undefined;
   readonly journalLimits?: JournalLimits;
-  /** Called when a frozen channel drops an event or an effect, since its fault has struck again. */
+  /** Called when a frozen channel drops an event or an effect because processing it threw an error. */
   readonly onDropped?: (channelIndex: number, what: string, error: unknown) => void;
 }
 
-/** Holds every channel that has not ended. It finds channels by their ids and takes them through turns. */
+/** Manages all channels that are not fully closed: looks them up by id, delivers their events, and persists them. */
 export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   readonly #options: ChannelManagerOptions;
   readonly #indexes: ChannelIndexes;
   #startedWith: ChannelOutbox | undefined;
   readonly #channels = new Map<number, LiveChannel>();
   readonly #touched = new Map<LiveChannel, Touched>();
-  /** These channels have had a fault, which is named here. Until the next start they act only on chain. */
+  /** The frozen channels, with the error that froze each. They act only on chain until the next restart. */
   readonly #frozen = new Map<number, string>();
-  /** These frozen channels have discarded another turn, since they cannot be written. They take no event at all. */
+  /** Frozen channels that made another turn fail because they cannot be written. They ignore all events. */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
 
@@ -72,7 +73,9 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     for (const index of options.store.indexes('live')) this.#channels.set(index, this.#load(index));
   }
 
-  /** Call this once, before the first turn. The world comes separately because it may need this manager. */
+  /**
+   * Call this once, before the first turn. `world` is not a constructor argument because it depends on this manager.
+   */
   start(world: ChannelWorld): void {
     this.#startedWith = new ChannelOutbox(world);
   }
@@ -102,14 +105,14 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     });
   }
 
-  /** Returns the HTLCs that are over but may have been in this commitment of the peer. They are needed to punish it. */
+  /** Returns the resolved HTLCs that may have been in this remote commitment. A penalty transaction needs them. */
   pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const standing = this.#channels.get(channelIndex)?.htlcs;
     const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
-  /** See `ChannelOutbox.linkEnded`. Call the returned function in the turn that tells the peer's channels. */
+  /** See `ChannelOutbox.linkEnded`. Call the returned function in the turn that notifies the peer's channels. */
   linkEnded(nodeId: NodeId): () => void {
     return this.#outbox.linkEnded(nodeId);
   }
@@ -133,12 +136,12 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return this.#indexes.next;
   }
 
-  /** Returns an index that is never used again, for a channel of another kind. Call this within a turn. */
+  /** Allocates an index for a stream channel. Must be called within a turn. */
   takeIndex(): number {
     return this.#indexes.take();
   }
 
-  /** Returns every channel on disk, ended or not. */
+  /** Returns all stored channels, including closed ones. */
   known(): ChannelData[] {
     const { store } = this.#options;
     return (['live', 'ended'] as const).flatMap((which) =>
@@ -147,8 +150,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Restores channels whose state is lost, and has each ask its peer to close. None of them may be known already.
-   * Indexes below `nextIndex` count as used. Call this within a turn.
+   * Restores channels from a static backup, and makes each ask its peer to force close. The channels must not exist
+   * yet. Indexes below `nextIndex` are marked as used. Must be called within a turn.
    */
   recover(channels: readonly StaticChannel[], chainHash: Uint8Array, nextIndex: number, turn: Turn): void {
     const { signer, policy, clock } = this.#options;
@@ -163,7 +166,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     }
   }
 
-  /** Makes a channel that waits for its first event. Nothing of it is written before its funding may exist. */
+  /** Creates a channel that awaits its first event. It is not persisted until its funding transaction could exist. */
   create(channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>): LiveChannel {
     const { signer, policy: usual, toSelfDelays } = this.#options;
     const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
@@ -187,7 +190,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   handle({ channelIndex, event, bytes }: ChannelTurnEvent, turn: Turn): void {
     const channel = this.#channels.get(channelIndex);
     if (channel === undefined || this.#halted.has(channelIndex)) return;
-    // A channel from disk gets `restored` exactly once, before any event that already waited in the queue.
+    // A channel loaded from disk must receive `restored` exactly once, before any queued event.
     if (channel.isFromDisk) this.#step(channel, { type: 'restored' }, undefined, turn);
     if (event.type !== 'restored') this.#step(channel, event, bytes, turn);
   }
@@ -206,11 +209,11 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     for (const [channel, before] of this.#touched) {
       if (channel.lifecycle === 'opening') continue;
       if (channel.lifecycle === 'abandoned' && isForgotten(channel.data)) {
-        // A peer can fail any number of channels, so they must not fill the disk.
+        // A peer can create and fail any number of channels, so delete them to keep the disk from filling up.
         store.forget(channel.index);
         continue;
       }
-      // BOLT 2: an attempt that ended before its funding could leave is not remembered.
+      // BOLT 2: forget an open that failed before its funding transaction could be broadcast.
       if (channel.lifecycle !== 'abandoned' || before.lifecycle !== 'opening') before.htlcs = this.#write(channel);
     }
   }
@@ -231,8 +234,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Returns the channels that came back from disk after a discarded turn, since the last call. Each must get
-   * `restored`.
+   * Returns and clears the list of channels that were reloaded after a discarded turn. Each must be sent `restored`.
    */
   takeReloaded(): number[] {
     const reloaded = [...this.#reloaded];
@@ -251,12 +253,12 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
       const stored = store.load(index);
       const staysConnected = isRepeated && !before.isFromDisk && !outbox.wasDisconnectedInTurn(nodeId);
       if (stored === undefined) {
-        // This was an attempt to open a channel. Nothing of it is on disk, and its funding never left.
+        // The channel was still opening. It was never persisted, and its funding transaction was never broadcast.
         this.#channels.delete(index);
         this.#frozen.delete(index);
         world.releaseFunding(index);
       } else if (staysConnected && !this.#frozen.has(index)) {
-        // The fault was another channel's. No message of this one is lost, so its peer notices nothing.
+        // Another channel caused the failure. This channel loses no message, so its peer can stay connected.
         channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
         continue;
       } else {
@@ -283,8 +285,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * The fault may strike again with any event. So each one is tried on a copy first, and only an event or an effect that
-   * fails is dropped. That discards no further turn, and the channel still sees the next block.
+   * Any event may trigger the bug again, so each is first tried on a copy of the channel. An event or effect that
+   * throws is dropped. That way no further turn is discarded, and the channel keeps processing blocks.
    */
   #stepFrozen(channel: LiveChannel, given: ExternalChannelEvent, turn: Turn): void {
     const { clock, onDropped } = this.#options;
@@ -340,7 +342,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     try {
       return writeChannel(this.#options, channel);
     } catch (error) {
-      // A failure of the store is not the channel's fault. Any other error is, and would come again with each turn.
+      // A database failure is not specific to this channel. Any other error would recur in each turn, so freeze it.
       if (error instanceof StorageError && error.endsTransaction) throw error;
       throw this.#freeze(channel, error);
     }
@@ -353,7 +355,10 @@ interface ChannelWriting {
   readonly journalLimits?: JournalLimits;
 }
 
-/** A turn replaces a few parts of a channel's data, and changes none in place. A replay checks that without these. */
+/**
+ * Caches the JSON of unchanged parts of channel data. This is safe because the data is never mutated in place. A replay
+ * would detect a mutation, since it encodes without this cache.
+ */
 const partsOfRows: KnownTexts = new WeakMap();
 
 /**

@@ -16,7 +16,9 @@ import { signedSplice } from './splicing/splice-wire.ts';
 export interface ChannelWorld {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
-  /** A channel wants a new connection, and is offline until then. The peer's other channels may still need this one. */
+  /**
+   * Requests a reconnect for a channel, which is offline until then. It may be delayed for the peer's other channels.
+   */
   hangUpFor(channel: LiveChannel, reason: string): void;
   /** Broadcasts a funding transaction that this node made. */
   broadcastFunding(transaction: Uint8Array): void;
@@ -26,21 +28,19 @@ export interface ChannelWorld {
   broadcastSplice(transaction: Transaction, splice: Splice): void;
   broadcastDualFunding(transaction: Transaction, attempt: Splice): void;
   spliceFailed(channel: LiveChannel, reason: string): void;
-  /** Has the wallet make the funding transaction, which answers with `fundingReady` or `fundingUnavailable`. */
+  /** Asks the wallet to build the funding transaction. The channel then gets `fundingReady` or `fundingUnavailable`. */
   fundChannel(channelIndex: number, request: Extract<ChannelEffect, { type: 'fundChannel' }>): void;
   releaseFunding(channelIndex: number): void;
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
-  /** Unlike the others this is called within the turn, just before the channel gets a `revoke_and_ack`. */
+  /** Called within the turn, just before the channel receives a `revoke_and_ack`. */
   revoking(channel: LiveChannel): void;
-  /** This is asked at the end of a turn, for a channel that is ready to sign. See `SigningDelay`. */
+  /** Called at the end of a turn, for a channel that is ready to sign. See `SigningDelay`. */
   delaysSignature?(channel: LiveChannel): boolean;
-  /** This is asked within the turn, before a received HTLC is failed. See `forwardViolation`. */
+  /** Called within the turn, before a received HTLC is failed. See `forwardViolation`. */
   failureViolation?(htlc: HtlcLocation): string | undefined;
-  /** This is called within the turn too, when the node gives a channel up. */
+  /** Called within the turn when the node abandons a channel. */
   abandoning(channel: LiveChannel): void;
-  /**
-   * Called for each channel that a turn touched, with its state before the turn and the HTLCs that moved.
-   */
+  /** Called for each channel that a turn touched, with its state before the turn and the HTLCs that changed. */
   changed(channel: LiveChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[]): void;
 }
 
@@ -54,26 +54,29 @@ const notices: ReadonlySet<string> = new Set([
   'htlcEnded',
 ] satisfies HtlcNotice['type'][]);
 
-/** These effects need nothing here: the first kind became a message, and `ChannelWorld.changed` reports the second. */
+/**
+ * Effects that need no handling here. `send…` effects are already encoded as messages, and notices are reported through
+ * `ChannelWorld.changed`.
+ */
 type Done = Extract<ChannelEffect, { readonly type: `send${string}` }> | ChannelNotice;
 
 const isNotice = (effect: ChannelEffect): effect is HtlcNotice => notices.has(effect.type);
 
-/** Takes the effects of all channels in a turn, and performs them once the turn is written. */
+/** Collects the effects of all channels in a turn, and performs them once the turn is written. */
 export class ChannelOutbox {
   readonly world: ChannelWorld;
-  /** The messages to each peer, which leave together at the end of the turn. */
+  /** The messages to each peer, which are sent together at the end of the turn. */
   #sends = new Map<NodeId, Uint8Array[]>();
-  /** The link to each of these peers has ended, and their channels have not heard of it yet. */
+  /** Peers that have disconnected, but whose channels have not been notified yet. */
   readonly #linkEnds = new Map<NodeId, symbol>();
-  /** The channels of these peers have heard in the present turn that their connection has ended. */
+  /** Peers whose channels were notified of a disconnect in the current turn. */
   readonly #disconnected = new Set<NodeId>();
 
   constructor(world: ChannelWorld) {
     this.world = world;
   }
 
-  /** Takes an effect, with the wire bytes that it became, if any. */
+  /** Queues an effect. `message` is its encoded wire message, if it has one. */
   put(channel: LiveChannel, effect: ChannelEffect, message: Uint8Array | undefined, turn: Turn): void {
     const { world } = this;
     const { keys, index, nodeId } = channel;
@@ -87,7 +90,7 @@ export class ChannelOutbox {
     }
     switch (effect.type) {
       case 'disconnect': {
-        // Queued messages must arrive before the link ends, above all the warning that says why.
+        // Send the queued messages before disconnecting, especially the `warning` that gives the reason.
         const last = this.#sends.get(nodeId) ?? [];
         this.#sends.delete(nodeId);
         turn.afterCommit(() => world.send(nodeId, last));
@@ -107,7 +110,7 @@ export class ChannelOutbox {
         turn.afterCommit(() => world.broadcastFunding(effect.transaction));
         return;
       case 'broadcastClosing': {
-        // The chart repeats this after each restart, also for a transaction that a block holds by now.
+        // The statechart repeats this effect after each restart, even if the transaction has confirmed.
         if (channel.data.fundingSpend !== undefined) return;
         const transaction = signedClosing(effect.closing, effect.remoteSignature, keys);
         turn.afterCommit(() => world.broadcastEnding(transaction));
@@ -132,7 +135,8 @@ export class ChannelOutbox {
         const transaction = signedSplice(effect.signing, keys);
         const { splice, spent } = effect.signing;
         turn.afterCommit(() => {
-          // A later event of this turn may have brought a rival's block. The wallet would then count the splice for ever.
+          // A conflicting transaction may have confirmed later in this turn. If we still broadcast the splice, the
+          // wallet would treat it as pending forever.
           if (!isUndecided(channel.data, splice)) return;
           if (spent === undefined) world.broadcastDualFunding(transaction, splice);
           else world.broadcastSplice(transaction, splice);
@@ -156,9 +160,9 @@ export class ChannelOutbox {
   }
 
   /**
-   * Drops all messages to a peer until the returned function is called. Events of the link that has ended may still
-   * wait for their turn when the next link is up, and the answers to them must not leave over that one. It begins with
-   * `channel_reestablish`, which repeats what was lost (BOLT 2, "Message Retransmission").
+   * Drops all messages to a peer until the returned function is called. Events from the old connection may still be
+   * queued when the peer reconnects, and our responses to them must not be sent over the new connection. Lost messages
+   * are retransmitted after `channel_reestablish` (BOLT 2, "Message Retransmission").
    */
   linkEnded(nodeId: NodeId): () => void {
     const end = Symbol();
@@ -173,7 +177,7 @@ export class ChannelOutbox {
     return this.#disconnected.has(nodeId);
   }
 
-  /** Has the queued messages leave after the commit. */
+  /** Schedules the queued messages to be sent after the commit. */
   endTurn(turn: Turn): void {
     const { world } = this;
     const sends = this.#sends;
@@ -181,7 +185,7 @@ export class ChannelOutbox {
     for (const [nodeId, messages] of sends) turn.afterCommit(() => world.send(nodeId, messages));
   }
 
-  /** Forgets a turn that is over. The messages of a discarded one are dropped. */
+  /** Clears the per-turn state. If the turn was discarded, its messages are dropped. */
   clear(): void {
     this.#sends.clear();
     this.#disconnected.clear();

@@ -21,7 +21,7 @@ export interface StoredRow {
   readonly checksum: number | null;
 }
 
-/** A row's checksum is the beginning of its hash. */
+/** A row's checksum is the first four bytes of its hash. */
 export const checksumOf = (stateHash: Uint8Array): number =>
   new DataView(stateHash.buffer, stateHash.byteOffset).getUint32(0);
 
@@ -29,7 +29,7 @@ interface JournalRecord extends PackedEntries {
   readonly sequence: number;
 }
 
-/** A journal is cut short by at most this many checkpoints at once. */
+/** The maximum number of checkpoints by which one call prunes a journal. */
 const CHECKPOINTS_AT_ONCE = 8;
 
 /** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
@@ -48,10 +48,7 @@ export class ChannelStore implements Journals {
     return this.#database.path;
   }
 
-  /**
-   * Returns the first channel index that was never used. It grows even when no channel comes of it, since keys derive
-   * from it.
-   */
+  /** Returns the first unused channel index. Failed opens can consume indexes too, since keys must not be reused. */
   nextIndex(): number {
     return this.#database.get<{ next: number }>('SELECT next FROM channel_indexes')?.next ?? 0;
   }
@@ -60,7 +57,7 @@ export class ChannelStore implements Journals {
     this.#database.run('UPDATE channel_indexes SET next = ?', next);
   }
 
-  /** Returns the indexes of live or ended channels, oldest first. */
+  /** Returns the indexes of live or closed channels, oldest first. */
   indexes(which: 'live' | 'ended'): number[] {
     const sql = 'SELECT channel_index FROM channels WHERE ended = ? ORDER BY channel_index';
     return this.#database
@@ -94,7 +91,7 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Returns the rows of the channels that have not ended, and the sum that their checksums had at the last commit. */
+  /** Returns the rows of the live channels, and the sum of their checksums as recorded by the last commit. */
   liveRows(): { readonly rows: readonly StoredRow[]; readonly checksumSum: number | undefined } {
     const sql = 'SELECT channel_index AS "index", row, checksum FROM channels WHERE ended = 0';
     return { rows: this.#database.all<StoredRow>(sql), checksumSum: lastCommitOf(this.#database)?.channels };
@@ -121,7 +118,7 @@ export class ChannelStore implements Journals {
     return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
   }
 
-  /** Deletes all of a channel. */
+  /** Deletes a channel with its HTLCs and journal. */
   forget(channelIndex: number): void {
     this.#count(channelIndex, 0);
     for (const table of [
@@ -136,7 +133,7 @@ export class ChannelStore implements Journals {
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channelIndex);
   }
 
-  /** Writes entries as one row. A checkpoint must come alone, since the journal is cut short before its row. */
+  /** Writes the entries as one row. A checkpoint must be appended alone, since pruning deletes all rows before it. */
   append(channelIndex: number, entries: readonly NewEntry[]): void {
     const last = entries.at(-1);
     if (last === undefined) return;
@@ -172,7 +169,7 @@ export class ChannelStore implements Journals {
     return entries;
   }
 
-  /** Returns the last entry's place in the chain, which the next entry follows. */
+  /** Returns the head of the journal's hash chain. */
   journalHead(channelIndex: number): JournalHead | undefined {
     const sql = 'SELECT sequence, hash FROM journal WHERE channel_index = ? ORDER BY sequence DESC LIMIT 1';
     const last = this.#database.get<Pick<JournalRecord, 'sequence' | 'hash'>>(sql, channelIndex);
@@ -185,7 +182,7 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Returns how many entries all journals have had. It reads no channel's row beyond its key. */
+  /** Counts the entries ever written to all journals, including pruned entries. It reads only keys. */
   journalEntries(): number {
     const sql = `SELECT total((SELECT max(sequence) + 1 FROM journal WHERE channel_index = c.channel_index)) AS entries
       FROM channels c`;
@@ -212,7 +209,9 @@ export class ChannelStore implements Journals {
     return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
   }
 
-  /** Returns the entries that have these bytes in them, of the turns that end from entry `from` on and before `end`. */
+  /**
+   * Returns the sequence numbers of entries that contain `bytes`. It searches the turns that end in [`from`, `end`).
+   */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
     const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
       ORDER BY sequence`;
@@ -223,7 +222,7 @@ export class ChannelStore implements Journals {
 
   /**
    * Drops the entries before a checkpoint, so that at least `keep` entries remain. It advances by a few checkpoints at
-   * a time, so that no turn takes long over a journal that has grown without limit.
+   * a time, so that pruning a very long journal does not stall a turn.
    */
   pruneJournal(channelIndex: number, keep: number): void {
     const length = this.journalHead(channelIndex)?.length ?? 0;
@@ -240,7 +239,7 @@ export class ChannelStore implements Journals {
     }
   }
 
-  /** Puts a checksum into the sum, in place of the one that the channel's row has. */
+  /** Updates the sum of all channel checksums, replacing this channel's stored checksum by `checksum`. */
   #count(channelIndex: number, checksum: number): void {
     this.#database.run(
       `UPDATE last_commit
@@ -251,14 +250,14 @@ export class ChannelStore implements Journals {
   }
 }
 
-/** Loads a channel that must be on disk. A missing row is damage. */
+/** Loads a channel that must be on disk. A missing row means that the database is corrupt. */
 export function mustLoad(store: Pick<ChannelStore, 'load'>, channelIndex: number): ChannelSnapshot {
   const snapshot = store.load(channelIndex);
   if (snapshot !== undefined) return snapshot;
   throw new StorageError('storage_damaged', `expected a row for channel ${channelIndex}, got none`);
 }
 
-/** Returns the end of a channel's journal. Every channel on disk has one, so a missing journal is damage. */
+/** Returns the head of a channel's journal. Every stored channel has one, so this throws if it is missing. */
 export function mustHaveJournal(store: ChannelStore, channelIndex: number): JournalHead {
   const head = store.journalHead(channelIndex);
   if (head !== undefined) return head;

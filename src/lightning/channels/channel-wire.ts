@@ -25,7 +25,7 @@ export interface ChannelKeys {
   readonly onchain: SpliceKeys['onchain'];
 }
 
-/** The part of a channel's keys that its messages need. A replay answers from the journal instead of the signer. */
+/** The signer methods needed to build wire messages. In a replay, the journal supplies their results. */
 export interface WireKeys {
   readonly node: Pick<NodeSigner, 'signGossip'>;
   readonly channel: Omit<ChannelSigner, 'channelIndex' | 'publicKeys' | 'signLocalCommitment' | 'signAudit'>;
@@ -157,8 +157,8 @@ export function signedMutualClose(data: ChannelData, keys: ChannelKeys): Transac
 }
 
 /**
- * Returns our commitment with both signatures, for a forced close. The signer refuses one below `lowestUnrevoked`, which
- * must come from the channel's present data and not from the request.
+ * Returns our fully signed commitment, for a force close. The signer refuses commitment numbers below
+ * `lowestUnrevoked`, so that value must come from the channel's current data and not from the request.
  */
 export function signedCommitment(
   request: CommitmentRequest,

@@ -1,4 +1,4 @@
-/** Gives an event to a channel between the checks of its invariants, and decides what a frozen channel still takes. */
+/** Sends events to a channel with invariant checks before and after, and filters the events of a frozen channel. */
 import { hasFallenBehind } from '../../../machines/channel/connection/rules.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { brokenInvariant } from '../../../machines/channel/invariants.ts';
@@ -6,7 +6,7 @@ import { InvariantError } from './channel-fault.ts';
 import type { ChannelWorld } from './channel-outbox.ts';
 import type { LiveChannel, Outcome } from './live-channel.ts';
 
-/** Throws if the chart throws or an invariant is broken. The channel in memory is unusable after that. */
+/** Throws if the statechart throws or an invariant is broken. The channel in memory is unusable after that. */
 export function checkedSend(
   channel: LiveChannel,
   event: ExternalChannelEvent,
@@ -27,8 +27,9 @@ function mustHold(violation: string | undefined): void {
 }
 
 /**
- * A frozen channel stays offline, and so takes no update and revokes nothing. It needs these events to enforce its last
- * stored state on chain: to force close at a deadline, claim and time out HTLCs, learn preimages, and punish a breach.
+ * A frozen channel stays offline, and so accepts no update and revokes nothing. It needs these events to enforce its
+ * last stored state on chain: to force close at a deadline, claim and time out HTLCs, learn preimages, and punish a
+ * breach.
  */
 const ENFORCING: ReadonlySet<ExternalChannelEvent['type']> = new Set([
   'restored',
@@ -52,7 +53,7 @@ const ENFORCING: ReadonlySet<ExternalChannelEvent['type']> = new Set([
   'outputRuledOut',
 ] as const);
 
-/** Returns the event that a frozen channel takes in place of this one, if any. */
+/** Returns the event to deliver to a frozen channel for `event`, or undefined to drop it. */
 export function eventWhileFrozen(
   { data, keys }: LiveChannel,
   event: ExternalChannelEvent,

@@ -10,7 +10,7 @@ import { verifyCommitmentSignatures } from '../../../machines/commitment/signatu
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { ReplayError } from './journal-keys.ts';
 
-/** Returns the points of our current commitment and of the next one, which a checkpoint vouches for. */
+/** Returns the per-commitment points of our current and next commitments, for a checkpoint. */
 export function pointsOf(
   { localCommitmentNumber }: ChannelData,
   pointOf: (commitmentNumber: number) => Uint8Array | undefined,
@@ -25,8 +25,8 @@ export function pointsOf(
 }
 
 /**
- * Returns our signatures for the peer's latest commitment once more, as a `commitment_signed`, so that a checkpoint can
- * be checked by itself. Returns undefined if no such signature was made or is known.
+ * Returns an effect that signs the latest remote commitment again, so that a checkpoint can be verified without earlier
+ * entries. Returns undefined if the channel has no signed commitment.
  */
 export function repeatedSignature(
   data: ChannelData,
@@ -37,8 +37,8 @@ export function repeatedSignature(
 }
 
 /**
- * Throws unless each side's revoked secrets belong to the commitments that were revoked. Later entries show whether the
- * secrets themselves are right.
+ * Throws unless each side's secret store has exactly the indexes of its revoked commitments. The secrets themselves are
+ * verified by later journal entries.
  */
 export function expectSecretsInPlace(
   { localCommitmentNumber, remoteRevocations, remoteSecrets }: ChannelData,
@@ -52,7 +52,7 @@ export function expectSecretsInPlace(
   throw new ReplayError('the checkpoint has secrets of other commitments than those that are revoked');
 }
 
-/** Throws if the peer's signatures for our latest commitment are wrong. A channel without any passes. */
+/** Throws if the peer's signatures for our latest commitment are wrong. A channel without signatures passes. */
 export function expectLatestSigned(
   data: ChannelData,
   htlcs: HtlcTable,

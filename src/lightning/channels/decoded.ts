@@ -15,16 +15,13 @@ import { decodeMessage, type Message } from '../../../protocols/wire/messages.ts
 import { printableText } from '../../../protocols/wire/text.ts';
 import type { JournalEntry } from './journal.ts';
 
-/**
- * A field as people read it. Its name and value say what it is, so there is no list of messages here beside the
- * codec's.
- */
+/** A message field, formatted for display. Its type is inferred from its name and value, so no schema is needed. */
 export interface DecodedField {
   readonly name: string;
   readonly type: 'amount' | 'hex' | 'number' | 'text' | 'list';
   readonly value: string;
   readonly unit?: 'sat' | 'msat';
-  /** The items of a list, or the parts of a value that has several. */
+  /** The items of a list, or the fields of a structure. */
   readonly fields?: DecodedField[];
 }
 
@@ -35,14 +32,14 @@ export interface Decoded {
   readonly fields: DecodedField[];
 }
 
-/** Returns an entry's event by field, or the peer's message if the event is one. */
+/** Decodes a journal entry for display: the peer's message if it has one, and otherwise its event. */
 export function decodeEntry({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): Decoded {
   if (wire !== undefined) return decodeWire(wire);
   const { type, ...fields } = event;
   return { name: type, fields: fieldsOf(fields) };
 }
 
-/** Returns a wire message by field. It never throws: bytes that are no message are shown as they are. */
+/** Decodes a wire message for display. It never throws: an invalid message is shown as hex. */
 export function decodeWire(bytes: Uint8Array): Decoded {
   try {
     return decodedMessage(decodeMessage(bytes));
@@ -66,7 +63,7 @@ const fieldsOf = (values: object, message?: string): DecodedField[] =>
     value === undefined ? [] : [digestField(name, value) ?? field(name, value as unknown, message)],
   );
 
-/** Shows a stand-in as the digest that it holds. */
+/** Displays the placeholder of a packet as the packet's SHA-256 digest. */
 function digestField(name: string, value: unknown): DecodedField | undefined {
   const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;
   if (!(bytes instanceof Uint8Array) || !isStandIn(bytes)) return undefined;
@@ -97,7 +94,7 @@ function numberField(name: string, value: bigint | number): DecodedField {
 
 function bytesField(name: string, bytes: Uint8Array, message?: string): DecodedField {
   const value = hexOf(bytes);
-  // People write a txid with its bytes in reverse.
+  // Txids are displayed in reverse byte order.
   if (/txid$/i.test(name)) return { name, type: 'hex', value: displayTxid(bytes) };
   if (/features$/i.test(name) || name === 'channelType')
     return { name, type: 'text', value: namedFeatures(bytes).join(', ') || 'none' };
@@ -116,7 +113,7 @@ function bytesField(name: string, bytes: Uint8Array, message?: string): DecodedF
   }
 }
 
-/** If the addresses cannot be read, the other fields of the message still can. */
+/** Falls back to hex for malformed addresses, so that the rest of the message can still be shown. */
 function addressesField(name: string, bytes: Uint8Array): DecodedField {
   try {
     return listField(name, decodeAddresses(bytes).addresses.map(toHostPort));
@@ -127,7 +124,7 @@ function addressesField(name: string, bytes: Uint8Array): DecodedField {
 }
 
 function listField(name: string, items: readonly unknown[]): DecodedField {
-  // An item has its list's name in the singular, so that `shortChannelIds` shows its items as short channel ids.
+  // Format each item by the singular of the list's name, such as `shortChannelId` for `shortChannelIds`.
   const singular = name.replace(/s$/, '');
   const fields = items.map((item, index) => ({ ...field(singular, item), name: `${index}` }));
   return {
@@ -143,7 +140,7 @@ function structField(name: string, value: object): DecodedField {
   return { name, type: 'list', value: `${fields.length} ${fields.length === 1 ? 'field' : 'fields'}`, fields };
 }
 
-/** Returns what a transaction spends and pays, which is enough to find it. */
+/** Returns a transaction's txid, inputs and outputs. */
 function transactionParts(bytes: Uint8Array): Pick<DecodedField, 'fields'> {
   try {
     const transaction = Transaction.fromBuffer(bytes);

@@ -7,10 +7,10 @@ export const doubtMigrations: readonly Migration[] = [
   { name: 'time to object', sql: 'ALTER TABLE doubted_channels ADD COLUMN since_height INTEGER;' },
 ];
 
-/** This row stands for every channel, until a start has replaced it by their indexes. */
+/** A pseudo-index that marks all channels as unverified. The next startup replaces it by one row per channel. */
 export const EVERY_CHANNEL = -1;
 
-/** Keeps the channels whose latest state may be missing from the database. */
+/** Stores which channels are unverified, meaning that the database may lack their latest state. */
 export class DoubtStore {
   readonly #database: Database;
 
@@ -19,12 +19,12 @@ export class DoubtStore {
     database.migrate('doubts', doubtMigrations);
   }
 
-  /** Has the next start doubt all channels. A stronger doubt that is due already stays. */
+  /** Marks all channels as unverified at the next startup. An existing mark is never downgraded. */
   doubtAll(doubt: Doubt = 'suspect'): void {
     this.save(EVERY_CHANNEL, nextDoubt(this.all().get(EVERY_CHANNEL) ?? 'trusted', START_EVENTS[doubt]));
   }
 
-  /** Returns the doubts by the indexes of their channels. */
+  /** Returns the state of each unverified channel, by channel index. */
   all(): Map<number, Doubt> {
     const rows = this.#database.all<{ at: number; state: string }>(
       'SELECT channel_index AS at, state FROM doubted_channels',
@@ -35,8 +35,8 @@ export class DoubtStore {
   }
 
   /**
-   * Returns the channels that have been `crashed` for so many blocks. Their time begins with the first call, and goes on
-   * through further crashes.
+   * Returns the channels that have been `crashed` for at least `blocks` blocks. The count starts at the first call
+   * after the crash, and further crashes do not reset it.
    */
   crashedFor(blocks: number, height: number): number[] {
     this.#database.run(

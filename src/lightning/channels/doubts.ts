@@ -34,10 +34,10 @@ import type { LiveChannel } from './live-channel.ts';
 /** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
 const COMMITMENT_LOCKTIME = 0x20;
 
-/** A snapshot may be older than so many channels, whose indexes must not be used again. */
+/** The number of indexes to skip after an unclean stop, since channels missing from a stale database may use them. */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
-/** Peers get this long to connect after a start, before an alarm tells of the HTLCs that wait for them. */
+/** The time that peers have to reconnect after startup, before we raise an alarm for HTLCs in unverified channels. */
 const ALARM_DELAY_MS = 30_000;
 
 interface Parts {
@@ -53,9 +53,9 @@ interface Parts {
 type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
 
 /**
- * Withholds our commitment of each channel whose latest state may be missing, as machines/doubt decides. The peer could
- * take the whole channel for a revoked one. Any doubt ends when the peer's `channel_reestablish` agrees with our state
- * (BOLT 2, "Message Retransmission"), or when the owner says so.
+ * Prevents force closes of unverified channels, according to `machines/doubt`. If the stored state is stale, our
+ * commitment may be revoked, and broadcasting it would forfeit the whole channel. A channel is trusted again when the
+ * peer's `channel_reestablish` matches our state (BOLT 2, "Message Retransmission"), or when the owner overrides.
  */
 export class Doubts {
   readonly #options: Options;
@@ -64,8 +64,8 @@ export class Doubts {
   #doubts: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
-   * Nobody has confirmed the state of these channels since the start, although the node may trust it. Proof that the
-   * database is old makes them all suspect.
+   * Channels whose state no peer or tower has confirmed since startup, including trusted channels. They all become
+   * `suspect` if the database turns out to be stale.
    */
   readonly #unheard = new Set<number>();
   #alarmsEarly = false;
@@ -77,7 +77,7 @@ export class Doubts {
     this.#doubts = this.#store.all();
   }
 
-  /** Must be called before any channel hears of a block or a peer. */
+  /** Must be called before any channel receives a block or a peer message. */
   async start(): Promise<void> {
     const { channels } = this.#parts;
     this.#tellRepairs();
@@ -112,8 +112,8 @@ export class Doubts {
   }
 
   /**
-   * Takes proof that the database lacks commits. All channels share the database, so each one whose state nobody has
-   * confirmed since the start may be old too.
+   * Called on proof that the database is stale. All channels share the database, so every channel whose state has not
+   * been confirmed since startup becomes `suspect`.
    */
   databaseIsOld(): void {
     const unheard = [...this.#unheard]
@@ -127,28 +127,30 @@ export class Doubts {
     for (const channel of unheard) if (!isSpent(channel)) this.#alarm(channel);
   }
 
-  /** Tells whether a channel's HTLCs wait for its peer, since the node may withhold the commitment. */
+  /**
+   * Returns whether a channel is unverified and still awaits its peer, so that we may not enforce its HTLCs on chain.
+   */
   isWaiting(index: number): boolean {
     const channel = this.#doubts.has(index) ? this.#parts.channels.get(index) : undefined;
     if (channel === undefined || isSpent(channel)) return false;
-    // A peer that has brought the channel online has agreed to its state, even if that turn is not on disk yet.
+    // If the channel is online, `channel_reestablish` has verified its state, even if the turn is not committed yet.
     return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
   }
 
-  /** Returns the state as the owner sees it. Before `start`, the doubt about all channels counts. */
+  /** Returns the verification state to show to the owner. Before `start`, the `EVERY_CHANNEL` mark applies too. */
   stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
     const both = [this.#doubts.get(index), this.#doubts.get(EVERY_CHANNEL)];
     if (both.includes('suspect')) return 'suspect';
     return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
   }
 
-  /** Tells whether a transaction is our commitment of a channel in doubt, and must not be broadcast. */
+  /** Returns whether a transaction is our commitment for an unverified channel, and must not be broadcast. */
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
     const isInput = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
       funding?.outputIndex === input.index && equals(funding.txid, input.hash);
-    // A commitment is offered again with each block, also when a splice or a reorg has changed the channel's funding.
+    // Check all funding outputs, since a commitment is rebroadcast at each block, even after a splice or a reorg.
     const channel = this.#channels().find(({ data }) =>
       [data, ...attemptsOf(data), ...(data.formerFundings ?? [])].some(isInput),
     );
@@ -166,8 +168,8 @@ export class Doubts {
   }
 
   /**
-   * Judges the peer's `channel_reestablish`. The chart does so too, but not once the channel has failed, which an HTLC
-   * that expires during the doubt brings about.
+   * Checks the peer's `channel_reestablish` against our state. The channel's statechart skips this check once the
+   * channel has failed, which happens if an HTLC expires while the channel is unverified.
    */
   heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
     if (!this.has(channel) && !this.#unheard.has(channel.index)) return;
@@ -187,19 +189,22 @@ export class Doubts {
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
-      // The doubt stays, since a reorg may undo the spend. The commitment is then offered, and withheld, again.
+      // The channel stays unverified, since a reorg may undo the spend. We must then withhold the commitment again.
       this.#withheld.delete(channel.index);
       this.#parts.alarms.clear('state_unconfirmed', String(channel.index));
     }
   }
 
-  /** Must be called with the channels on which a tower of the owner agrees, before it is told of any other. */
+  /** Must be called with the channels whose state matches the owner's tower, before we send that tower any update. */
   compared(agreed: LiveChannel[]): void {
     this.end('towerAgrees', agreed);
     for (const index of this.#doubts.keys()) this.#send(index, { type: 'towerLacks' });
   }
 
-  /** Ends the doubts about these channels for which the reason suffices, and broadcasts what was withheld. Returns those channels. */
+  /**
+   * Marks channels as trusted if `reason` is sufficient for them, and broadcasts their withheld commitments. Returns
+   * the channels that became trusted.
+   */
   end(
     reason: Exclude<DoubtEvent['type'], 'processCrashed' | 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
     channels = this.#channels(),
@@ -215,18 +220,18 @@ export class Doubts {
     return ended;
   }
 
-  /** Replaces the doubt about all channels by one about each that may have had a later state. */
+  /** Replaces the `EVERY_CHANNEL` mark by a mark on each channel whose stored state could be stale. */
   async #doubtEach(doubt: Doubt): Promise<void> {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
-    // The lost commits may have given indexes to channels, and no keys may be used twice. The same old state may be
-    // started from again, so the jump is random. It is short after a crash, which may happen very often.
+    // Skip indexes that lost channels may have used, since keys must not be reused. The gap is random, in case the same
+    // stale database is restored twice. It is smaller after a crash, since crashes may be frequent.
     const [high = 0, low = 0] = randomBytes(2);
     const nextIndex =
       doubt === 'suspect'
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
-    // A channel that had failed or was closing took no update afterwards, so its commitment is the latest.
+    // A channel that had failed or was closing accepted no update afterwards, so its commitment is the latest.
     const open = [...channels.all()].filter(({ lifecycle }) => !isEndingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     database.transaction(() => {
@@ -247,7 +252,7 @@ export class Doubts {
     return nextDoubt(this.#doubts.get(index) ?? 'trusted', event);
   }
 
-  /** Gives an event to the chart of a channel in doubt, and tells whether that has ended the doubt. */
+  /** Sends an event to an unverified channel's verification statechart. Returns whether it became trusted. */
   #send(index: number, event: DoubtEvent): boolean {
     const doubt = this.#doubts.get(index);
     if (doubt === undefined) return false;
@@ -263,7 +268,7 @@ export class Doubts {
     return true;
   }
 
-  /** Warns of the HTLCs for which the node will not force close, while the owner still has time to decide. */
+  /** Raises an alarm for HTLCs that we will not enforce by a force close, while the owner still has time to act. */
   #alarmWaiting(): void {
     for (const channel of this.#channels()) {
       const { index } = channel;
@@ -298,12 +303,15 @@ export class Doubts {
   }
 }
 
-/** The chart of such a channel makes no commitment any more. A reorg may still undo a spend, so that does not count. */
+/**
+ * Returns whether the channel can never broadcast a commitment again. A spent funding output is not enough, since a
+ * reorg may undo the spend.
+ */
 const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
 
 /**
- * Tells whether the peer, a tower or a block has shown a later state of the channel, by a secret or a signature of ours.
- * A funding transaction or a splice that the node does not know is no proof, since a peer may have made it alone.
+ * Returns whether the peer, a tower or the chain has proven a later channel state, with one of our own secrets or
+ * signatures. An unknown funding or splice transaction is not proof, since the peer could have created it alone.
  */
 function showsDataLoss({ value: { lifecycle }, data }: LiveChannel): boolean {
   if (lifecycle === 'fallenBehind') return data.seeksFunding !== true && data.foundSplices === undefined;

@@ -1,4 +1,4 @@
-/** Says in words what an entry of a journal is about, and why a channel failed. */
+/** Describes journal entries and channel failures for people. */
 import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { shortened } from '../../../protocols/harmless-text.ts';
 import { formatMsat } from '../../common/amounts.ts';
@@ -7,13 +7,13 @@ import type { JournalEntry } from './journal.ts';
 
 type Told = Pick<JournalEntry, 'event' | 'wire' | 'signed'>;
 
-/** Returns the names of the signed messages that left with an entry. A checkpoint only repeats an earlier one. */
+/** Returns the types of the signed messages sent for an entry. A checkpoint has a signature but sends nothing. */
 export const sentWith = ({ event, signed }: Told): string[] =>
   event.type === 'checkpoint' ? [] : signed.map((bytes) => decodeWire(bytes).name);
 
-/** Returns an entry's event with its amounts, numbers and short texts, and what the node sent with it. */
+/** Describes an entry's event, its short fields, and the messages that we sent in response. */
 export function entryWords(entry: Told): string {
-  // In an audit file, the state of a checkpoint may hold anything, and none of it is shown here.
+  // Do not print a checkpoint's state, which is arbitrary, untrusted data in an audit file.
   if (entry.event.type === 'checkpoint') return entry.event.type;
   const { name, fields } = decodeEntry(entry);
   const facts = fields.flatMap(fieldWords).join(', ');
@@ -32,14 +32,14 @@ function fieldWords({ name, type, value, unit }: DecodedField): string[] {
   return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
 }
 
-/** Quotes a peer's text. The peer means itself by "this node" or "we", which a reader would take for their own node. */
+/** Quotes a peer's text. If it says "this node" or "we", a note clarifies that this means the peer. */
 export function peersWords(text: string): string {
   const self = /\b(?:this node|we|our|us)\b/i.exec(text)?.[0];
   return `“${text}”${self === undefined ? '' : ` (by “${self}” the peer means itself)`}`;
 }
 
 export function failureWords({ code, reason }: ChannelFailure): string {
-  // The stored reason is the error for the peer, which it calls "you".
+  // The stored reason is addressed to the peer ("you"), so the owner needs a different text.
   if (code === 'data_lost') return 'the channel came back from a backup, without its state';
   if (code !== 'peer_error') return reason;
   return reason === '' ? 'the peer sent an error without a text' : `the peer says: ${peersWords(reason)}`;

@@ -8,20 +8,20 @@ import { nameOf } from '../chain/endings.ts';
 import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** A new connection mends most faults, so a channel may end this many in a row at once. */
+/** Reconnecting fixes most errors, so a channel may trigger this many consecutive disconnects without delay. */
 export const FREE_HANG_UPS = 2;
-/** The next connection lasts at least this long, and each later one twice as long as the one before. */
+/** The minimum connection time once the immediate disconnects are used up. It doubles with each further disconnect. */
 export const FIRST_LINK_MS = 60_000;
-/** A fault may pass by itself, as a refused feerate does. So the channel gets a new connection at least this often. */
+/** Reconnect at least this often, since some errors, such as a rejected feerate, resolve themselves. */
 export const LONGEST_LINK_MS = 3_600_000;
-/** The trouble is over when the channel has worked for this long. */
+/** The backoff is reset once the channel has worked for this long. */
 export const RECOVERY_MS = 5 * 60_000;
 
 export interface HangUpsOptions {
   readonly channels: Pick<ChannelManager, 'ofPeer' | 'get'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly clock: Clock;
-  /** Tells whether something other than a Lightning channel needs the connection to a peer. */
+  /** Returns whether something other than a Lightning channel needs the connection to a peer. */
   readonly isNeeded: (nodeId: NodeId) => boolean;
   readonly hangUp: (nodeId: NodeId, reason: string) => void;
   /** Tells a channel that it has no connection, although its peer stays connected. */
@@ -30,7 +30,7 @@ export interface HangUpsOptions {
 
 interface Trouble {
   readonly nodeId: NodeId;
-  /** The channel has asked to end this many connections in a row. */
+  /** The number of consecutive connections on which the channel requested a disconnect. */
   count: number;
   hasAskedOnThisLink: boolean;
   linkSinceMs: number;
@@ -39,12 +39,13 @@ interface Trouble {
 }
 
 /**
- * Keeps one channel's trouble in that channel. A channel asks to hang up after a warning, and when its peer lets it wait
- * too long (BOLT 1, "The error and warning Messages"). A peer that repeats the fault on each connection would keep all its
- * channels offline that way. So the connection then stays for a growing time, and only the troubled channel is offline.
+ * Rate-limits the disconnects that one channel can cause. A channel requests a disconnect after a warning or a response
+ * timeout (BOLT 1, "The error and warning Messages"). If the error recurred on every connection, all channels with that
+ * peer would stay offline. We therefore delay the disconnect with a backoff, and take only the affected channel
+ * offline.
  *
- * The chart is `offline` from its request on, whenever the connection ends. It ignores the peer's messages there, and
- * still goes to the chain for an HTLC at its deadline. The timers are here because the chart has no clock.
+ * The channel's statechart is `offline` from the moment of its request. It then ignores the peer's messages, but still
+ * force closes when an HTLC reaches its deadline. The timers live here because the statechart has no clock.
  */
 export class HangUps {
   readonly #options: HangUpsOptions;
@@ -54,13 +55,13 @@ export class HangUps {
     this.#options = options;
   }
 
-  /** Ends the connection for a channel, now or later. Call this once the turn that asks for it is on disk. */
+  /** Disconnects the channel's peer, now or after a backoff. Call this once the requesting turn is on disk. */
   request(channel: LiveChannel, reason: string): void {
     const { clock, hangUp, takeOffline } = this.#options;
     const { index, nodeId } = channel;
     const isShared = this.#isShared(channel);
     if (isOver(channel)) {
-      // Only a channel that has lost state gains by a new connection, on which it asks the peer to close.
+      // Interrupt a shared connection only after data loss, where we must reconnect to ask the peer to force close.
       if (!isShared || channel.lifecycle === 'fallenBehind') hangUp(nodeId, reason);
       return;
     }
@@ -122,7 +123,7 @@ export class HangUps {
     return trouble;
   }
 
-  /** A channel that is online does not work while it is paused, or waits for one answer all the time. */
+  /** Resets the backoff after `RECOVERY_MS`, unless the channel is quiescent or still awaits the same response. */
   #awaitRecovery(channel: LiveChannel, trouble: Trouble): void {
     const before = awaitedBy(channel);
     trouble.cancelRecovery = this.#options.clock.setTimer(RECOVERY_MS, () => {
@@ -148,7 +149,7 @@ const leastLinkMs = (count: number): number =>
 
 const isOnline = ({ value }: LiveChannel): boolean => value.connection === 'online';
 
-/** The channel has nothing left to agree on with its peer. */
+/** Whether the channel has failed or closed, and so no longer needs its peer. */
 const isOver = ({ isEnded, value, data }: LiveChannel): boolean =>
   isEnded || value.connection === 'refusing' || data.fundingSpend !== undefined;
 

@@ -1,12 +1,12 @@
-/** Tells which arrows of the channel's chart an entry of the journal took, as the machine itself reports them. */
+/** Extracts the statechart transitions that a journal entry caused, as reported by XState. */
 import type { TakenTogether } from '../../../machines/stepping/cached-logic.ts';
 import { stateId, transitionId } from '../../../machines/stepping/transition-ids.ts';
 import type { JournalEntry } from './journal.ts';
 
-/** A transition that led to a state. All ids are those of the chart's pictures. */
+/** A transition that the statechart took. The ids match those in the statechart diagrams. */
 export interface Hop {
   readonly id: string;
-  /** The transition's source. For one that leads from anywhere in a state, it is where the machine was. */
+  /** The source state. For a transition from a parent state to its own descendant, this is the active leaf state. */
   readonly from: string;
   readonly to: string;
   readonly sequence: number;
@@ -14,7 +14,7 @@ export interface Hop {
   readonly cause: string;
 }
 
-/** Returns the hops of all regions in their order. Those of the channel's HTLCs are left out. */
+/** Returns the transitions of all regions in order, without those of the HTLC statecharts. */
 export function hopsOf({ sequence, event }: JournalEntry, microsteps: readonly TakenTogether[]): Hop[] {
   const cause = event.type === 'message' ? event.name : event.type;
   return microsteps.flatMap(({ transitions, before, after }) =>

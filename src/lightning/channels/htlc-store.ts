@@ -25,10 +25,10 @@ const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
 
 const IS_HTLC = 'channel_index = ? AND direction = ? AND id_u64 = ?';
 
-/** The condition takes a channel, a direction, and the first and last id of a run. */
+/** Parameters: the channel index, the direction, and the first and last id of a range. */
 const IN_RUN = 'channel_index = ? AND direction = ? AND id_u64 BETWEEN ? AND ?';
 
-/** These HTLCs of one direction went to the same state, or ended. */
+/** A group of HTLCs with the same direction and new state. `state` is undefined if they were removed. */
 interface Move {
   readonly direction: HtlcDetails['direction'];
   readonly state: HtlcRow['state'] | undefined;
@@ -36,9 +36,9 @@ interface Move {
 }
 
 /**
- * Stores the HTLCs of channels. An HTLC changes its state in five turns or more, so its onion and its attribution
- * data have rows of their own that are written once, and HTLCs with ids in a row that take the same step share one
- * statement.
+ * Stores the HTLCs of channels. An HTLC changes state in at least five turns, so updates are kept cheap. The onion and
+ * attribution data are written once, to separate tables. HTLCs with consecutive ids and the same new state are updated
+ * by one statement.
  */
 export class HtlcStore {
   readonly #database: Database;
@@ -90,14 +90,14 @@ export class HtlcStore {
     }
   }
 
-  /** Returns the onions, attribution data and error packets of all HTLCs, whatever else of their rows is damaged. */
+  /** Returns the onions, attribution data and error packets of all HTLCs, even if other columns are corrupt. */
   packets(): Uint8Array[] {
     const sql = `SELECT onion AS packet FROM htlc_onions UNION ALL SELECT attribution FROM htlc_attributions
       UNION ALL SELECT unhex(removal ->> '$.reason."$x"') FROM htlcs WHERE json_valid(removal)`;
     return this.#database.all<{ packet: Uint8Array | null }>(sql).flatMap(({ packet }) => packet ?? []);
   }
 
-  /** Writes a channel's HTLCs anew. Any commitment of the peer counts as one that may have had them. */
+  /** Replaces a channel's stored HTLCs. To be safe, it assumes that any earlier remote commitment may contain them. */
   replace(channel: ChannelData, rows: readonly HtlcRow[]): void {
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channel.channelIndex);
@@ -108,8 +108,8 @@ export class HtlcStore {
   }
 
   /**
-   * Returns the HTLCs that may have had an output in this commitment of the peer. It includes those that were pending
-   * when the turn began, since one of them may end with the very revocation that makes the commitment an old one.
+   * Returns the HTLCs that may have had an output in this remote commitment. It includes HTLCs that were still pending
+   * at the start of the turn, since one `revoke_and_ack` can both revoke the commitment and remove an HTLC.
    */
   past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
@@ -126,7 +126,7 @@ export class HtlcStore {
     }));
   }
 
-  /** Writes a new HTLC. One that was undone may have left its id to it in the same turn. */
+  /** Inserts an HTLC. It may overwrite an unsigned HTLC with the same id that was dropped in this turn. */
   #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state }: HtlcRow): void {
     const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
     const key = [channelIndex, direction, u64(id)];
@@ -152,7 +152,9 @@ export class HtlcStore {
     );
   }
 
-  /** Writes how an HTLC ends. The peer's unsigned failure, which is `earlier` then, may be undone or replaced. */
+  /**
+   * Writes an HTLC's fulfillment or failure. `earlier` is an unsigned removal by the peer that is undone or replaced.
+   */
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
     const key = [channelIndex, details.direction, u64(details.id)];
     const text = removal && encodeJson({ ...removal, attribution: undefined });
@@ -163,8 +165,8 @@ export class HtlcStore {
   }
 
   /**
-   * Moves HTLCs that are over to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": as long as the
-   * channel lives, the node must know every HTLC that was in a commitment of the peer, to take its output if the peer
+   * Moves resolved HTLCs to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": as long as the
+   * channel lives, the node must know every HTLC that was in a commitment of the peer, to claim its output if the peer
    * broadcasts that commitment.
    *
    * Two kinds are not kept. HTLCs below the dust limit have no output. HTLCs that were removed before anyone signed
@@ -189,7 +191,7 @@ function removalOf({ removal, attribution }: HtlcRecord): HtlcRemoval | undefine
   return { ...(decodeJson(removal) as HtlcRemoval), ...(attribution && { attribution }) };
 }
 
-/** Returns the ids as runs without a gap. */
+/** Groups the ids into ranges of consecutive numbers. */
 function runsOf(ids: bigint[]): { first: bigint; last: bigint }[] {
   const runs: { first: bigint; last: bigint }[] = [];
   for (const id of ids.sort((a, b) => (a < b ? -1 : 1))) {

@@ -1,4 +1,4 @@
-/** Finds the onions, error packets and attribution data in what a journal holds, and puts stand-ins in their place. */
+/** Replaces the onions, error packets and attribution data in journal entries by placeholders with their digests. */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
@@ -13,7 +13,7 @@ export const standIn: Replace = (packet) => toStandIn(new Uint8Array(packet));
 
 /**
  * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and
- * `update_fail_htlc`). Attribution data is the only record of the last two.
+ * `update_fail_htlc`). Attribution data is the only TLV record of the last two messages.
  */
 function packetsIn(wire: Uint8Array): Uint8Array[] {
   const u16At = (at: number): number => 256 * (wire[at] ?? 0) + (wire[at + 1] ?? 0);
@@ -54,7 +54,7 @@ export function eventWith(event: JournalEvent, replace: Replace = standIn): Jour
   }
 }
 
-/** The channel's data stays as it is, since the journal has the hash of its text. */
+/** Replaces packets only in the HTLCs. The channel data must not change, since the journal records its hash. */
 export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = standIn): ChannelSnapshot => ({
   ...snapshot,
   htlcs: snapshot.htlcs.map(({ details, state, removal }) => ({

@@ -19,7 +19,7 @@ import { decodeMessage, type Message, type MessageOf } from '../../../protocols/
 import type { RemoteCommitmentToSign } from '../../bitcoin/keys/signer-api.ts';
 import type { WireKeys } from './channel-wire.ts';
 
-/** The journal contradicts what follows from its own entries. */
+/** Thrown when a journal entry does not match the result of the replay. */
 export class ReplayError extends RunnelError {
   constructor(message: string) {
     super('replay_mismatch', message);
@@ -27,13 +27,13 @@ export class ReplayError extends RunnelError {
 }
 
 /**
- * Takes the signer's place in a replay. It answers from the journal's messages, and checks each answer against the
- * public keys first. So a message that only resembles the one that was due does not pass.
+ * Replaces the signer during a replay. It returns the signatures, secrets and points from the journal's messages, after
+ * verifying each against the public keys. A forged or altered message therefore fails the replay.
  */
 export class JournalKeys {
   /** Returns the channel's data at the time when the message is made. */
   readonly #data: () => ChannelData;
-  /** The points of our commitments that are not revoked. The others follow from their secrets. */
+  /** The per-commitment points of our unrevoked commitments. Revoked points are derived from their secrets. */
   readonly #points = new Map<number, Uint8Array>();
   #revoked: SecretStore;
   #message: Message | undefined;
@@ -44,7 +44,7 @@ export class JournalKeys {
     this.#revoked = revoked;
   }
 
-  /** Returns keys that know the same as these, and learn on their own from now on. */
+  /** Returns an independent copy. */
   copy(data: () => ChannelData): JournalKeys {
     const copy = new JournalKeys(data, this.#revoked);
     for (const [number, point] of this.#points) copy.#points.set(number, point);
@@ -56,10 +56,7 @@ export class JournalKeys {
     return this.#revoked;
   }
 
-  /**
-   * Notes the point of our own commitment, wherever the journal names it. Throws `ReplayError` if two entries name
-   * different points.
-   */
+  /** Records one of our per-commitment points. Throws `ReplayError` if an earlier entry had a different point. */
   notePoint(commitmentNumber: number, point: Uint8Array): void {
     const known = this.pointOf(commitmentNumber);
     if (known === undefined) this.#points.set(commitmentNumber, point);
@@ -67,7 +64,7 @@ export class JournalKeys {
       throw new ReplayError(`the journal has two points for commitment ${commitmentNumber}`);
   }
 
-  /** Returns the point of our own commitment, if the journal has named it. */
+  /** Returns one of our per-commitment points, if it is known from the journal. */
   pointOf(commitmentNumber: number): Uint8Array | undefined {
     const noted = this.#points.get(commitmentNumber);
     if (noted !== undefined) return noted;
@@ -75,9 +72,7 @@ export class JournalKeys {
     return secret && secp256k1.publicKey(secret);
   }
 
-  /**
-   * Returns the keys with which the channel's next message becomes `bytes`, if `bytes` are the message that was due.
-   */
+  /** Returns a signer that takes its results from the recorded message `bytes`, and throws if they do not verify. */
   forMessage(bytes: Uint8Array): WireKeys {
     this.#message = decodeMessage(bytes);
     this.#inputsSigned = 0;
@@ -110,7 +105,7 @@ export class JournalKeys {
   #secretSent(number: number): Uint8Array {
     const secret = this.#sent('revoke_and_ack').perCommitmentSecret;
     this.notePoint(number, secp256k1.publicKey(secret));
-    // A secret that is sent again after a reconnection is already in its place.
+    // A secret that is retransmitted after a reconnect is already stored.
     if (secretIndex(number) <= nextSecretIndex(this.#revoked))
       this.#revoked = insertSecret(this.#revoked, secretIndex(number), secret);
     this.#points.delete(number);
@@ -131,7 +126,7 @@ export class JournalKeys {
     };
   }
 
-  /** A `closing_complete` may have several signatures. The comparison of its bytes shows that each is in its place. */
+  /** Finds the matching signature, since `closing_complete` may have several. The replay later checks their order. */
   #closeSigned(hash: Uint8Array): Uint8Array {
     const sent = this.#sent('closing_signed', 'closing_complete', 'closing_sig');
     const signature =
@@ -143,7 +138,7 @@ export class JournalKeys {
     return this.#signed(signature, hash, this.#fundingPubkey);
   }
 
-  /** Our inputs are signed in the order of their witnesses. The caller checks that the key is that of the coin. */
+  /** Returns the signature from the next witness. The caller checks that the public key matches the UTXO. */
   #inputSigned(hash: Uint8Array): { signature: Uint8Array; publicKey: Uint8Array } {
     const witness = this.#sent('tx_signatures').witnesses[this.#inputsSigned++];
     const [encoded, publicKey = new Uint8Array()] = (witness && decodeWitness(witness)) ?? [];

@@ -9,28 +9,30 @@ import { hashEntry, type ChainedEntry, type JournalEntry, type NewEntry } from '
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 
-/** The first byte of a row names its format. The first one has a single entry, without its wire bytes. */
+/** A row's first byte identifies its format. Format 1 contains a single entry, without its wire bytes. */
 const SINGLE = 1;
 /**
- * The second format has the length of the deflated text in four bytes, that text, and raw bytes. The text has a line for
- * each entry, and the number of bytes wherever the entry has hex. The raw bytes are those of each entry in their order,
- * and then its hash.
+ * Format 2: a 4-byte length, the deflated text, and raw bytes. The text has one line per entry, with each hex string
+ * replaced by its byte length. The raw bytes contain, for each entry, those strings in binary and then the entry's
+ * hash.
  */
 const SEVERAL = 2;
 /**
- * Today's format has the length of the deflated bytes in four bytes, those bytes, and the hash of the first entry unless
- * that is the only one. The other hashes follow from it. The deflated bytes are a line for each entry, a zero, and the
- * long runs of hex as bytes. In the lines, each such run and each long run of zeros is its length between two marks.
+ * Format 3 (current): a 4-byte length, the deflated data and, if there are several entries, the hash of the first. The
+ * other hashes are recomputed.
+ *
+ * The deflated data has one line per entry, a zero byte, and then all long hex strings in binary. In the lines, each
+ * long hex string and each long run of zeros is replaced by its length between two marker characters.
  */
 const CHAINED = 3;
 const HASH_BYTES = 32;
-/** JSON has no control characters. */
+/** These markers are unambiguous, since JSON cannot contain raw control characters. */
 const [HEX_MARK, ZEROS_MARK] = ['\u0001', '\u0002'];
 const MARKED_RUN = new RegExp(`([${HEX_MARK}${ZEROS_MARK}])(\\d{1,8})\\1`, 'g');
 
 /**
- * The parts that entries are made of, the most frequent last, since near matches cost least (RFC 1951). The dictionary
- * must never change: entries on disk could not be read with another one.
+ * The deflate dictionary. The most frequent strings come last, since closer matches compress better (RFC 1951). It must
+ * never change, or stored entries become unreadable.
  */
 const DICTIONARY = encoder.encode(
   [
@@ -62,14 +64,14 @@ const DICTIONARY = encoder.encode(
 /** Entries are short, so a small window compresses as well as a large one and is set up faster. */
 const OPTIONS = { level: 6, windowBits: 13, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
 
-/** A row of the journal has these columns. Only rows of earlier versions have text or `wire`. */
+/** The columns of a journal row. Only rows of earlier versions have a string in `entry` or a value in `wire`. */
 export interface PackedEntries {
   readonly hash: Uint8Array;
   readonly entry: Uint8Array | string;
   readonly wire: Uint8Array | null;
 }
 
-/** Returns entries as they are stored. The row has the hash of the last one in a column of its own. */
+/** Packs entries for storage. The last entry's hash is not included, since it has its own column. */
 export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[]): Uint8Array {
   const raw: string[] = [];
   const lines = entries
@@ -89,7 +91,7 @@ export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[])
 const ZEROS = '0'.repeat(64);
 const MORE_ZEROS = /0*/y;
 
-/** A search for the whole run by a regular expression would take several times as long. */
+/** Run-length encodes long runs of zeros. `indexOf` finds them several times faster than a regular expression. */
 function withoutZeros(text: string): string {
   let [result, end] = ['', 0];
   for (let at = text.indexOf(ZEROS); at !== -1; at = text.indexOf(ZEROS, end)) {
@@ -101,7 +103,7 @@ function withoutZeros(text: string): string {
   return result + text.slice(end);
 }
 
-/** Joins bytes, of which some are given as hex. */
+/** Concatenates byte arrays and hex strings. */
 function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
   const size = parts.reduce((sum, part) => sum + (typeof part === 'string' ? part.length / 2 : part.length), 0);
   const bytes = NodeBuffer?.allocUnsafe(size);
@@ -117,7 +119,7 @@ function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, size);
 }
 
-/** Returns the entries of a row that any version wrote. Throws `StorageError` if the row is damaged. */
+/** Unpacks a row in any of the formats. Throws `StorageError` if the row is corrupt. */
 export function unpackEntries(row: PackedEntries): ChainedEntry[] {
   let previous = row.hash;
   return reading(() =>
@@ -129,7 +131,7 @@ export function unpackEntries(row: PackedEntries): ChainedEntry[] {
   );
 }
 
-/** Returns the places in a row of the entries that have this hex in them, counted back from the last one. */
+/** Returns the positions of a row's entries that contain `hex`, counted backwards from the last entry. */
 export const placesWith = (row: PackedEntries, hex: string): number[] =>
   reading(() => textsOf(row)).flatMap(({ text }, place, all) =>
     text.includes(hex) || (row.wire !== null && hexOf(row.wire).includes(hex)) ? [all.length - 1 - place] : [],
@@ -143,7 +145,7 @@ function reading<T>(read: () => T): T {
   }
 }
 
-/** An entry without a hash has the one that follows from the entry before it. */
+/** If `hash` is missing, it is computed from the previous entry's hash. */
 interface EntryText {
   readonly text: string;
   readonly hash?: Uint8Array | undefined;
@@ -175,7 +177,7 @@ function chainedTexts(deflated: Uint8Array, rest: Reader, lastHash: Uint8Array):
   }));
 }
 
-/** `encodeJson` writes `{"$x":"` before hex and nowhere else, since the quotes in strings are escaped. */
+/** Decodes format 2. The marker `{"$x":"` cannot occur inside a JSON string, where quotes are escaped. */
 const severalTexts = (deflated: Uint8Array, raw: Reader): EntryText[] =>
   inflateText(deflated, OPTIONS)
     .split('\n')

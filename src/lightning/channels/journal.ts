@@ -8,7 +8,7 @@ import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
 
-/** A replay without secrets cannot make the wire messages of these effects, so the journal holds their bytes. */
+/** Effects whose messages need the signer. The journal stores their bytes, since a replay has no private keys. */
 export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendSigned',
   'sendRevocation',
@@ -19,21 +19,21 @@ export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendSpliceSignatures',
 ]);
 
-/** The event of an entry: one that the chart received, or one that only the journal has. */
+/** The event of a journal entry: a statechart event, or a journal-only event such as a checkpoint. */
 export type JournalEvent =
   | Exclude<ExternalChannelEvent, { readonly type: 'message' | 'restored' }>
   /** A peer's message, by its type. The entry's `wire` holds its bytes. */
   | { readonly type: 'message'; readonly name: string }
   /** The first entry holds everything that the machine starts from. */
   | { readonly type: 'created'; readonly data: ChannelData; readonly policy: ChannelPolicy }
-  /** The node started again and rebuilt the channel from its row. This policy holds from then on. */
+  /** The node started again and rebuilt the channel from its row. This policy applies from then on. */
   | { readonly type: 'restored'; readonly policy: ChannelPolicy }
   | Checkpoint;
 
 /**
- * The channel's full state between two turns. Entries before it may be dropped, and those after it can still be
- * checked. The entry's `signed` holds our signatures for the peer's latest commitment, and its `points` those of our
- * commitments that are not revoked.
+ * A snapshot of the channel between two turns. It allows later entries to be verified after earlier entries are pruned.
+ * The entry's `signed` has our signatures for the latest remote commitment, and its `points` has the per-commitment
+ * points of our unrevoked commitments.
  */
 export interface Checkpoint {
   readonly type: 'checkpoint';
@@ -42,13 +42,13 @@ export interface Checkpoint {
   /** The HTLCs are in the order of the channel's table, since the machine goes through them in that order. */
   readonly snapshot: ChannelSnapshot;
   readonly policy: ChannelPolicy;
-  /** The secrets with which we revoked our commitments. The peer has them, and our earlier points follow from them. */
+  /** Our revealed per-commitment secrets, from which the earlier points are derived. The peer already knows them. */
   readonly revokedSecrets: SecretStore;
 }
 
 /**
- * One step of a channel's life: an event, and what it changed. Each entry's hash covers the one before, so nobody can
- * alter, drop, swap or repeat an entry unseen.
+ * One event of a channel, and the changes that it caused. Entries form a hash chain, so altering, dropping, reordering
+ * or repeating an entry is detectable.
  */
 export interface JournalEntry {
   readonly sequence: number;
@@ -56,16 +56,13 @@ export interface JournalEntry {
   readonly time: number;
   readonly event: JournalEvent;
   readonly wire: Uint8Array | undefined;
-  /**
-   * The parts of sent messages that only the signer could make: signatures, revocation secrets and points, as wire
-   * bytes.
-   */
+  /** The encoded messages that we sent with signatures, revocation secrets or points from the signer. */
   readonly signed: readonly Uint8Array[];
-  /** The signer's answers to the machine: public points of our own commitments, by number. */
+  /** Our per-commitment points that the statechart requested from the signer, by commitment number. */
   readonly points: Readonly<Record<string, Uint8Array>>;
-  /** The regions of the chart that changed, with their new states. */
+  /** The regions of the statechart that changed, with their new states. */
   readonly transitions: Readonly<Record<string, unknown>>;
-  /** The HTLCs that changed in the turn, with their new states, on its last entry. An HTLC that is gone has `ended`. */
+  /** The new states of the HTLCs that changed in the turn, or `ended` if removed. Set only on the turn's last entry. */
   readonly htlcs: Readonly<Record<string, string>>;
   /** SHA256 of the channel's row as it was written. Only the last entry of a turn has it. */
   readonly stateHash: Uint8Array | undefined;
@@ -77,12 +74,12 @@ export interface ChainedEntry {
   readonly hash: Uint8Array;
 }
 
-/** An entry that is about to be written still has the text that was hashed. */
+/** An entry that is about to be written, together with the text that was hashed. */
 export interface NewEntry extends ChainedEntry {
   readonly text: string;
 }
 
-/** Returns the regions of the chart whose state has changed, with their new states. */
+/** Returns the regions of the statechart whose state has changed, with their new states. */
 export function changedRegions(before: ChannelStateValue, after: ChannelStateValue): JournalEntry['transitions'] {
   const was: Readonly<Record<string, unknown>> = before;
   const changed: Record<string, unknown> = {};
@@ -93,9 +90,10 @@ export function changedRegions(before: ChannelStateValue, after: ChannelStateVal
   return changed;
 }
 
-/** Returns changed HTLCs in the form that an entry has them. */
+/** Converts HTLC changes to their journal format. */
 export function htlcChanges(changes: readonly HtlcChange[]): JournalEntry['htlcs'] {
-  // V8 keeps an object without a prototype as a hash table. Any other would get a new hidden class for each key.
+  // V8 keeps an object without a prototype as a hash table. An ordinary object would get a new hidden class for each
+  // key.
   const states: Record<string, string> = Object.create(null);
   for (const { key, after } of changes) states[key] = after?.state ?? 'ended';
   return states;
@@ -109,7 +107,7 @@ export interface JournalHead {
   readonly checkpoint: number | undefined;
 }
 
-/** Journals are read so from a node's database, and from an audit file. */
+/** Read access to journals, implemented by the node's database and by audit files. */
 export interface Journals {
   journal(channelIndex: number, from: number, limit: number): ChainedEntry[];
   journalHead(channelIndex: number): Pick<JournalHead, 'length'> | undefined;
@@ -121,7 +119,7 @@ export interface Journals {
 export interface JournalLimits {
   /** The number of entries between two checkpoints. */
   readonly checkpointEntries: number;
-  /** The number of entries that are kept at least; 0 keeps all. */
+  /** The minimum number of entries to keep. 0 disables pruning. */
   readonly keepEntries: number;
 }
 
@@ -138,7 +136,9 @@ export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
   return sha256OfText(previous, text);
 }
 
-/** Returns the text of a channel's row: its chart's state and its data. The journal holds the hash of this text. */
+/**
+ * Returns the text of a channel's row: its statechart's state and its data. The journal holds the hash of this text.
+ */
 export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>, known?: KnownTexts): string =>
   encodeJson({ value: storedValue(snapshot.value), data: snapshot.data }, known);
 

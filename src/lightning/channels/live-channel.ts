@@ -52,35 +52,35 @@ import {
   type NewEntry,
 } from './journal.ts';
 
-/** The effects that one event caused, in their order, each with the wire bytes that it became, if any. */
+/** The effects of one event in order, each with its encoded wire message, if any. */
 export interface Outcome {
   /**
-   * The event changed nothing and caused no effect, as a warning may. It leaves no entry, since a peer could fill the
+   * The event changed nothing and had no effect, like some warnings. It is not journaled, since a peer could fill the
    * disk with such events.
    */
   readonly isInert: boolean;
   readonly effects: readonly { readonly effect: ChannelEffect; readonly bytes: Uint8Array | undefined }[];
 }
 
-/** The fields of an entry that the event itself does not give. */
+/** The optional entry fields that are recorded while an event is processed. */
 type Noted = Partial<Pick<JournalEntry, 'wire' | 'signed' | 'points' | 'transitions'>>;
 
-/** Tells whether a splice is being negotiated, signed or aborted. */
+/** Returns whether a splice is being negotiated, signed or aborted. */
 const isSplicing = ({ funding }: ChannelStateValue): boolean => funding === 'aborting' || typeof funding === 'object';
 
-/** A channel in memory: its actor, its keys, and the journal entries of the present turn. */
+/** A channel in memory: its actor, its keys, and the journal entries of the current turn. */
 export class LiveChannel {
   readonly index: number;
   /** The peer's node id. */
   readonly nodeId: NodeId;
   readonly keys: ChannelKeys;
-  /** If the connection ends now, payments wait for the next one. `ResumptionWatch` sets this around a splice. */
+  /** Whether payments wait for a reconnect if the peer disconnects. `ResumptionWatch` sets this around a splice. */
   isAwaited = false;
-  /** Payments wait for the peer, since the node has just woken. `Waking` sets this. */
+  /** Whether payments wait for the peer to reconnect after system sleep. `Waking` sets this. */
   isAwaitedAfterSleep = false;
-  /** The channel has accepted no HTLCs since this time, or since this process has loaded it then. */
+  /** When the channel became unusable, or when it was loaded if it has not been usable since. */
   unusableSinceMs: number | undefined;
-  /** The channel has been online since this process has loaded it. */
+  /** Whether the channel has been online at any time since it was loaded. */
   hasBeenOnline = false;
   readonly #policy: ChannelPolicy;
   #actor: ChannelActor;
@@ -132,7 +132,7 @@ export class LiveChannel {
     this.#entries = [];
   }
 
-  /** The channel came back from disk, and its next event must be `restored`. */
+  /** The channel was just loaded from disk, and its next event must be `restored`. */
   get isFromDisk(): boolean {
     return this.#isFromDisk;
   }
@@ -155,8 +155,7 @@ export class LiveChannel {
   }
 
   /**
-   * A block holds the channel's funding. A reorg may take it out again, and until it is back nobody can be held to
-   * anything.
+   * Whether the funding transaction is confirmed. If a reorg unconfirms it, commitments cannot be enforced meanwhile.
    */
   get isConfirmed(): boolean {
     return this.data.confirmation !== undefined;
@@ -166,20 +165,20 @@ export class LiveChannel {
     return isFunded(this);
   }
 
-  /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not paused. */
+  /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not quiescent. */
   get isUsable(): boolean {
     const isOnline = this.lifecycle === 'normal' && this.value.connection === 'online';
     return isOnline && !this.isPaused && this.isFunded && !hasDeferredLock(this.data);
   }
 
-  /** The channel is quiescent, or on its way there. It is for a minute at most. */
+  /** Whether the channel is quiescent or becoming quiescent. This lasts at most a minute. */
   get isPaused(): boolean {
     return quiescenceOf(this.value) !== undefined;
   }
 
   /**
-   * The channel is paused for what may be a splice, which takes moments, or has just lost its connection over that.
-   * Payments wait for both, but not for a pause that this node's owner asked for by itself.
+   * Whether payments should wait for the channel: it is quiescent for a probable splice, or its peer is about to
+   * reconnect. Payments do not wait if the owner requested quiescence without a splice.
    */
   get isPausedBriefly(): boolean {
     const { value } = this;
@@ -201,12 +200,12 @@ export class LiveChannel {
     return this.value.remoteCommitment === 'readyToSign' && this.value.connection === 'online';
   }
 
-  /** Returns the outputs of this channel's ending that the node may spend now, without the deadlines of forwards. */
+  /** Returns the outputs of the channel's close that we can claim now, ignoring the deadlines of upstream HTLCs. */
   get claims(): Claim[] {
     return this.claimsBeside(() => undefined);
   }
 
-  /** Returns the same outputs, with the deadlines that the HTLCs upstream set. */
+  /** Like `claims`, but with the deadlines set by upstream HTLCs. */
   claimsBeside(upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
     return claimsOf(this.#actor.getSnapshot().context, upstreamExpiryOf);
   }
@@ -215,19 +214,19 @@ export class LiveChannel {
     return awaitsCommitment(this);
   }
 
-  /** Returns the txids of the peer's commitments that compete with ours while it waits for a block. */
+  /** Returns the txids of the remote commitments that conflict with our unconfirmed commitment. */
   get rivalTxids(): DisplayTxid[] {
     return this.awaitsCommitment ? remoteCommitmentTxids(this.#actor.getSnapshot().context).map(displayTxid) : [];
   }
 
-  /** Returns our commitment while it waits for a block, without regard to the mempool and to forwards. */
+  /** Returns our unconfirmed commitment for fee-bumping, ignoring the mempool and upstream HTLCs. */
   get bump(): CommitmentBump | undefined {
     return this.bumpBeside(undefined, () => undefined);
   }
 
   /**
-   * Returns the commitment to pay for while `inMempool` spends the funding output, or that of a pending splice. See
-   * `bumpOf`.
+   * Returns the commitment to fee-bump by CPFP (see `bumpOf`). `inMempool` is the mempool's spend of the funding
+   * output, if any. With `splice`, the funding output is that of the pending splice.
    */
   bumpBeside(
     inMempool: Transaction | undefined,
@@ -243,8 +242,8 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the mutual close, signed by both, while it waits for a block. As with `bump`, a block must hold the funding
-   * first: until then, a peer may have named any output as the funding.
+   * Returns the fully signed mutual close while it is unconfirmed. The funding transaction must be confirmed, since
+   * until then the peer could have named an arbitrary outpoint as the funding output.
    */
   get waitingClose(): PaidTransaction | undefined {
     const { data } = this;
@@ -257,7 +256,7 @@ export class LiveChannel {
     return { transaction, feeSat: data.fundingSatoshis - paidSat };
   }
 
-  /** The channel failed, and may make room for another one. */
+  /** Whether the channel has failed and may be forgotten to make room for a new channel. */
   get canMakeRoom(): boolean {
     return this.#actor.getSnapshot().can({ type: 'placeNeeded' });
   }
@@ -268,15 +267,15 @@ export class LiveChannel {
     return typeof lifecycle === 'object' && 'opening' in lifecycle && lifecycle.opening === 'awaitingSignature';
   }
 
-  /** Tells whether the `funding_signed` that the channel waits for is valid. */
+  /** Returns whether the `funding_signed` that the channel waits for is valid. */
   isFundedBy(message: MessageOf<'funding_signed'>): boolean {
-    // The last entry of the journal holds `#points`. This question is no event, so the points that it asks for go into
-    // a new object. The message is copied, since `violationOf` keeps its answer by message.
+    // Replace `#points`, since the last journal entry shares that object and this check must not add to it. Copy the
+    // message, since `violationOf` caches its result per message object.
     this.#points = {};
     return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
   }
 
-  /** Gives the event to the chart and adds an entry to the journal. Throws what the machine threw. */
+  /** Gives the event to the statechart and adds an entry to the journal. Throws what the machine threw. */
   send(event: ExternalChannelEvent, wire: Uint8Array | undefined, time: number): Outcome {
     const before = this.#actor.getSnapshot();
     this.#effects = [];
@@ -293,7 +292,7 @@ export class LiveChannel {
     this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    // A removal that the channel holds back is part of its row, whose hash a replay must be able to make.
+    // A deferred removal is stored in the channel's row. Journal it in full, so that a replay gets the same row hash.
     const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
     this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
       wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,
@@ -345,7 +344,7 @@ export class LiveChannel {
     return this.#chain({ ...this.#entryOf(time, event, { signed, points }), stateHash });
   }
 
-  /** The channel is over, and the manager drops it from memory. */
+  /** Whether the channel is fully closed or abandoned, so that the manager drops it from memory. */
   get isEnded(): boolean {
     return hasEnded(this.lifecycle);
   }
@@ -360,7 +359,7 @@ export class LiveChannel {
     return actor;
   }
 
-  /** Asks the signer for a point, and notes the answer for the journal: a replay has no signer to ask. */
+  /** Gets a per-commitment point from the signer, and records it in the journal, since a replay has no signer. */
   #point(commitmentNumber: number): Uint8Array {
     const point = this.keys.channel.perCommitmentPoint(commitmentNumber);
     this.#points[commitmentNumber] = point;

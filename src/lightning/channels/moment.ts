@@ -11,27 +11,27 @@ import type { Waypoints } from './waypoints.ts';
 export interface Moment extends ReplayStep {
   readonly hash: Uint8Array;
   /**
-   * The height of the last block that the journal had named by then. Blocks that changed nothing for the channel are
-   * not in the journal.
+   * The height of the last block in the journal up to this entry. Blocks that did not affect the channel are not
+   * journaled.
    */
   readonly blockHeight: number;
   /** The channel before the entry. Undefined for the first entry, and for a checkpoint, which changes nothing. */
   readonly previous: ChannelSnapshot | undefined;
-  /** The entry took these arrows of the channel's chart. */
+  /** The statechart transitions that the entry caused. */
   readonly hops: readonly Hop[];
   /** The channel at that moment, with its HTLCs and points. */
   readonly channel: ChannelReplay;
 }
 
-/** After this many entries, other tasks of the process get their turn. */
+/** A replay yields to the event loop after this many entries. */
 const ENTRIES_AT_ONCE = 20;
 /** The search for the last block goes back at most this many entries before a checkpoint. */
 const MOST_SEARCHED = 500;
 
 /**
- * Takes a channel back to its state after an entry of this node's own journal, by a replay from the checkpoint before
- * it. Returns undefined if the journal does not have the entry, or has dropped it. Throws `ReplayError` for a journal
- * that contradicts itself. With `waypoints`, the replay begins at the nearest one, and leaves new ones on its way.
+ * Reconstructs a channel's state after an entry of our own journal, by replaying from the preceding checkpoint. Returns
+ * undefined if the entry does not exist or was pruned. Throws `ReplayError` for an inconsistent journal. With
+ * `waypoints`, the replay resumes from the nearest cached state and caches new states.
  */
 export async function replayTo(
   store: Journals,
@@ -45,7 +45,7 @@ export async function replayTo(
   let blockHeight = near?.blockHeight;
   for (let from = near?.next ?? start; from <= sequence; from += ENTRIES_AT_ONCE) {
     const entries = store.journal(channelIndex, from, Math.min(ENTRIES_AT_ONCE, sequence - from + 1));
-    // The journal may have been cut short meanwhile. Then there is nothing to begin from.
+    // The journal may have been pruned while we yielded.
     if (entries[0]?.entry.sequence !== from) return undefined;
     for (const chained of entries) {
       const previous = chained.entry.sequence === sequence && sequence > start ? replay.snapshot : undefined;
@@ -84,7 +84,7 @@ function heightIn(event: JournalEvent): number | undefined {
   }
 }
 
-/** Returns the last height that the entries before a checkpoint name, if the journal still has them. */
+/** Returns the last block height mentioned before a checkpoint, unless those entries were pruned. */
 function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
   const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MOST_SEARCHED);
   const heights = store
@@ -96,7 +96,7 @@ function heightBefore(store: Journals, channelIndex: number, checkpoint: number)
 const tipOf = ({ confirmation }: Pick<ChannelData, 'confirmation'>): number =>
   confirmation === undefined ? 0 : confirmation.blockHeight + confirmation.depth - 1;
 
-/** Returns the highest block that a channel's data names. */
+/** Returns the highest block height that occurs in a channel's data. */
 const heightOf = ({ openedAtHeight, confirmation, splices = [], fundingSpend, outputs = [] }: ChannelData): number =>
   Math.max(
     openedAtHeight,

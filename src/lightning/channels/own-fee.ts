@@ -8,13 +8,13 @@ import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closi
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 
 /**
- * Returns the part of a closing transaction's fee that this node pays. The opener pays for a commitment and for a close
- * by `closing_signed`. In a simple close each side pays what its output lacks of its balance (BOLT 3, "Closing
- * Transaction"). That is read off the transaction, since the peer may have broadcast one without sending its signature.
+ * Returns our share of a closing transaction's fee. The opener pays for a commitment and for a `closing_signed` close.
+ * With `option_simple_close`, our share is our balance minus our output (BOLT 3, "Closing Transaction"). We compute it
+ * from the transaction, since the peer may have broadcast it without sending us its signature.
  */
 export function ownFeeOf(data: ChannelData, transaction: Transaction): Sat {
   const { ins, outs, version } = transaction;
-  // Whatever fee a zero-fee commitment has is dust, of either side.
+  // Any fee of a zero-fee commitment comes from trimmed dust, which may belong to either side.
   if (version === TRUC_VERSION) return 0n;
   const feeSat = onSpentFunding(data).fundingSatoshis - sumOf(outs.map(({ value }) => value));
   const isSimple = ins[0]?.sequence === SIMPLE_CLOSE_SEQUENCE && isMutualClose(data, transaction);

@@ -1,4 +1,4 @@
-/** Finds the way that a channel took through its chart, without a replay of the payments on that way. */
+/** Finds the statechart transitions in a channel's history, without replaying all its payments. */
 import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
@@ -13,16 +13,16 @@ import type { Waypoints } from './waypoints.ts';
 
 type Region = 'lifecycle' | 'funding';
 
-/** This many entries are read before other tasks of the process get their turn. */
+/** The search yields to the event loop after this many entries. */
 const PAGE = 100;
-/** A path has at most this many entries of each region, the latest ones. */
+/** A path includes only the latest entries of each region, up to this number. */
 const MOST_ENTRIES = 100;
-/** The findings of this many channels are kept. */
+/** Results are cached for this many channels. */
 const MOST_CHANNELS = 20;
 
 /**
- * Searches the journals of channels, and keeps what it has found, since an entry never changes.
- * An index that has had a journal is never used again.
+ * Searches channel journals and caches the results. The cache never becomes stale, since entries are immutable and the
+ * index of a journaled channel is never reused.
  */
 export class PathSearch {
   readonly #journals: Journals;
@@ -35,8 +35,8 @@ export class PathSearch {
   }
 
   /**
-   * Returns the hops of the lifecycle up to a moment, and then those of the latest splice. Returns undefined if earlier
-   * entries are damaged: that must not hide the moment itself.
+   * Returns the lifecycle transitions up to `moment`, followed by the transitions of the latest splice. If earlier
+   * entries are corrupt, it returns undefined instead of throwing, so that the moment itself can still be shown.
    */
   async of(channelIndex: number, moment: Moment): Promise<Hop[] | undefined> {
     const search = this.#searches.get(channelIndex) ?? new Search(this.#journals, channelIndex, this.#waypoints);
@@ -50,11 +50,11 @@ export class PathSearch {
   }
 }
 
-/** A storage that fails and a mistake in the program say nothing about the journal. */
+/** Distinguishes a corrupt journal from I/O errors and bugs. */
 const isDamage = (error: unknown): boolean =>
   error instanceof StorageError ? error.code === 'storage_damaged' : error instanceof RunnelError;
 
-/** If two snapshots have the same text, no step of the path lies between them. Undefined promises nothing. */
+/** A fingerprint per region. If it is defined and equal in two snapshots, the entries between them can be skipped. */
 type Rest = Readonly<Record<Region, string | undefined>>;
 
 function restOf({ value, data }: ChannelSnapshot): Rest {
@@ -62,12 +62,12 @@ function restOf({ value, data }: ChannelSnapshot): Rest {
   return {
     // No transition leads back to `normal`.
     lifecycle: lifecycle === 'normal' ? lifecycle : undefined,
-    // An attempt that left the funding as it was is passed over.
+    // Failed splice attempts are skipped, since they leave the funding output unchanged.
     funding: funding === 'single' ? encodeJson([data.funding ?? null]) : undefined,
   };
 }
 
-/** This entry changed these regions, and has their new states. */
+/** A journal entry that changed a region, with the new states. */
 interface Change {
   readonly sequence: number;
   readonly states: Partial<Record<Region, unknown>>;
@@ -77,7 +77,7 @@ class Search {
   readonly #journals: Journals;
   readonly #index: number;
   readonly #waypoints: Waypoints;
-  /** These are kept by the first entry of each stretch between two checkpoints. */
+  /** Caches for the intervals between checkpoints, keyed by the interval's first entry. */
   readonly #rests = new Map<number, Rest | undefined>();
   readonly #read = new Map<number, { next: number; readonly changes: Change[] }>();
   readonly #hops = new Map<number, readonly Hop[]>();
@@ -92,7 +92,7 @@ class Search {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
     const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
-    // The entry itself may end a change that is no longer seen in its state.
+    // Skip nothing if this entry changed the region. It may have aborted a splice, which the snapshot does not show.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {
@@ -105,7 +105,9 @@ class Search {
     return [...earlier, ...own];
   }
 
-  /** Yields a region's changes before the entry `end`, the latest first. It bisects the stretches between checkpoints. */
+  /**
+   * Yields a region's changes before the entry `end`, the latest first. It bisects the intervals between checkpoints.
+   */
   async *#changes(region: Region, start: number, end: number, restAtEnd?: string): AsyncGenerator<Change> {
     if (start >= end || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;
     const middle = this.#checkpointBetween(start, end);
@@ -118,7 +120,7 @@ class Search {
     yield* this.#changes(region, start, middle, this.#restAt(middle)?.[region]);
   }
 
-  /** Returns a checkpoint near the middle. If the first half has none, it tries ever nearer to the end. */
+  /** Returns a checkpoint near the middle. If the first half has none, it searches progressively closer to the end. */
   #checkpointBetween(start: number, end: number): number | undefined {
     for (let distance = Math.ceil((end - start) / 2); distance > 0; distance = Math.floor(distance / 2)) {
       const checkpoint = this.#journals.lastCheckpoint(this.#index, end - distance);

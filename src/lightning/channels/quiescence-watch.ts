@@ -3,8 +3,8 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /**
- * A pause lasts at most this long. BOLT 2, "Channel Quiescence", asks for that once the channel is quiescent, and only
- * with HTLCs. Here it always holds, from the first request on: a paused channel takes no new payment either.
+ * The quiescence timeout. BOLT 2, "Channel Quiescence", requires it only for a quiescent channel with pending HTLCs. We
+ * always apply it, from the first request, since quiescence also blocks new payments.
  */
 export const QUIESCENCE_MS = 60_000;
 
@@ -13,7 +13,9 @@ export interface QuiescenceWatchOptions {
   readonly timedOut: (channelIndex: number) => void;
 }
 
-/** Sends `quiescenceTimedOut` to paused channels. The chart has no clock, since it is replayed from a journal. */
+/**
+ * Sends `quiescenceTimedOut` to quiescent channels. The statechart has no clock, since it is replayed from a journal.
+ */
 export class QuiescenceWatch {
   readonly #options: QuiescenceWatchOptions;
   readonly #cancelTimers = new Map<number, () => void>();

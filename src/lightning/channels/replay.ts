@@ -34,16 +34,16 @@ import {
   signerMade,
 } from './journal.ts';
 
-/** The channel after the last entry, or the first entry that does not follow from those before it. */
+/** The result of a replay: the final channel state, or the first inconsistent entry. */
 export type Replayed =
   | { readonly ok: true; readonly snapshot: ChannelSnapshot }
   | { readonly ok: false; readonly sequence: number; readonly reason: string };
 
 /**
- * Replays a channel from its journal alone, up to the last entry or the first that does not follow. It never throws.
+ * Rebuilds a channel from its journal, stopping at the first inconsistent entry. It never throws.
  *
- * A journal that was cut short at the end of a turn is still valid. To notice that, compare the snapshot with the row
- * that the node holds.
+ * A journal that was truncated at the end of a turn is still valid. To detect truncation, compare the resulting
+ * snapshot with the channel's stored row.
  */
 export function replayChannel(entries: Iterable<ChainedEntry>): Replayed {
   const replay = new ChannelReplay();
@@ -71,11 +71,11 @@ export interface ReplayOptions {
 }
 
 /**
- * Replays a channel from its journal, entry by entry, through the same charts and without any secret. It begins with
- * the channel's creation or with a checkpoint.
+ * Replays a channel from its journal, entry by entry, through the same statecharts and without any secret. It begins
+ * with the channel's creation or with a checkpoint.
  *
  * It checks the hash chain, each transition, the state of each HTLC, each row that was written and each checkpoint.
- * Each signature and revocation that was sent must be the one that was due.
+ * Each signature and revocation that was sent must be the one that the replay expects.
  */
 export class ChannelReplay {
   readonly #isTrusted: boolean;
@@ -96,8 +96,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Takes the next entry, or throws an error that says what is wrong with it. After an error this replay is over. A
-   * caller that has the entry's text can pass it.
+   * Replays the next entry. Throws if the entry is invalid, after which this replay is unusable. Pass `text` to avoid
+   * encoding the entry again.
    */
   step({ entry, hash }: ChainedEntry, text = entryText(entry)): ReplayStep {
     if (this.#next !== undefined)
@@ -126,8 +126,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Returns a function that makes replays which go on from here, whatever this one does next. They trust the journal,
-   * since a turn's changes of HTLCs cannot be checked from its middle.
+   * Returns a factory for independent replays that resume from the current state. They run in trusted mode, since the
+   * HTLC changes of a turn cannot be verified when resuming in the middle of it.
    */
   save(): () => ChannelReplay {
     const { snapshot, policy, next, hash, isBetweenTurns } = this;
@@ -173,12 +173,12 @@ export class ChannelReplay {
     return this.#started.getSnapshot().context.htlcs;
   }
 
-  /** Returns the ids of the transitions that the channel's data forbid for its next event. */
+  /** Returns the ids of the transitions that are currently impossible, given the channel's data. */
   ruledOut(): string[] {
     return ruledOut(this.#started.getSnapshot());
   }
 
-  /** Returns the point of our own commitment, if the journal has named it. */
+  /** Returns one of our per-commitment points, if it is known from the journal. */
   localPoint(commitmentNumber: number): Uint8Array | undefined {
     return this.#keys.pointOf(commitmentNumber);
   }
@@ -219,7 +219,7 @@ export class ChannelReplay {
     return this.#sent(entry.signed);
   }
 
-  /** Makes sure that there is an actor for the entry's event, and returns the state that it begins from. */
+  /** Creates the actor for a `created` or `restored` entry. Returns the state before the entry's event. */
   #begin({ event, sequence }: JournalEntry): ChannelSnapshot['value'] {
     expect((event.type === 'created') === (sequence === 0), `${event.type} cannot be entry ${sequence}`);
     if (event.type === 'created') this.#watch(createChannel(event.data, this.#environment(event.policy)));
@@ -241,7 +241,7 @@ export class ChannelReplay {
     } else expect(this.#isBetweenTurns, 'there is a checkpoint within a turn');
     if (this.#isTrusted) return [];
     const pointOf = (number: number): Uint8Array | undefined => this.#keys.pointOf(number);
-    // An HTLC that an earlier version added has its onion, where the checkpoint has a stand-in.
+    // Normalize both sides: an HTLC journaled by an earlier version has its full onion instead of a placeholder.
     expectSame('checkpoint', snapshotWith(this.snapshot), snapshotWith(snapshot));
     expectSame('policy', this.#policy, policy);
     expectSecretsInPlace(this.data, revokedSecrets);
@@ -253,7 +253,7 @@ export class ChannelReplay {
     const repeated = due === undefined ? [] : signed.map((bytes) => this.#signed(due, bytes));
     expectLatestSigned(this.data, this.htlcs, pointOf);
     if (due === undefined || !isFirst) return [];
-    // A checkpoint holds only the latest of the signatures that were made before it.
+    // When starting from a checkpoint, report its signature as sent. All earlier signatures were pruned.
     this.#effects = [due];
     return repeated;
   }
@@ -327,9 +327,7 @@ function eventOf({ event, wire }: JournalEntry): ExternalChannelEvent | undefine
   return { type: 'message', message };
 }
 
-/**
- * Returns the snapshot as a new process finds it: from the text of the row, with the HTLCs in the order of their ids.
- */
+/** Returns the snapshot as it would be loaded after a restart: decoded from JSON, with the HTLCs sorted by id. */
 function asFromDisk(snapshot: ChannelSnapshot): ChannelSnapshot {
   const { value, data, htlcs } = decodeJson(encodeJson(snapshot)) as ChannelSnapshot;
   const order = ({ details: a }: HtlcRow, { details: b }: HtlcRow): number =>

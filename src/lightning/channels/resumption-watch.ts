@@ -4,35 +4,40 @@ import { hasFeature } from '../../../protocols/wire/features.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** Payments wait this long for the peer if the connection ends over the pause for a splice. */
+/** How long payments wait for a peer that disconnected during or right after quiescence. */
 export const RECONNECTION_MS = 15_000;
 
-/** After its stfu, Core Lightning has this long to sign the pending updates of this node. */
+/** How long Core Lightning may take to sign our pending updates after it has sent `stfu`. */
 export const STALL_MS = 5_000;
 
 export interface ResumptionWatchOptions {
   readonly clock: Clock;
   /** Returns the features of a peer's `init`. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
-  /** Ends the connection, and makes a new one at once. */
+  /** Disconnects and immediately reconnects. */
   readonly reconnect: (nodeId: NodeId, reason: string) => void;
-  /** Hears that payments should not wait for a channel any more. */
+  /** Called when payments should stop waiting for a channel. */
   readonly gaveUp: () => void;
 }
 
 type Stage = 'replying' | 'paused' | 'resumed' | 'away';
 
-/** No feature names an implementation. Of the others that splice, LDK lacks the first one, and the rest have the second. */
+/**
+ * Identifies Core Lightning by its feature bits. Among the other implementations that splice, LDK lacks
+ * `gossip_queries_ex`, and the rest support `option_attribution_data`.
+ */
 const seemsCoreLightning = (features: Uint8Array): boolean =>
   hasFeature(features, 'gossip_queries_ex') && !hasFeature(features, 'option_attribution_data');
 
 /**
- * Gets payments going again after the pause for a splice. They wait for a peer that the pause has disconnected.
+ * Resumes payments after quiescence for a splice. If the peer disconnects, payments wait briefly for it to reconnect.
  *
- * Core Lightning 26.06 has two faults that only a new connection ends (`channeld/channeld.c`). It signs nothing after
- * its own stfu, so an update that crosses the stfu stays pending. And it never sends the updates that it queues during
- * the pause. If one of them is an HTLC, it records its next HTLC as that one, and can sign no valid commitment after
- * its next connection. This node cannot see the queue, so it reconnects after every pause.
+ * Core Lightning 26.06 has two bugs that only a reconnect clears (`channeld/channeld.c`):
+ *
+ * 1. It signs nothing after sending `stfu`, so an update of ours that crosses the `stfu` stays pending.
+ * 2. It never sends the updates that it queued during quiescence. It then confuses its next HTLC with a queued HTLC,
+ *    and cannot sign a valid commitment after a later reconnect. We cannot see its queue, so we always reconnect when
+ *    quiescence ends.
  */
 export class ResumptionWatch {
   readonly #options: ResumptionWatchOptions;
@@ -71,7 +76,7 @@ export class ResumptionWatch {
       case 'paused':
         return undefined;
       case 'resumed':
-        // The messages that end the pause have to leave first.
+        // Use a timer, so that the messages that end quiescence are sent first.
         return clock.setTimer(0, () => reconnect(channel.nodeId, 'Core Lightning needs a new one after a pause'));
       case 'away':
         return clock.setTimer(RECONNECTION_MS, () => {

@@ -13,8 +13,8 @@ import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 
 /**
- * Each side's share of a channel, before the fee of the transaction that ends it. Both shares and the pending HTLCs
- * make up the capacity.
+ * Each side's share of a channel, before the fee of the closing transaction. Both shares and the pending HTLCs make up
+ * the capacity.
  */
 export interface Settlement {
   readonly localMsat: Msat;
@@ -24,9 +24,9 @@ export interface Settlement {
 }
 
 /**
- * Computes each side's share from a channel's data and HTLCs. Once a block holds the transaction that ends the channel,
- * the chain decides the HTLCs (BOLT 5, "HTLC Output Handling") and their rows no longer change. So a channel and any
- * moment of its journal give the same figures.
+ * Computes each side's share of a channel. Once the closing transaction is confirmed, the HTLC rows no longer change,
+ * and the on-chain spends decide who gets each HTLC (BOLT 5, "HTLC Output Handling"). It needs only a snapshot, so it
+ * works for both a live channel and a journal replay.
  */
 export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>, htlcs: HtlcRows): Settlement {
   const { fundingSpend, ending, toLocalMsat, toRemoteMsat } = data;
@@ -42,8 +42,8 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
 }
 
 /**
- * Returns whose commitment the block holds, and its version in the channel's data. Returns undefined for one that the
- * peer had revoked, or that this node cannot rebuild.
+ * Returns the owner and version of the confirmed commitment. Returns undefined if it is revoked, or if we cannot
+ * reconstruct it.
  */
 export function confirmedCommitment(data: ChannelData): readonly [Side, Version] | undefined {
   const { ending, localSignatures, localCommitmentNumber, remoteCommitmentNumber } = onSpentFunding(data);
@@ -83,19 +83,19 @@ function byCommitment(data: ChannelData, htlcs: HtlcRows, side: Side, version: V
   return { localMsat, remoteMsat, pending };
 }
 
-/** Returns who has an HTLC of the confirmed commitment, or undefined while both may still take it. */
+/** Returns who got an HTLC of the confirmed commitment, or undefined while either side can still claim it. */
 function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
   if (output?.htlc === undefined) return undefined;
   const { kind, state, spend, htlc } = output;
   // An HTLC that is too small for an output goes to the miners, at the cost of the side that offered it.
   if (kind === 'no_output') return htlc.direction === 'offered' ? 'us' : 'peer';
-  // If nobody has taken the peer's HTLC long after its expiry, it counts as the peer's.
+  // If nobody has claimed the peer's HTLC long after its expiry, it counts as the peer's.
   return spend?.by ?? (state === 'resolved' ? 'peer' : undefined);
 }
 
 /**
- * Computes the shares from the outputs of a commitment that is not in the channel's data. The opener paid its fee (BOLT
- * 3, "Fee Calculation"), and none of its HTLCs is in doubt.
+ * Computes the shares from the outputs of a commitment that is not in the channel's data. The opener paid its fee
+ * (BOLT 3, "Fee Calculation"), and none of its HTLCs counts as pending.
  */
 function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { outputs, isOpener, fundingSatoshis } = data;
@@ -116,10 +116,7 @@ function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement
   return shares(fundingSatoshis, sumOf(ours.map(({ amountSat }) => amountSat)) + costSat);
 }
 
-/**
- * Computes the shares after a mutual close, as both sides agreed. A transaction that this node cannot explain pays it
- * nothing.
- */
+/** Computes the shares after a mutual close. If the spend is not a recognizable mutual close, our share is 0. */
 function withoutCommitment(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { isRecovered, fundingSatoshis, toLocalMsat, toRemoteMsat, localShutdownScript } = data;
   const closing = Transaction.fromBuffer(transaction);
@@ -138,8 +135,8 @@ const shares = (capacitySat: Sat, localSat: Sat): Settlement => ({
 });
 
 /**
- * Says by which right a spent output was taken (BOLT 5, "HTLC Output Handling"). Returns undefined if its owner swept
- * it, and for an anchor.
+ * Returns how an output was spent: by preimage, timeout or penalty (BOLT 5, "HTLC Output Handling"). Returns undefined
+ * for an anchor, and for an ordinary sweep by the output's owner.
  */
 export function takingOf(row: OutputRow): Taking | undefined {
   const { kind, spend } = row;
@@ -151,11 +148,11 @@ export function takingOf(row: OutputRow): Taking | undefined {
 
 export type Taking = 'claimed' | 'timedOut' | 'punished';
 
-/** Says by which right the output of an HTLC was taken. */
+/** Returns how an HTLC output was spent: by preimage, timeout or penalty. */
 export function htlcTakingOf({ kind, htlc, spend, paymentPreimage }: OutputRow): Taking {
   const isByUs = spend?.by === 'us';
   if (kind === 'revoked_htlc' && isByUs) return 'punished';
   if ((htlc?.direction === 'offered') === isByUs) return 'timedOut';
-  // A peer that takes our HTLC without its preimage has used the revocation key.
+  // A peer that spends our HTLC without its preimage has used the revocation key.
   return kind === 'htlc' && !isByUs && paymentPreimage === undefined ? 'punished' : 'claimed';
 }

@@ -1,6 +1,7 @@
 /**
- * A signature that only acknowledges fulfilled HTLCs keeps the next payment waiting for a round trip, and costs both nodes
- * a turn. So while payments follow each other closely, it waits a moment for the next one, and they share it.
+ * Batches signatures during bursts of payments. A `commitment_signed` that only acknowledges fulfilled HTLCs blocks the
+ * next payment for a round trip, and costs both nodes a turn. We therefore delay it briefly, so that the same signature
+ * can also cover the next HTLC.
  */
 import { isFull } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
@@ -15,7 +16,7 @@ import type { LiveChannel } from './live-channel.ts';
 export const SIGNING_DELAY_MS = 25;
 
 export interface SigningDelayOptions {
-  /** With 0, no signature waits. */
+  /** 0 disables the delay. */
   readonly delayMs: number;
   readonly clock: Clock;
   readonly tasks: Tasks;
@@ -31,9 +32,9 @@ const signing = (channelIndex: number): ChannelTurnEvent => ({
 export class SigningDelay {
   readonly #options: SigningDelayOptions;
   readonly #fulfilledMs = new WeakMap<LiveChannel, number>();
-  /** The last HTLC of these channels was offered within the delay after another was fulfilled. */
+  /** Channels in a burst: their last HTLC was offered within `delayMs` of the previous fulfillment. */
   readonly #busy = new WeakSet<LiveChannel>();
-  /** These functions cancel the timers of the signatures that wait, by the indexes of their channels. */
+  /** The cancel function of each delayed signature's timer, by channel index. */
   readonly #waiting = new Map<number, () => void>();
 
   constructor(options: SigningDelayOptions) {
@@ -50,7 +51,7 @@ export class SigningDelay {
     else this.#busy.delete(channel);
   }
 
-  /** Tells whether a channel that is ready to sign waits with that. It then gets `turnEnded` after the delay. */
+  /** Returns whether to delay a channel's signature. If so, the channel is sent `turnEnded` after the delay. */
   holds(channel: LiveChannel): boolean {
     const { delayMs, tasks, dispatcher } = this.#options;
     const { index } = channel;
@@ -68,8 +69,8 @@ export class SigningDelay {
   }
 
   /**
-   * Signs all that waits, before the node stops. A peer would otherwise have to take its fulfilled HTLCs to the chain.
-   * Returns undefined if nothing waits.
+   * Sends all delayed signatures before shutdown. A peer would otherwise have to force close to claim the HTLCs that it
+   * fulfilled. Returns undefined if no signature is delayed.
    */
   finish(): Promise<void> | undefined {
     const indexes = [...this.#waiting.keys()];
@@ -79,7 +80,10 @@ export class SigningDelay {
   }
 }
 
-/** Nobody waits for such a signature. A failure counts only after it, and a full channel has room only after it. */
+/**
+ * Returns whether the next signature only acknowledges fulfillments, so that delaying it blocks nothing. It is urgent
+ * if it commits a failure, or frees a slot in a full channel.
+ */
 function onlyAcknowledges({ data, htlcs, isUsable }: LiveChannel): boolean {
   const isNeeded = (['SENT_ADD_HTLC', 'SENT_REMOVE_HTLC', 'SENT_ADD_REVOCATION'] as const).some(
     (state) => htlcs.inState(state).length > 0,

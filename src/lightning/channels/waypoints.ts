@@ -1,21 +1,21 @@
 import type { ChannelReplay } from './replay.ts';
 
-/** A replay of a channel's journal can go on from here. */
+/** A cached state from which a journal replay can resume. */
 export interface Waypoint {
   readonly channelIndex: number;
   /** The number of the entry that comes next. */
   readonly next: number;
-  /** The last height that the entries since the checkpoint have named. */
+  /** The last block height mentioned by an entry since the checkpoint. */
   readonly blockHeight: number | undefined;
   readonly resume: () => ChannelReplay;
 }
 
-/** A replay leaves a waypoint every 20 entries, so these cover the stretches of two checkpoints. */
+/** A replay caches its state every 20 entries, so this covers two checkpoint intervals. */
 const MOST_KEPT = 100;
 
 /**
- * Keeps the places that the latest replays passed. A person who steps through a journal, forwards or backwards, then
- * waits for a few entries and not for all since the last checkpoint.
+ * Caches intermediate states of recent replays. Stepping through a journal in either direction then replays only a few
+ * entries, instead of all entries since the last checkpoint.
  */
 export class Waypoints {
   readonly #kept: Waypoint[] = [];

@@ -4,16 +4,16 @@ import { isPassing } from './forward-queue.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 import type { LiveInvoice } from './live-invoice.ts';
 
-/** This node has taken a received HTLC for an invoice or a forward, and the HTLC's end is not irrevocable yet. */
+/** An incoming HTLC that we accepted for an invoice or a forward, and that is not irrevocably resolved yet. */
 export interface AcceptedHtlc {
   readonly incoming: HtlcLocation & { readonly amountMsat: Msat };
-  /** The node loses this if it does not get the HTLC. A forward's fee is no loss. */
+  /** The amount that we lose if we cannot claim the HTLC. It excludes the forwarding fee. */
   readonly valueMsat: Msat;
-  /** A forward has this while its outgoing HTLC is pending. */
+  /** The outgoing HTLC of a forward. Set only while that HTLC is pending. */
   readonly outgoing?: OutgoingHtlc;
 }
 
-/** Lists the accepted HTLCs. Those that are being failed are left out, since this node has given nothing for them. */
+/** Lists the accepted HTLCs. HTLCs that we are failing are omitted, since we paid nothing in exchange for them. */
 export function acceptedHtlcs(circuits: Iterable<LiveCircuit>, invoices: Iterable<LiveInvoice>): AcceptedHtlc[] {
   const accepted: AcceptedHtlc[] = [];
   for (const { actor } of circuits) {

@@ -1,4 +1,4 @@
-/** Keeps what must outlive the payments, invoices and forwards that the feature `history` has moved to the archive. */
+/** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
@@ -19,10 +19,10 @@ export const archivedMigration: Migration = {
   `,
 };
 
-/** Two hashes with the same first 16 bytes do not occur by chance, and the second one would only be refused. */
+/** A 16-byte prefix is enough. It does not collide by chance, and a collision only gets the second hash rejected. */
 const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
 
-/** The subject of `charges` is a token, and that of `forwards settled` the outgoing channel. The others have none. */
+/** `charges` is totaled per token and `forwards settled` per outgoing channel. The other totals have no `subject`. */
 export type TotalName =
   | `payments ${'succeeded' | 'failed'}`
   | `forwards ${'settled' | 'failed'}`
@@ -34,7 +34,7 @@ export interface ArchivedTotal {
   readonly amountMsat: Msat;
 }
 
-/** Completes a message that says what is archived. */
+/** The location of the archive, for use in error messages. */
 export const IN_ARCHIVE = 'in the folder `archive` of the data folder';
 
 export function paymentArchived(hash: Uint8Array): PaymentError {
@@ -50,7 +50,7 @@ export class Archived {
     this.#database = database;
   }
 
-  /** Tells whether an archived payment with this hash has succeeded. */
+  /** Returns whether an archived payment with this hash has succeeded. */
   hasPayment(paymentHash: Uint8Array): boolean {
     const sql = 'SELECT 1 AS found FROM archived_payments WHERE hash_start = ?';
     return this.#database.get(sql, startOf(paymentHash)) !== undefined;
@@ -60,7 +60,7 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_payments VALUES (?)', startOf(paymentHash));
   }
 
-  /** Finds an archived invoice whose preimage is public. One with blinded paths has its `standInHash`. */
+  /** Finds an archived invoice whose preimage is public. `standInHash` is set if it had blinded paths. */
   invoice(paymentHash: Uint8Array): { readonly standInHash: Uint8Array | undefined } | undefined {
     const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
     const row = this.#database.get<{ stand_in_hash: Uint8Array | null }>(sql, startOf(paymentHash));
@@ -71,7 +71,7 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), standInHash);
   }
 
-  /** Adds up the archived records of one subject, or of all. */
+  /** Returns the archived total for one subject (a token or channel), or for all subjects. */
   total(name: TotalName, subject?: number): ArchivedTotal {
     const row = this.#database.get<{ total: number | null; amount_msat: Msat | null }>(
       `SELECT SUM(total) AS total, SUM(amount_msat) AS amount_msat FROM archived_totals
@@ -82,7 +82,7 @@ export class Archived {
     return { total: row?.total ?? 0, amountMsat: row?.amount_msat ?? 0n };
   }
 
-  /** Counts one more record. */
+  /** Adds one archived record to a total. */
   count(name: TotalName, subject = 0, amountMsat: Msat = 0n): void {
     this.#database.run(
       `INSERT INTO archived_totals VALUES (?, ?, 1, ?)

@@ -1,4 +1,4 @@
-/** These functions make the blinded paths of an invoice ready for the router (BOLT 4, "Route Blinding"). */
+/** Prepares an invoice's blinded paths for the router (BOLT 4, "Route Blinding"). */
 import { hexOf } from '../../../protocols/hex.ts';
 import type { BlindedPayInfo, PayablePath } from '../../../protocols/onion/blinded-path.ts';
 import { unblind } from '../../../protocols/onion/blinding.ts';
@@ -14,7 +14,7 @@ import type { Router } from '../routing/router.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
 
-/** A payer finds the first node of a path with these, and reads its own hop if it is that node. */
+/** Used to look up a path's introduction node, and to decrypt the first hop if we are that node. */
 export interface PathReader {
   readonly nodeId: NodeId;
   readonly signer: Pick<NodeSigner, 'ecdh'>;
@@ -22,10 +22,10 @@ export interface PathReader {
   readonly router: Pick<Router, 'nodeAt'>;
 }
 
-/** Only an invoice's first paths are used, which are its best. The bound is against hostile invoices. */
+/** We use only this many paths, to bound the work for a malicious invoice. Payees list their best paths first. */
 export const MAX_BLINDED_PATHS = 20;
 
-/** A path cannot be used for one of these reasons. Each completes a sentence about the path. */
+/** The reasons why a path is unusable. Each is printed after "path N". */
 const FAULTS = {
   feature: 'requires a feature that Runnel lacks',
   channel: 'begins at a channel that this node does not know',
@@ -57,7 +57,7 @@ export const ownInvoice = (): PaymentError =>
   new PaymentError('payee_is_self', "expected another node's invoice, got one whose blinded paths end at this node");
 
 function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePath, reader: PathReader): Entry | Fault {
-  // BOLT 12, "Invoices": a path with an unknown even feature is not used. No feature of paths is defined.
+  // BOLT 12, "Invoices": a path with an unknown even feature is not used. No path features are defined yet.
   if (featureBits(payInfo.features).some((bit) => bit % 2 === 0)) return 'feature';
   const introduction = firstNode instanceof Uint8Array ? hexOf(firstNode) : reader.router.nodeAt(firstNode);
   if (introduction === undefined) return 'channel';
@@ -67,7 +67,7 @@ function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePa
   return entry;
 }
 
-/** Does this node's work as the introduction node: reads where the path goes on, and takes off the hop. */
+/** Acts as the introduction node: decrypts our own hop to find the next node, and removes that hop from the path. */
 function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: PathReader): Entry | Fault {
   const [own, ...rest] = hops;
   if (own === undefined || rest.length === 0) return 'own';
@@ -82,7 +82,7 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
     introduction: next,
     pathKey: unblinding.nextPathKey(data),
     hops: rest,
-    // A peer that does not know path keys would drop the connection each time that the signed HTLC is sent.
+    // A peer without route blinding would disconnect each time that we (re)send an HTLC with a `path_key`.
     isEntered: directory.hasRouteBlinding(next),
     policy: withoutRelay(policy, paymentRelay),
   };
@@ -91,8 +91,8 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
 const MILLION = 1_000_000n;
 
 /**
- * Takes this node's own fee and blocks off the terms of a path. The payee has multiplied what later hops ask by our
- * rate and rounded up (BOLT 4, "`payload` format"), so a division that rounds down gives back exactly what they ask.
+ * Removes our own fee and CLTV delta from a path's aggregated policy. The payee scaled the fees of the later hops by
+ * our fee rate and rounded up (BOLT 4, "`payload` format"), so dividing and rounding down recovers them exactly.
  */
 function withoutRelay(policy: EdgePolicy, relay: PaymentRelay): EdgePolicy {
   const rate = BigInt(relay.feeProportionalMillionths);
@@ -111,7 +111,7 @@ const policyOf = (payInfo: BlindedPayInfo): EdgePolicy => ({
   disabled: false,
   cltvExpiryDelta: payInfo.cltvExpiryDelta,
   htlcMinimumMsat: payInfo.htlcMinimumMsat,
-  // lnd writes 0 for a path of the payee alone, where no channel sets a limit (`collectRelayInfo`).
+  // lnd uses 0 for "no limit" in a path that contains only the payee (`collectRelayInfo`).
   htlcMaximumMsat: payInfo.htlcMaximumMsat === 0n ? MAX_MSAT : payInfo.htlcMaximumMsat,
   feeBaseMsat: Number(payInfo.feeBaseMsat),
   feeProportionalMillionths: payInfo.feeProportionalMillionths,

@@ -1,9 +1,8 @@
 import type { Msat } from '../../../protocols/units.ts';
 
 /**
- * A payment counts against a budget for this time after it has ended, in milliseconds. A payment in flight always
- * counts. So no stretch of this length has more payments than the budget, wherever it begins: a calendar day would
- * allow twice as much around midnight.
+ * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts. The window
+ * slides, since a calendar day would allow spending the budget twice around midnight.
  */
 export const periodsMs = {
   hour: 3_600_000,
@@ -20,7 +19,7 @@ export interface Budget {
   readonly per: Period;
 }
 
-/** What payments know of a token with limits. */
+/** The fields of a restricted token that are needed to enforce its budget. */
 export interface Spender {
   readonly id: number;
   readonly name: string;

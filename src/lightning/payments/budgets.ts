@@ -10,18 +10,18 @@ import type { LivePayment } from './live-payment.ts';
 import type { PaymentStore, StoredPayment } from './payment-store.ts';
 
 /**
- * Returns what a payment takes from the budget of the token that made it. A refund takes nothing, since its limit is
- * what the invoice received.
+ * Returns the amount that a payment charges to its token's budget. A refund charges nothing, since it is already
+ * limited to the amount that the refunded invoice received.
  */
 export const chargeOf = (payment: Pick<StoredPayment, 'state' | 'data' | 'search' | 'refundOf'>): Msat =>
   payment.refundOf === undefined ? costOf(payment) : 0n;
 
 /**
- * Returns what a payment costs this node. In flight that is the most that it may cost. At its end it is what was paid,
- * or nothing if it failed. Money that goes round comes back but for the fees.
+ * Returns the cost of a payment: the maximum possible cost while in flight, the amount paid after success, and 0 after
+ * failure. A circular rebalance costs only its fees.
  *
- * The cost follows from the payment and is saved in its row. So it is written in the payment's own transaction, and a
- * payment that ends after a restart corrects it like any other.
+ * The cost is stored in the payment's row. It is therefore updated atomically with the payment, even if the payment
+ * completes after a restart.
  */
 export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'data' | 'search'>): Msat {
   const { circular = false, maxFeeMsat } = search.request;
@@ -32,21 +32,21 @@ export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'd
     .reduce((sum, { route }) => sum + (circular ? route.totalFeeMsat : route.totalAmountMsat), 0n);
 }
 
-/** A payer sets these limits for itself. */
+/** Daily spending limits that the paying client sets for itself. */
 export type DayLimits = Pick<PurchaseTerms, 'perDayMsat' | 'perHostDayMsat'>;
 
 export interface BudgetsOptions {
   readonly tokens: Spenders;
   readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince' | 'allowances'>;
   readonly store: Pick<PaymentStore, 'charges'>;
-  /** The payments in flight, and those that have ended in the present turn. */
+  /** The payments in flight, and those that have ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
-  /** Returns what a token has locked in stream channels now, and what they have cost since then. */
+  /** Returns the amount that a token has locked in stream channels, plus their cost since `sinceMs`. */
   readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
 }
 
-/** Keeps tokens with limits to their budgets. */
+/** Enforces the budgets of restricted tokens. */
 export class Budgets {
   readonly #options: BudgetsOptions;
 
@@ -56,7 +56,7 @@ export class Budgets {
 
   /**
    * Throws `PaymentError` `budget_exceeded` if the payment may cost more than its token may spend now, and `TokenError`
-   * if the token is no longer valid. The token that may do all has no budget.
+   * if the token is no longer valid. The admin token has no budget.
    */
   check(payment: LivePayment): void {
     if (payment.tokenId !== undefined) this.#require(payment.tokenId, liveCharge(payment), 'the payment');
@@ -67,14 +67,14 @@ export class Budgets {
     this.#require(tokenId, neededMsat, 'the stream channel');
   }
 
-  /** Throws as `check` does if a payout could not be paid now. Its payment is checked again when it begins. */
+  /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when its payment starts. */
   checkPayout(tokenId: number, neededMsat: Msat): void {
     this.#require(tokenId, neededMsat, 'the payout');
   }
 
   /**
-   * Throws `PaymentError` `budget_exceeded` if the purchase may cost more than its payer allows for a day. A purchase
-   * counts as a payment does against the budget of a token, so no 24 hours have more purchases than allowed.
+   * Throws `PaymentError` `budget_exceeded` if the purchase could exceed the payer's daily limits. Like token budgets,
+   * these limits use a sliding window, here of 24 hours.
    */
   checkPurchase(payment: LivePayment, terms: PurchaseTerms): void {
     const neededMsat = liveCharge(payment);
@@ -82,8 +82,8 @@ export class Budgets {
   }
 
   /**
-   * Sets an allowance to its amount, or to as much as the payer's limits of a day leave, and returns what it has then.
-   * Throws `PaymentError` `budget_exceeded` if that would be less than `leastMsat`.
+   * Sets an allowance to the requested amount, capped by the payer's remaining daily limits, and returns the granted
+   * amount. Throws `PaymentError` `budget_exceeded` if less than `leastMsat` is available.
    */
   allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
     const { purchases, clock } = this.#options;
@@ -95,7 +95,7 @@ export class Budgets {
     return amountMsat;
   }
 
-  /** Returns as much of `wantedMsat` as the limits of a day leave. Throws if they leave less than `neededMsat`. */
+  /** Returns `wantedMsat`, capped by the remaining daily limits. Throws if less than `neededMsat` remains. */
   #take({ tokenId, host }: Buyer, limits: DayLimits, what: string, neededMsat: Msat, wantedMsat: Msat): Msat {
     let takenMsat = wantedMsat;
     for (const [limitMsat, only] of [
@@ -116,7 +116,7 @@ export class Budgets {
     return takenMsat;
   }
 
-  /** Returns what counts against the budget now. */
+  /** Returns the amount that currently counts against the budget. */
   spentMsat({ id, budget }: Omit<Spender, 'name'>): Msat {
     const { store, live, clock, lockedSince } = this.#options;
     const sinceMs = budget === undefined ? 0 : Math.max(0, clock.now() - periodsMs[budget.per]);
@@ -140,7 +140,7 @@ export class Budgets {
     );
   }
 
-  /** Returns what the purchases and allowances of a token have cost within the last day, at one host only if it is given. */
+  /** Returns the cost of a token's purchases and allowances in the last 24 hours, optionally for one host. */
   #boughtMsat(tokenId: number | undefined, host: string | undefined): Msat {
     const { purchases, live, clock } = this.#options;
     const sinceMs = clock.now() - periodsMs.day;

@@ -1,8 +1,12 @@
 /**
- * A forwarder answers `temporary_channel_failure` both if its channel lacks the balance and if it has no free slot (BOLT
- * 4, "Failure Messages"). This node tells the two apart by what becomes of its other HTLCs between the same two nodes.
- * All channels between them count as one hop, since the forwarder may take any (BOLT 4, "Non-strict Forwarding").
- * So do all blinded paths from one introduction node to one payee, where every failure looks the same.
+ * Detects remote hops that are busy, meaning out of HTLC slots.
+ *
+ * A forwarding node returns `temporary_channel_failure` both when it lacks liquidity and when it lacks a free slot
+ * (BOLT 4, "Failure Messages"). We distinguish the two by the outcomes of our other HTLCs over the same hop.
+ *
+ * All channels between two nodes count as one hop, since the forwarding node may use any of them
+ * (BOLT 4, "Non-strict Forwarding"). All blinded paths from one introduction node to one payee also count as one hop,
+ * since their failures are indistinguishable.
  */
 import type { PaymentPart } from '../../../machines/payment/payment.ts';
 import type { Route } from '../../../machines/payment/route.ts';
@@ -18,49 +22,58 @@ import { isBolt12 } from './desk.ts';
 import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 
-/** A payment takes so many refusals for a busy hop's. Later ones count as a lack of balance, so a liar gains no more. */
+/**
+ * At most this many failures of one payment are attributed to busy hops. Later failures count as a lack of liquidity,
+ * which limits how long a malicious node can delay the payment.
+ */
 export const MAX_BUSY_REFUSALS = 32;
 /**
- * Fewer HTLCs than this are unlikely to take all slots of a hop. If they also have less than a tenth of a payment's amount,
- * they explain no refusal of it.
+ * Fewer HTLCs than this are unlikely to fill a hop's slots. We blame them for another payment's failure only if they
+ * add up to at least 10 % of that payment's amount.
  */
 const FEW_HTLCS = 5;
-/** A forwarder passes a preimage on before the slot is free, so a hop may be full for so long after an HTLC has ended. */
+/** A hop may stay full for this long after an HTLC settles, since the preimage is relayed before the slot is freed. */
 const LINGER_MS = 2_000;
-/** If no HTLC passes a hop for so long, the payments that wait for it try its other channels, and smaller parts. */
+/** If no HTLC passes a hop for this long, the waiting payments try parallel channels and smaller parts. */
 const PATIENCE_MS = 5_000;
-/** Waiting payments are looked at this often, and a hop that has just refused is left alone for so long. */
+/** The polling interval for waiting payments, and the minimum delay before retrying a hop that just failed an HTLC. */
 const TICK_MS = 250;
 
-/** An HTLC of this node is on its way over a hop. */
+/** One of our HTLCs that is in flight over a hop. */
 interface Flight {
   readonly payment: LivePayment;
   readonly amountMsat: Msat;
   readonly sentAtMs: number;
-  /** Counts the events of all hops, since the clock may not move between two. */
+  /** Orders the events of all hops. Timestamps cannot, since two events may have the same timestamp. */
   readonly sequence: number;
-  /** The HTLCs that were on the hop before this one may have filled it. */
+  /** Whether our earlier HTLCs may already have filled the hop when this HTLC was sent. */
   readonly isCrowded: boolean;
 }
 
 interface Hop {
-  /** The keys name a payment and its part. The oldest comes first. */
+  /** The HTLCs in flight, oldest first, keyed by payment and part number. */
   readonly flights: Map<string, Flight>;
   readonly waiting: Set<LivePayment>;
   lastPass?: Pick<Flight, 'amountMsat' | 'sequence'> & { readonly atMs: number; readonly paymentKey: string };
-  /** The hop's latest refusal, if it was taken for busy. */
+  /** The hop's latest failure, if we concluded from it that the hop is busy. */
   lastRefusal?: { readonly atMs: number; readonly sequence: number } | undefined;
-  /** The sequence of the first refusal since an HTLC has passed. If all HTLCs before it are refused, the hop is empty. */
+  /**
+   * The sequence number of the first failure since an HTLC last passed. If all HTLCs sent before that failure also
+   * fail, the hop lacks liquidity.
+   */
   doubtedAt?: number | undefined;
-  /** So many waiting payments may try again, since HTLCs have left their slots. */
+  /** The number of waiting payments that may retry because slots were freed. */
   freed: number;
 }
 
-/** A payment keeps away from a busy hop like this until its turn comes. */
+/** The exclusions with which a payment avoids a busy hop until it may retry that hop. */
 interface Detour {
   readonly exclusions: Exclusions[];
   readonly sinceMs: number;
-  /** The amount is no larger than what others take there, so no smaller part and no parallel channel would help. */
+  /**
+   * Whether to avoid the whole hop. True if our other HTLCs over the hop carry at least the failed amount, so that
+   * neither a smaller part nor a parallel channel would help.
+   */
   avoidsHop: boolean;
 }
 
@@ -69,10 +82,10 @@ interface Refused {
   readonly detours: Map<string, Detour>;
 }
 
-/** Names the hops of a route after our own channel. Its blinded path is the last, unless that hides no node. */
+/** Returns a key for each hop after our own channel. A blinded path with hidden nodes counts as the last hop. */
 function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): string[] {
   const keys = hops.slice(1).map(({ nodeId }, at) => `${hops[at]?.nodeId}/${nodeId}`);
-  // An invoice of BOLT 11 with blinded paths is signed by a new key each time, so it does not tell payees apart.
+  // A blinded BOLT 11 invoice is signed with an ephemeral key, which does not identify the payee.
   if (blindedPath !== undefined && blindedPath.hiddenHops > 0)
     keys.push(`${hops.at(-1)?.nodeId}/blinded/${isBolt12(invoice) ? payee : ''}`);
   return keys;
@@ -91,8 +104,8 @@ function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: 
 }
 
 /**
- * Knows this node's HTLCs in other nodes' channels, and holds the payments that wait for one of these to end. Nothing of
- * it is stored: after a restart a waiting payment simply tries again.
+ * Tracks our HTLCs in remote channels, and queues the payments that wait for a free slot there. This state is not
+ * persisted: after a restart, a waiting payment simply retries.
  */
 export class BusyHops {
   readonly #clock: Clock;
@@ -124,7 +137,7 @@ export class BusyHops {
     }
   }
 
-  /** Notes the end of a part. Returns the hop that has refused it, if that seems busy and not empty. */
+  /** Records a part's outcome. Returns the hop that failed the part, if that hop seems to lack slots, not liquidity. */
   ended({ payment, part }: LivePart, outcome?: AttemptOutcome): string | undefined {
     const { passed, isRefused } = progressOf(part.route, outcome);
     const name = flightKey(payment, part.number);
@@ -141,7 +154,7 @@ export class BusyHops {
     return busy;
   }
 
-  /** Keeps the part's payment away from the busy hop that has refused it. */
+  /** Creates the payment avoid the busy hop that failed this part. */
   avoid({ payment, part }: LivePart, key: string, exclude: Exclusions): void {
     const { count, detours } = this.#refused.get(payment) ?? { count: 0, detours: new Map<string, Detour>() };
     const hop = this.#hops.get(key);
@@ -153,7 +166,7 @@ export class BusyHops {
     this.#refused.set(payment, { count: count + 1, detours: detours.set(key, detour) });
   }
 
-  /** Returns what the payment excludes only as long as hops are busy. */
+  /** Returns the payment's temporary route exclusions, which apply only while hops are busy. */
   exclusionsOf(payment: LivePayment): Exclusions[] {
     return [...this.#detoursOf(payment)].flatMap(([, { exclusions }]) => exclusions);
   }
@@ -169,7 +182,7 @@ export class BusyHops {
     });
   }
 
-  /** Lets the payment wait for all hops that it keeps away from. Returns false if too many wait already. */
+  /** Queues the payment at every busy hop that it avoids. Returns false if the queue is full. */
   wait(payment: LivePayment): boolean {
     if (this.#waiting.size >= MAX_QUEUED) return false;
     if (this.#waiting.size === 0) this.#tick();
@@ -189,7 +202,7 @@ export class BusyHops {
     if (this.#waiting.size === 0) this.#timers.clear();
   }
 
-  /** Takes out a payment that is to search again or to give up. The oldest gets a free slot first. */
+  /** Dequeues a payment that should retry or time out. A free slot goes to the oldest payment. */
   takeNext(): LivePayment | undefined {
     const nowMs = this.#clock.now();
     let next: { readonly payment: LivePayment; readonly key: string; readonly hop: Hop } | undefined;
@@ -226,7 +239,7 @@ export class BusyHops {
     return this.#refused.get(payment)?.detours ?? [];
   }
 
-  /** Without other HTLCs of this node on the hop, no slot will be freed. So one payment goes and finds out. */
+  /** If no other payment of ours uses the hop, we will not see a slot being freed, so one payment retries anyway. */
   #hasRoom(hop: Hop, payment: LivePayment, nowMs: number): boolean {
     if (hop.freed > 0) return true;
     return oldestBeside(hop, payment) === undefined && Math.abs(nowMs - (hop.lastRefusal?.atMs ?? 0)) >= TICK_MS;
@@ -235,7 +248,7 @@ export class BusyHops {
   #passed(hop: Hop, { payment, amountMsat, sequence }: Flight): void {
     hop.lastPass = { paymentKey: payment.key, amountMsat, atMs: this.#clock.now(), sequence: ++this.#sequence };
     hop.doubtedAt = undefined;
-    // The hop may have more slots than are in use, if it has refused nothing while this HTLC was in flight.
+    // If the hop failed nothing while this HTLC was in flight, it may have spare slots, so release two payments.
     const freed = sequence > (hop.lastRefusal?.sequence ?? 0) ? 2 : 1;
     hop.freed = Math.min(hop.freed + freed, hop.waiting.size);
   }
@@ -253,7 +266,7 @@ export class BusyHops {
       lastPass.paymentKey !== payment.key &&
       (lastPass.sequence > sequence || (lastRefusal !== undefined && sentAtMs - lastPass.atMs < LINGER_MS));
     if (hasOtherPassed || (oldestBeside(hop, payment)?.sequence ?? Infinity) < hop.doubtedAt) {
-      // A hop that was busy is kept for a while after its last HTLC, so old ones are dropped here.
+      // Busy hops stay in the map for a while after their last HTLC. Remove the expired entries here.
       if (lastRefusal === undefined) for (const each of this.#hops) if (each[1] !== hop) this.#forgetIfIdle(...each);
       hop.lastRefusal = refusal;
       return true;
@@ -265,7 +278,7 @@ export class BusyHops {
     return false;
   }
 
-  /** The hop has turned out to be empty, so what the payment has excluded there stays excluded. */
+  /** Creates the payment's exclusions for a hop permanent, since the hop turned out to lack liquidity. */
   #excludeForGood(payment: LivePayment, key: string): void {
     const detours = this.#refused.get(payment)?.detours;
     for (const exclude of detours?.get(key)?.exclusions ?? [])
@@ -284,7 +297,7 @@ export class BusyHops {
     if (lastRefusal === undefined || this.#clock.now() - (lastPass?.atMs ?? 0) >= LINGER_MS) this.#hops.delete(key);
   }
 
-  /** Each turn ends with a look at the waiting payments, so the timer only has to begin one. */
+  /** Waiting payments are checked at the end of every turn, so the timer only needs to trigger a turn. */
   #tick(): void {
     this.#timers.at('tick', this.#clock.now() + TICK_MS, () => {
       if (this.hasWaiting) this.#tick();
@@ -292,7 +305,7 @@ export class BusyHops {
   }
 }
 
-/** Tells whether other payments on the hop are many or large enough to keep this one out. */
+/** Returns whether our other payments over the hop are numerous or large enough to block this payment. */
 function isCrowded({ flights, lastPass }: Hop, payment: LivePayment): boolean {
   let count = 0;
   let othersMsat = lastPass === undefined || lastPass.paymentKey === payment.key ? 0n : lastPass.amountMsat;
@@ -304,7 +317,7 @@ function isCrowded({ flights, lastPass }: Hop, payment: LivePayment): boolean {
   return 10n * othersMsat >= payment.actor.data.amountMsat;
 }
 
-/** A payment's own parts do not count: they end only together with it. */
+/** Returns the oldest HTLC of any other payment. The payment's own parts free no slot before it completes. */
 function oldestBeside({ flights }: Hop, payment: LivePayment): Flight | undefined {
   for (const flight of flights.values()) if (flight.payment !== payment) return flight;
   return undefined;

@@ -26,9 +26,9 @@ export interface DirectoryOptions {
   /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
-  /** Sends a `channel_update` that disables the channel, if it takes no HTLCs now. */
+  /** Sends a `channel_update` that disables the channel, if it cannot carry HTLCs now. */
   readonly announceUnusable: (channel: LiveChannel) => void;
-  /** Whether the chain must have later blocks than the one at `blockHeight`. */
+  /** Whether our chain tip is stale, meaning that blocks above `blockHeight` must exist. */
   readonly isChainOld: () => boolean;
   /** See `Waking.currentHeight`. */
   readonly currentHeight: () => number;
@@ -58,8 +58,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
           ...policies.of(channel.index),
         },
         olderFees: policies.olderFees(channel.index),
-        // The `channel_update` of a closing channel disables it too, so the failure must name the channel as disabled
-        // and not as unknown.
+        // A closing channel's `channel_update` disables it, so failures must report it as disabled, not unknown.
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isOffline: channel.value.connection !== 'online',
@@ -111,7 +110,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
     fullChannels() {
-      // An HTLC that is sent with an old height may have expired already, and would take its channel to the chain.
+      // An HTLC whose expiry is based on a stale tip may already have expired, which would cause a force close.
       const isOld = isChainOld();
       return [...channels.all()]
         .filter((each) =>
@@ -129,8 +128,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
     },
     isUnwelcome(channelIndex, htlc, isForward, asked) {
-      // An old height makes an expired HTLC look valid. Its sender could take the money back after we have paid the
-      // next node.
+      // With a stale tip, an expired HTLC looks valid. Its sender could time it out after we paid the next node.
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;

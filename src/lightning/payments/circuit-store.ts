@@ -8,15 +8,15 @@ import { all, paidWithin, parametersOf, readPage, within, type Condition, type P
 import type { ForwardRecord, ForwardStatus, Page } from './records.ts';
 import { HOUR_MS } from './totals-schema.ts';
 
-/** A circuit's row: the chart's data, and the secrets and times that the chart does not need. */
+/** A circuit's row: the statechart's data, and the secrets and times that the statechart does not need. */
 export interface StoredCircuit {
   readonly state: CircuitState;
   readonly data: CircuitData;
   /** The secret that this node shares with the payment's sender. Error packets are made and wrapped with it. */
   readonly sharedSecret: Uint8Array;
-  /** SHA-256 of the onion for the next node. It finds the outgoing HTLC if the HTLC's id is not known. */
+  /** SHA-256 of the onion for the next node. Used to find the outgoing HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
-  /** Given if a blinded path begins at this node: SHA-256 of the received onion, which every failure then names. */
+  /** Set if we are the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
   readonly introducedOnionHash?: Uint8Array | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
@@ -88,7 +88,7 @@ export class CircuitStore {
       .map(fromRow);
   }
 
-  /** Finds the circuit that failed although its outgoing HTLC, which is given here, had been signed. */
+  /** Finds a failed circuit by its outgoing HTLC. */
   failedOver(outgoingChannel: number, outgoingId: bigint): StoredCircuit | undefined {
     const row = this.#database.get<CircuitRow>(
       "SELECT * FROM circuits WHERE state = 'failed' AND outgoing_channel = ? AND outgoing_htlc_u64 = ?",
@@ -106,13 +106,13 @@ export class CircuitStore {
       paymentPreimage,
       failure && encodeJson(finishedAtMs === undefined ? failure : withoutReason(failure)),
       finishedAtMs,
-      // A circuit needs these two only until it ends.
+      // The shared secret and the onion hash are erased once the circuit is finished.
       finishedAtMs === undefined ? sharedSecret : NOTHING,
       finishedAtMs === undefined ? onionHash : NOTHING,
       incoming.channelIndex,
       u64(incoming.id),
     ];
-    // The outgoing channel rarely changes, and the amount only with it. Setting it would write a page of its index.
+    // Fast path for an unchanged outgoing channel and amount. Assigning the channel would rewrite an index page.
     const { changes } = this.#database.run(
       `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
          shared_secret = ?, onion_hash = ?
@@ -156,7 +156,7 @@ export class CircuitStore {
     return { total, feeMsat: earnedMsat - lostMsat, forwards: rows.map((row) => forwardRecord(fromRow(row))), next };
   }
 
-  /** Returns the fees that a channel earned within some time, or all channels. */
+  /** Returns the forwarding fees earned in a period, by one channel or by all. */
   earnedWithin(limits: Page): Msat {
     const conditions: Condition[] = [
       ["state = 'settled'"],
@@ -209,7 +209,7 @@ export class CircuitStore {
   }
 }
 
-/** With the plus, SQLite reads the forwards of a period, and not all that the channel ever had. */
+/** The unary `+` makes SQLite use the time index, instead of scanning the channel's whole history. */
 function over({ channelIndex, paidSinceMs, paidUntilMs }: Page): Condition[] {
   if (channelIndex === undefined) return [];
   const plus = (paidSinceMs ?? paidUntilMs) === undefined ? '' : '+';

@@ -39,7 +39,7 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 
 const REFERENCE = 'forward/';
 
-/** The forwarding circuits that are not finished. There are at most as many as HTLCs in our channels. */
+/** Manages the unfinished forwarding circuits. Their number is bounded by the HTLCs in our channels. */
 export class Circuits {
   readonly held: HeldForwards;
   readonly queue: ForwardQueue;
@@ -47,7 +47,7 @@ export class Circuits {
   readonly #byIncoming = new Map<string, LiveCircuit>();
   readonly #byOutgoing = new Map<string, LiveCircuit>();
   readonly #touched = new Set<LiveCircuit>();
-  /** The circuits that asked a channel for an HTLC. The channel answers within the turn. */
+  /** The circuits that requested an outgoing HTLC. The channel responds within the same turn. */
   readonly #asking = new Set<LiveCircuit>();
 
   constructor(options: CircuitsOptions) {
@@ -65,13 +65,13 @@ export class Circuits {
     return this.queue.lanes.counts;
   }
 
-  /** Returns the expiry of the incoming HTLC for which this outgoing one was offered, also if that was given up. */
+  /** Returns the expiry of the incoming HTLC that belongs to an outgoing HTLC, even if the circuit has failed. */
   upstreamExpiry(outgoing: HtlcLocation): number | undefined {
     const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
     return (live ?? this.#options.store.failedOver(outgoing.channelIndex, outgoing.id))?.data.incoming.cltvExpiry;
   }
 
-  /** Pairs a received HTLC with an outgoing one, and asks a channel to the next node for it. */
+  /** Creates a circuit for an incoming HTLC, and requests the outgoing HTLC from a channel to the next node. */
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
     const outgoing = outgoingChannel(directory, request.next);
@@ -82,9 +82,7 @@ export class Circuits {
     else this.#admit(circuit, request.next, outgoing.channel);
   }
 
-  /**
-   * Takes the notice, repeated after a restart, that a channel holds the HTLC. Returns false if no circuit knows it.
-   */
+  /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no circuit. */
   received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
     const circuit = this.#byIncoming.get(htlcKey(htlc));
     if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
@@ -92,7 +90,7 @@ export class Circuits {
     return this.#tell(circuit, { type: 'htlcReceived' });
   }
 
-  /** Takes a channel's answer to the request `reference`. Returns false if the request was not made by a circuit. */
+  /** Handles `htlcOffered` for the request `reference`. Returns false if no circuit made that request. */
   offered(reference: string, { id }: HtlcDetails): boolean {
     return this.#tell(this.#byReference(reference), { type: 'htlcOffered', id });
   }
@@ -131,9 +129,9 @@ export class Circuits {
   }
 
   /**
-   * Gives up the forwards whose incoming HTLC expires soon while the outgoing one is still on chain. A peer may leave
-   * an HTLC of ours there that is too small to be worth the fee of taking it back. The channel that the payment came
-   * from must not have to go on chain for it as well.
+   * Fails back incoming HTLCs that are about to expire while their outgoing HTLC is unresolved on chain. This happens
+   * when the outgoing HTLC is too small to be worth the fee of timing it out. Failing back avoids a force close of the
+   * incoming channel too.
    */
   blockHeight(height: number): void {
     const late = [...this.#byIncoming.values()].filter(
@@ -152,11 +150,11 @@ export class Circuits {
   }
 
   /**
-   * Answers the circuits that asked a channel in an earlier turn and got no answer. It runs at the beginning of a turn.
-   * The onion, which no other HTLC has, shows whether the channel has offered the HTLC.
+   * Runs at the start of a turn, and resolves HTLC requests from earlier turns that got no response. Each onion is
+   * unique, so its hash shows whether the channel has offered the HTLC.
    */
   reconcile(): void {
-    // The copy leaves out the circuits that ask again during the loop.
+    // Iterate over a copy, to skip circuits that make a new request during the loop.
     const unanswered = [...this.#asking];
     for (const circuit of unanswered) {
       const { data } = circuit.actor;
@@ -215,7 +213,7 @@ export class Circuits {
     }
   }
 
-  /** Gives the circuit the best channel to the next node. If none will do, it fails as the named one does. */
+  /** Selects the best channel to the next node. If there is none, the failure refers to the onion's channel. */
   #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
     const { directory } = this.#options;
     const { actor, refusedBy } = circuit;
@@ -223,7 +221,7 @@ export class Circuits {
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
       this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
-    // After one failure lnd avoids the route for long, so a restart of seconds must not cause any.
+    // lnd avoids a route for a long time after one failure, so a brief restart must not fail any forwards.
     if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
@@ -251,7 +249,7 @@ export class Circuits {
     });
   }
 
-  /** Returns the HTLCs for which the other circuits have asked a channel. */
+  /** Returns the outgoing HTLCs that other circuits have requested, but that are not offered yet. */
   asked(except?: LiveCircuit): OutgoingHtlc[] {
     return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
   }
@@ -264,7 +262,7 @@ export class Circuits {
     this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(circuit.actor.data) });
   }
 
-  /** Ends the wait of a circuit. Both channels may have changed meanwhile, so all is checked again. */
+  /** Resumes a waiting circuit. Both channels may have changed in the meantime, so all checks run again. */
   #resume(key: string): void {
     const circuit = this.#byIncoming.get(key);
     if (circuit?.actor.state !== 'waiting') return;
@@ -275,7 +273,7 @@ export class Circuits {
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 
-  /** Finds the failed circuit of an HTLC that the chain seemed to have given back for good. */
+  /** Finds a circuit that we already failed, for an outgoing HTLC that was fulfilled after all. */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
     const row = this.#options.store.failedOver(channelIndex, id);
     return row && restoredCircuit(row, undefined);
@@ -352,8 +350,8 @@ export class Circuits {
   }
 
   /**
-   * BOLT 4, "Returning Errors": a failure of our own gets a new packet, another node's packet gets our layer around it.
-   * The introduction node of a blinded path shows neither. Further inside, the incoming channel masks both.
+   * BOLT 4, "Returning Errors": creates an error packet for a local failure, or wraps a downstream packet. As
+   * introduction node we return `invalid_onion_blinding`. Deeper in a blinded path, the channel masks the failure.
    */
   #fail(
     { actor, sharedSecret, introducedOnionHash }: LiveCircuit,
@@ -371,7 +369,7 @@ export class Circuits {
     return this.#options.directory.byShortChannelId(outgoing.shortChannelId);
   }
 
-  /** A failure tells only of the channel that the onion names, whichever channel was asked for the HTLC. */
+  /** A failure always carries the update of the channel named in the onion, even if we tried a parallel channel. */
   #channelUpdate(data: CircuitData, named: OwnChannel | undefined = this.#named(data)): Uint8Array {
     return named === undefined
       ? new Uint8Array()

@@ -1,6 +1,6 @@
 /**
- * Writes the longer texts of a payment's rows without what the rows have anyway. Each reader also takes the text of
- * earlier versions, and throws `JsonError` for one that is damaged.
+ * Compact encodings for the long text columns of payments. They omit data that other columns already contain. Each
+ * decoder also accepts the format of earlier versions, and throws `JsonError` for corrupt input.
  */
 import type { Route, RouteHop } from '../../../machines/payment/route.ts';
 import { bytesToWords } from '../../../protocols/invoice/words.ts';
@@ -14,13 +14,13 @@ const BECH32 = new TextEncoder().encode('qpzry9x8gf2tvdw0s3jn54khce6mua7l');
 const spelled = (bytes: Uint8Array): string =>
   String.fromCharCode(...bytesToWords(bytes).map((word) => BECH32[word] ?? 0));
 
-/** The row has these two beside the text of its invoice. */
+/** The invoice fields that are also stored in columns of their own. */
 export interface InvoiceSecrets {
   readonly paymentHash: Uint8Array;
   readonly paymentSecret?: Uint8Array | undefined;
 }
 
-/** No invoice has `*` or `#`. They stand for the payment hash and the payment secret. */
+/** Replaces the payment hash by `*` and the payment secret by `#`. Neither character can occur in an invoice. */
 export function invoiceText(invoice: string | undefined, secrets: InvoiceSecrets): string | undefined {
   const text = invoice?.replace(spelled(secrets.paymentHash), '*');
   return secrets.paymentSecret === undefined ? text : text?.replace(spelled(secrets.paymentSecret), '#');
@@ -30,8 +30,8 @@ export const readInvoice = (text: string | null, { paymentHash, paymentSecret }:
   text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
 
 /**
- * A route has its totals, and after each semicolon a hop. The payee's has only its channel and expiry. SQL reads the first
- * two numbers.
+ * Encodes a route as its totals followed by its hops, separated by semicolons. The final hop has only a channel and an
+ * expiry. SQL queries parse the first two totals.
  */
 export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
   const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
@@ -68,11 +68,11 @@ export function readRoute(text: string, payee: NodeId): Route {
 
 const ofRoute = (field: string, compact: string): string =>
   `CAST(IIF(route LIKE '{%', route ->> '$.${field}."$n"', ${compact}) AS INTEGER)`;
-/** In SQL, these are the amount of a part's HTLC, and the fees of its route that are part of that. */
+/** SQL expressions for the amount of a part's HTLC, and for the routing fees included in that amount. */
 export const PART_MSAT = ofRoute('totalAmountMsat', 'route');
 export const PART_FEE_MSAT = ofRoute('totalFeeMsat', "substr(route, instr(route, ' '))");
 
-/** Findings name the nodes of their route by `@` and the number of the hop. */
+/** Encodes findings, with each node id of the route replaced by `@` and its hop index. */
 export function findingsText(findings: readonly Finding[] | undefined, { hops }: Route): string | undefined {
   if (findings === undefined || findings.length === 0) return undefined;
   return hops.reduce((text, { nodeId }, hop) => text.replaceAll(`"${nodeId}"`, `"@${hop}"`), encodeJson(findings));
@@ -81,14 +81,14 @@ export function findingsText(findings: readonly Finding[] | undefined, { hops }:
 export const readFindings = (text: string, { hops }: Route): Finding[] =>
   decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
 
-/** An ended payment keeps this of its search. The API shows only the sizes of the payee's records. */
+/** The search data kept for a completed payment. For the final hop's TLV records, the API needs only the sizes. */
 interface EndedSearch {
   readonly secret?: number | undefined;
   readonly metadata?: number | undefined;
   readonly preimage?: number | undefined;
   readonly records?: readonly (readonly [type: bigint, size: number])[] | undefined;
   readonly circular?: boolean | undefined;
-  /** Only the paths that were tried stay. */
+  /** Only the blinded paths that were tried are kept. */
   readonly paths?: readonly BlindedTail[] | undefined;
 }
 
@@ -103,7 +103,7 @@ export function endedSearchText({ details, request }: PaymentSearch, routes: rea
   } satisfies EndedSearch);
 }
 
-/** The search of an ended payment has zeros for the payee's records, and limits that allow no further route. */
+/** Decodes a search. For a completed payment, the final hop's records are zero-filled and all limits are 0. */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
   // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.

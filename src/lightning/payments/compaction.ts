@@ -1,6 +1,6 @@
 /**
- * Rewrites the payments, invoices and forwards of earlier versions in today's compact form. The node reads both forms, so
- * this goes on beside its work. Each portion is one transaction, together with the note of how far it has come.
+ * Converts payments, invoices and forwards stored by earlier versions to the compact format. The node reads both
+ * formats, so this runs in the background. Each batch is committed together with the progress marker.
  */
 import type { Logger } from '../../common/logging.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
@@ -9,14 +9,14 @@ import { CircuitStore } from './circuit-store.ts';
 import { InvoiceStore } from './invoice-store.ts';
 import { PaymentStore } from './payment-store.ts';
 
-/** The start has the machine to itself for so long. A portion that has failed is tried again after the same time. */
+/** The delay before the first batch, so as not to slow down startup. Also the delay before retrying a failed batch. */
 const DELAY_MS = 30_000;
 const PORTION_ROWS = 200;
 const PAUSE_MS = 50;
 
 const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore };
 
-/** The rows of a table above the rowid `done` and up to `last` are still to be rewritten. */
+/** The rowids in (`done`, `last`] of this table still need to be rewritten. */
 interface Pending {
   readonly name: keyof typeof stores;
   readonly done: number;

@@ -4,8 +4,8 @@ import { rawTlvStream, type RawRecord } from '../../../protocols/wire/tlv.ts';
 import { PaymentError } from './errors.ts';
 
 /**
- * All records of a payment may take this many bytes, with their types and lengths. An onion has 1,300 bytes for all hops
- * (BOLT 4, "Packet Structure"), so a route with this many bytes at its end has three or four hops.
+ * The maximum total size of a payment's custom records, including types and lengths. An onion has 1,300 bytes for all
+ * hops (BOLT 4, "Packet Structure"), so this leaves room for a route of three or four hops.
  */
 export const MAX_CUSTOM_BYTES = 1_000;
 

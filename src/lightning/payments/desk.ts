@@ -6,19 +6,21 @@ import type { Invoices } from './invoices.ts';
 import type { PaymentPlan, PayRequest } from './payment-request.ts';
 import type { Payments } from './payments.ts';
 
-/** A part with rows of its own hears of these changes within their turn, so that both are written together. */
+/**
+ * Notified within the turn that makes a change, so that the listener's own rows are written in the same transaction.
+ */
 export interface PaymentsListener {
-  /** What an invoice of BOLT 12 has received changes: its payment is taken, or the chain gives a part of it back. */
+  /** The amount received by a BOLT 12 invoice changed, because it was paid or one of its HTLCs was lost on chain. */
   received(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
-  /** The payment of an invoice of BOLT 12 has ended. `problem` says why, if it failed. */
+  /** The payment of a BOLT 12 invoice has ended. `problem` says why, if it failed. */
   ended(paymentHash: Uint8Array, problem: string | undefined): void;
 }
 
-/** Lets another part of the node make invoices and payments in the turns that change its own rows. */
+/** Lets other modules create invoices and payments atomically with changes to their own tables. */
 export interface PaymentsDesk {
   /** Runs `work` in a turn. Resolves and rejects as `Dispatcher.inTurn` does. */
   command<T>(work: () => T): Promise<T>;
-  /** Runs `work` like a command. In a burst of these, all else goes first. It may run twice: see `mayWait`. */
+  /** Like `command`, but with low priority under load. `work` may run twice: see `mayWait`. */
   begin<T>(work: () => T): Promise<T>;
   listen(listener: PaymentsListener): void;
   // The members below work only within a turn.
@@ -32,5 +34,5 @@ export interface PaymentsDesk {
   readonly payments: Pick<Payments, 'pay' | 'stateOf' | 'budgets'>;
 }
 
-/** Only such invoices concern the listener, so the others cost no look at its tables. */
+/** The listener needs only BOLT 12 invoices. This check avoids database queries for all other invoices. */
 export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

@@ -10,70 +10,65 @@ import type { Msat, NodeId } from '../../../protocols/units.ts';
 export interface OwnChannel {
   readonly channelIndex: number;
   readonly peer: NodeId;
-  /** The fees and limits that we ask of payments that are forwarded over the channel to the peer. */
+  /** Our fees and limits for forwarding over this channel. */
   readonly policy: ForwardingPolicy;
-  /** The fees that the policy has replaced a short while ago. Payers may not have heard of the new ones yet. */
+  /** Our recently replaced fees. Payers may not have received the new `channel_update` yet. */
   readonly olderFees: readonly Fees[];
-  /** Our own `channel_update` says that the channel forwards nothing. */
+  /** Our own `channel_update` disables the channel. */
   readonly isDisabled: boolean;
-  /** The peer is connected, and the channel takes HTLCs now or after the pause for a splice. */
+  /** The peer is connected, and the channel accepts HTLCs or is only briefly quiescent for a splice. */
   readonly isUsable: boolean;
-  /** The channel is offline. It still counts as usable while its peer is expected back in a moment. */
+  /** The peer is disconnected. `isUsable` can still be true if we expect it to reconnect shortly. */
   readonly isOffline?: boolean;
   /** Other nodes know the channel from gossip. */
   readonly isAnnounced: boolean;
-  /** The peer's latest `channel_update` disables the channel, so payers who go by gossip leave it out. */
+  /** The peer's latest `channel_update` disables the channel, so payers that rely on gossip skip it. */
   readonly isDisabledByPeer?: boolean;
   /** The amount that we could receive over the channel. */
   readonly receivableMsat: Msat;
   /**
-   * The terms on which the peer forwards to us, for the route hints of invoices: payers cannot know them otherwise. The
-   * short channel id is one that the peer knows. Undefined while the peer has not sent its terms.
+   * The peer's policy for forwarding to us, for use in route hints, with a short channel id that the peer recognizes.
+   * Undefined until the peer has sent a `channel_update`.
    */
   readonly inbound: Omit<RouteHint, 'nodeId'> | undefined;
-  /** The peer forwards HTLCs of these sizes to us. Undefined while it has not sent its terms. */
+  /** The peer's HTLC size limits for forwarding to us. Undefined until the peer has sent a `channel_update`. */
   readonly inboundLimits: HtlcLimits | undefined;
 }
 
 type HtlcLimits = Pick<ForwardingPolicy, 'htlcMinimumMsat' | 'htlcMaximumMsat'>;
 
-/** The node `from` forwards over a channel on these terms. */
+/** A channel with the forwarding policy of its source node, `from`. */
 export interface InboundChannel extends ForwardingPolicy {
   readonly from: NodeId;
   readonly shortChannelId: bigint;
 }
 
-/**
- * Payments read this about the node's channels and its chain. The node implements it, and no call changes anything.
- */
+/** A read-only view of the node's channels and chain tip, for the payment code. */
 export interface ChannelDirectory {
   /** Returns the height of the best block. */
   blockHeight(): number;
-  /**
-   * Tells whether the chain must have later blocks than the one at `blockHeight`. An HTLC that seems valid may have
-   * expired then.
-   */
+  /** Returns whether our chain tip is stale. If so, an HTLC that looks valid may already have expired. */
   isChainOld(): boolean;
-  /** Returns the height from which something new counts its blocks. Throws `chain_old` while the chain is old. */
+  /** Returns the height on which to base new expiries. Throws `chain_old` if our chain tip is stale. */
   currentHeight(): number;
-  /** Finds a channel by its real short channel id or by an alias that we gave away. */
+  /** Finds a channel by its real short channel id or by an alias that we issued. */
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
-  /** Finds the channel to a peer that can send most now, and the short channel id by which this node knows it. */
+  /** Finds the channel to a peer with the most outbound liquidity, and our short channel id for it. */
   byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
-  /** Returns the usable channels to a peer. Those that can send most come first. */
+  /** Returns the usable channels to a peer, highest outbound liquidity first. */
   toPeer(peer: NodeId): OwnChannel[];
-  /** Tells whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
+  /** Returns whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
   hasRouteBlinding(nodeId: NodeId): boolean;
   /** Returns the announced channels over which payments can come to a node now. */
   channelsInto(nodeId: NodeId): InboundChannel[];
   channels(): Iterable<OwnChannel>;
-  /** Returns the peer of a channel, unless the channel is over. */
+  /** Returns the peer of a channel, unless the channel is closed. */
   peerOf(channelIndex: number): NodeId | undefined;
-  /** Tells whether a channel is paused for a splice, or waits for its peer after a sleep. HTLCs wait for that to end. */
+  /** Returns whether a channel is quiescent for a splice, or reconnecting after system sleep. HTLCs wait meanwhile. */
   isPaused(channelIndex: number): boolean;
   /**
-   * Tells whether a forward over this channel stays within the limits on money at risk. `asked` returns the other
-   * forwards that are on their way to a channel.
+   * Returns whether a forward over this channel stays within the limits on money at risk. `asked` returns the outgoing
+   * HTLCs that other forwards have requested but that are not offered yet.
    */
   mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
@@ -81,8 +76,8 @@ export interface ChannelDirectory {
   /** Returns what the channel could send now if it had a free slot. */
   freeMsat(channelIndex: number): Msat;
   /**
-   * Returns the ids of the usable channels that take no HTLC of ours until another one, or a pause, has ended. While the
-   * chain is old, these are all of them.
+   * Returns the ids of usable channels that cannot add an HTLC until a slot is freed or quiescence ends. While our
+   * chain tip is stale, it returns all usable channels.
    */
   fullChannels(): readonly bigint[];
   /**
@@ -90,13 +85,17 @@ export interface ChannelDirectory {
    * bytes of the message type may be missing. The result is empty if there is no update to be shown.
    */
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
-  /** Tells whether the fee reserve allows a payment to us only once other HTLCs have ended. */
+  /** Returns whether the fee reserve can cover this incoming payment only after other HTLCs are resolved. */
   isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
   /**
-   * BOLT 2: whether a received HTLC must be neither forwarded nor accepted, whatever its onion says. That is so if its
-   * channel shuts down or has ended, or holds too much in HTLCs that are too small for an output. It is so for an
-   * HTLC beyond the limits on money at risk, for one that takes the peer below its reserve after a splice, and for every
-   * HTLC while the chain stands still. A forward may leave out `asked`, since `mayForward` follows.
+   * Returns whether an incoming HTLC must be failed regardless of its onion (BOLT 2). That is the case if:
+   *
+   * - its channel is shutting down or closed;
+   * - it exceeds the dust exposure limit or a limit on money at risk;
+   * - it leaves the peer below the channel reserve after a splice; or
+   * - our chain tip is stale.
+   *
+   * For a forward, `asked` may be omitted, since `mayForward` is checked afterwards.
    */
   isUnwelcome(
     channelIndex: number,
@@ -104,7 +103,7 @@ export interface ChannelDirectory {
     isForward: boolean,
     asked?: () => readonly OutgoingHtlc[],
   ): boolean;
-  /** Tells whether the end of its channel has taken the amount of a received HTLC from this node, preimage or not. */
+  /** Returns whether a channel close has made an incoming HTLC unclaimable, even with the preimage. */
   lossOf(htlc: HtlcLocation): HtlcLoss | undefined;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */
   offeredHtlcs(channelIndex: number): readonly HtlcDetails[];

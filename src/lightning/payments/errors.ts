@@ -11,25 +11,25 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `paths_unusable`: no blinded path of the invoice can be used
  * - `parts_required`: the invoice must be paid in several parts, and only one is allowed
  * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
- * - `circle_invalid`: money cannot go round between these channels
+ * - `circle_invalid`: no circular rebalance is possible between these channels
  * - `payment_in_flight`: a payment of the same hash is in flight, and the payee would be paid twice
  * - `payment_archived`: a payment of the same hash has succeeded, and its record is in the archive
  * - `budget_exceeded`: the payment may cost more than its token may spend now
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
  * - `payment_hash_taken`: another invoice has the payment hash
- * - `payment_hash_used`: an invoice that was to be new has the payment hash of another payment
+ * - `payment_hash_used`: a freshly requested invoice reuses the hash of an earlier payment
  * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
- * - `idempotency_key_taken`: the key has led to a payment with other terms
+ * - `idempotency_key_taken`: the key was used for a payment with different parameters
  * - `label_taken`: another invoice has the label
  * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
  * - `preimage_used`: a keysend has the preimage of a payment that has succeeded
  * - `chain_old`: the node lacks the latest blocks, so an HTLC may have expired
- * - `invoice_not_accepted`: no payment is held that the owner could take
+ * - `invoice_not_accepted`: the invoice has no accepted payment to settle
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
- * - `invoice_of_another`: a token with limits may not settle a hold invoice that it has not made
- * - `invoice_not_paid`: the invoice received nothing that could be given back
- * - `invoice_settling`: the peer has not confirmed yet that it handed over the payment of the invoice
- * - `refund_exceeds`: the invoice received less, or other refunds have given it back
+ * - `invoice_of_another`: a restricted token may not settle a hold invoice that it has not made
+ * - `invoice_not_paid`: the invoice received nothing that could be refunded
+ * - `invoice_settling`: the invoice's HTLCs are not irrevocably settled yet
+ * - `refund_exceeds`: the refund exceeds the amount received minus earlier refunds
  * - `records_invalid`: a payment cannot carry these records for the payee
  * - `split_invalid`: a tip cannot be split among these payees
  * - `return_invoice_own`, `return_invoice_used`: a refund cannot go to this invoice
@@ -79,13 +79,13 @@ export class PaymentError extends RunnelError {
   }
 }
 
-/** Makes the error for a payment hash, in hex, that is being paid. */
+/** Creates the error for a payment hash (hex) that already has a payment in flight. */
 export const stillInFlight = (paymentHash: string): PaymentError =>
   new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
     paymentHash,
   });
 
-/** Makes the error for a payment hash, in hex, that an invoice has or had. */
+/** Creates the error for a payment hash (hex) that another invoice has already used. */
 export const hashTaken = (paymentHash: string): PaymentError =>
   new PaymentError(
     'payment_hash_taken',

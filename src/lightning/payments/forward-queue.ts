@@ -12,25 +12,25 @@ const PLACES: Partial<Record<CircuitState, Place>> = {
   stranded: 'passing',
 };
 
-/** Tells whether a circuit in this state has an outgoing HTLC, or has asked for one. */
+/** Returns whether a circuit in this state has an outgoing HTLC, or has asked for one. */
 export const isPassing = (state: CircuitState): boolean => PLACES[state] === 'passing';
 
 export interface ForwardQueueOptions extends LanesOptions {
   readonly directory: ChannelDirectory;
-  /** Tells whether the node has just started, and the channel's peer is not back yet. Default: never. */
+  /** Returns whether the node has just started, and the channel's peer has not reconnected yet. Default: never. */
   readonly awaitsPeer?: (channelIndex: number) => boolean;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
 }
 
-/** Keeps each circuit at its place in its lane, and says when the wait of one is over. */
+/** Queues forwards by lane (incoming peer and outgoing channel), and resumes them when they may proceed. */
 export class ForwardQueue {
   readonly lanes: Lanes<LiveCircuit>;
   readonly awaitsPeer: (channelIndex: number) => boolean;
   readonly #directory: ChannelDirectory;
   readonly #clock: ForwardQueueOptions['clock'];
   readonly #timers: Tasks;
-  /** Circuits wait in these lanes because a splice has paused the channel, or its peer is expected back. */
+  /** The lanes whose circuits wait for quiescence to end, or for a peer to reconnect. */
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
@@ -49,7 +49,7 @@ export class ForwardQueue {
     return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
   }
 
-  /** Returns what the incoming peer's share of a channel allows the circuit. It waits while the channel is paused. */
+  /** Checks the circuit against the incoming peer's share of a channel. It waits while the channel is quiescent. */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
     if (lane === undefined) return 'pass';
@@ -65,9 +65,9 @@ export class ForwardQueue {
     return this.#paused.size > 0;
   }
 
-  /** Resumes the circuits that have waited for a pause which is over. */
+  /** Resumes the circuits whose channel is no longer quiescent or reconnecting. */
   continuePaused(): void {
-    // A lane whose circuits still wait for their incoming channel comes back into the set.
+    // Iterate over a copy, since a lane is added again if its circuits still wait for their incoming channel.
     const lanes = [...this.#paused];
     for (const lane of lanes) {
       if (this.#isPaused(lane.channelIndex)) continue;
@@ -76,7 +76,7 @@ export class ForwardQueue {
     }
   }
 
-  /** Tells the lanes of a circuit's new state and channel. The room that it leaves goes to those that wait. */
+  /** Updates the lanes after a circuit changed state or channel, and gives any freed slot to a waiting circuit. */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { lane, key, actor, createdAtMs } = circuit;
     const [from, to] = [before && PLACES[before], PLACES[actor.state]];

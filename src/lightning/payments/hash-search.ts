@@ -2,22 +2,22 @@ import { bytesOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 
-/** A payment, probe, invoice or forward that a search for the first digits of its payment hash has found. */
+/** A payment, probe, invoice or forward whose payment hash matches a searched prefix. */
 export interface HashMatch {
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat | undefined;
   readonly description: string | undefined;
 }
 
-/** More matches are of no use to a person, who must give more digits in any case. */
+/** The maximum number of results. With more matches, the user needs a longer prefix anyway. */
 const MAX_MATCHES = 100;
 const HASH_DIGITS = 64;
 
-/** Forwards have no index by hash, which would cost each of them a page to write. So only the newest are searched. */
+/** Only the newest forwards are searched. An index by hash would cost an extra page write per forward. */
 const MAX_FORWARDS = 100_000;
 export const RECENT_FORWARDS = `circuits WHERE rowid > (SELECT MAX(rowid) FROM circuits) - ${MAX_FORWARDS}`;
 
-/** With the plus, SQLite searches the payment hashes, and not all payments of that purpose. */
+/** The unary `+` makes SQLite use the index on the payment hash, not the index on `purpose`. */
 const ROWS = {
   payment: "payments WHERE +purpose = 'payment'",
   probe: "payments WHERE +purpose = 'probe'",

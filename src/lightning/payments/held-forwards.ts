@@ -11,17 +11,17 @@ import type { NextHop } from './onion-reader.ts';
 
 /** A part is held for this long (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
-/** No `channel_update` exists for the id of a reservation. */
+/** A short channel id that is reserved for a just-in-time channel has no `channel_update`. */
 const NO_UPDATE = new Uint8Array();
 
-/** The provider of just-in-time channels decides about held forwards. All calls come within a turn. */
+/** Implemented by the LSP feature, which controls forwards to just-in-time channels. Always called within a turn. */
 export interface ForwardHolder {
-  /** Tells whether forwards to this id, which no channel has, are to be held. */
+  /** Returns whether this id is reserved for a just-in-time channel, so that forwards to it must be held. */
   isReserved(shortChannelId: bigint): boolean;
-  /** Tells whether a channel must carry no ordinary forward, since its price is not paid. */
+  /** Returns whether a channel's opening fee is still unpaid. Such a channel must not carry ordinary forwards. */
   isUnpaid(channelIndex: number): boolean;
   partHeld(): void;
-  /** The outgoing HTLC of any forward over this channel has ended, or the channel has refused it. */
+  /** Called when the outgoing HTLC of a forward over this channel is resolved, or is rejected by the channel. */
   partEnded(channelIndex: number, isPaid: boolean): void;
 }
 
@@ -35,7 +35,7 @@ export interface Release {
   readonly extraFeeMsat: Msat;
 }
 
-/** Keeps the circuits that wait for a just-in-time channel, until their holder releases or fails them. */
+/** Holds the circuits that wait for a just-in-time channel, until the `ForwardHolder` releases or fails them. */
 export class HeldForwards {
   holder: ForwardHolder | undefined;
   readonly #circuits = new Map<string, LiveCircuit>();

@@ -8,13 +8,13 @@ import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
 
 export interface KeepTerms {
-  /** The node keeps this part of the HTLCs that come, from 0 to 1. */
+  /** The fraction of incoming HTLCs to hold, from 0 to 1. */
   readonly share: number;
-  /** The keeping ends after this many blocks. */
+  /** Stop holding HTLCs after this many blocks. */
   readonly untilBlocks?: number | undefined;
-  /** Each HTLC is kept for at most this time. */
+  /** The maximum time for which each HTLC is held. */
   readonly seconds?: number | undefined;
-  /** HTLCs are kept beyond their expiry, so that the peer has to close the channel. */
+  /** HTLCs are held beyond their expiry, so that the peer has to close the channel. */
   readonly pastExpiry?: boolean | undefined;
 }
 
@@ -33,23 +33,23 @@ export interface HtlcKeeperOptions {
   readonly presentTurn: PresentTurn;
   readonly directory: Pick<ChannelDirectory, 'blockHeight'>;
   readonly clock: Clock;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
 }
 
-/** An HTLC is failed this many blocks before it expires, so that a few blocks in a row close no channel. */
+/** A held HTLC is failed this many blocks before it expires, so that a burst of blocks causes no force close. */
 const MARGIN_BLOCKS = 6;
 
 /**
- * Makes a node of a test mesh keep the HTLCs that it receives, and fail them late (docs/operating/jamming.md). Nothing of this is
- * stored: after a restart the channels report the HTLCs again, and the node treats them as any others.
+ * Simulates jamming on a test mesh: holds incoming HTLCs and fails them late (docs/operating/jamming.md). This state is
+ * not persisted. After a restart, the channels report the HTLCs again and they are processed normally.
  */
 export class HtlcKeeper {
   readonly #options: HtlcKeeperOptions;
   readonly #timers: Tasks;
-  /** An HTLC is here from the turn that received it until its failure is on disk. */
+  /** The held HTLCs. Each stays in the map until its failure is on disk. */
   readonly #kept = new Map<string, Kept>();
-  /** The present turn fails these. */
+  /** The keys of the HTLCs that are failed in the current turn. */
   readonly #failing = new Set<string>();
   #terms: KeepTerms = { share: 0 };
   #endHeight = Infinity;
@@ -59,7 +59,7 @@ export class HtlcKeeper {
     this.#timers = new Tasks(options.clock, options.later);
   }
 
-  /** Sets the terms, also for the HTLCs that are kept already. Returns those, as they were before. */
+  /** Applies new terms, also to HTLCs that are already held. Returns the totals held before the change. */
   set(terms: KeepTerms): KeptHtlcs {
     const height = this.#options.directory.blockHeight();
     const amountMsat = [...this.#kept.values()].reduce((sum, { htlc }) => sum + htlc.amountMsat, 0n);
@@ -70,7 +70,7 @@ export class HtlcKeeper {
     return { numHtlcs: this.#kept.size, amountMsat };
   }
 
-  /** Tells whether the terms want this HTLC kept. The payment hash decides, so all parts of a payment fare alike. */
+  /** Returns whether to hold this HTLC. It depends on the payment hash, so all parts of a payment are treated alike. */
   wants({ paymentHash: [high = 0, low = 0], cltvExpiry }: HtlcDetails, height?: number): boolean {
     const { share, pastExpiry = false } = this.#terms;
     if (high * 256 + low >= share * 65_536) return false;
@@ -78,7 +78,7 @@ export class HtlcKeeper {
     return now < this.#endHeight && (pastExpiry || now < cltvExpiry - MARGIN_BLOCKS);
   }
 
-  /** Keeps an HTLC. `fail` runs in a later turn. */
+  /** Holds an HTLC. `fail` runs in a later turn. */
   keep(channelIndex: number, htlc: HtlcDetails, fail: () => void): void {
     const { presentTurn, clock } = this.#options;
     const key = htlcKey({ channelIndex, id: htlc.id });
@@ -93,7 +93,7 @@ export class HtlcKeeper {
     return this.#kept.size > 0 && this.#kept.has(htlcKey(htlc));
   }
 
-  /** Forgets an HTLC that the chain has given back. */
+  /** Forgets an HTLC that timed out on chain. */
   ended(htlc: HtlcLocation): void {
     if (this.has(htlc)) this.#forget(htlcKey(htlc));
   }
@@ -102,7 +102,7 @@ export class HtlcKeeper {
     for (const [key, { htlc }] of this.#kept) if (!this.wants(htlc, height)) this.#fail(key);
   }
 
-  /** Sets the timers again, since the turn that was discarded may have been that of a timer. */
+  /** Restarts the timers, since the discarded turn may have consumed one of them. */
   reset(): void {
     this.stop();
     this.#failing.clear();

@@ -1,10 +1,10 @@
-/** Reads from payments, invoices and forwards when and in which channels a payment hash was on its way. */
+/** Finds when, and in which channels, HTLCs with a given payment hash were in flight. */
 import { MAX_WAIT_MS } from '../../../machines/forwarding/peer-share.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { RECENT_FORWARDS } from './hash-search.ts';
 import { paidOver } from './invoice-store.ts';
 
-/** Each HTLC of a record was added to the channel within this time, or was in the channel then. */
+/** A period in which a channel added or contained the HTLCs of a payment, invoice or forward. */
 export interface HtlcPeriod {
   readonly channelIndex: number;
   readonly sinceMs: number;
@@ -17,7 +17,7 @@ interface PeriodRow {
   readonly until_ms: number;
 }
 
-/** `channelIndexes` names all channels, since the table of an invoice's channels is ordered by channel. */
+/** `channelIndexes` must list all channels, since the `invoice_channels` table can only be searched by channel. */
 export function htlcPeriods(
   database: Database,
   paymentHash: Uint8Array,
@@ -44,7 +44,7 @@ export function htlcPeriods(
       paymentHash,
     )
     .flatMap((row) => (row.outgoing_channel === null ? [row] : [row, { ...row, channel_index: row.outgoing_channel }]));
-  // A peer can have one hash forwarded any number of times, so each channel gets one period for all.
+  // A peer can forward the same hash any number of times, so merge all periods of a channel into one.
   const periods = new Map<number, HtlcPeriod>();
   for (const { channel_index: channelIndex, since_ms, until_ms } of [...ofPayment, ...ofInvoice, ...ofForwards]) {
     const { sinceMs = since_ms, untilMs = until_ms } = periods.get(channelIndex) ?? {};

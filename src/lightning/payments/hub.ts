@@ -46,13 +46,13 @@ interface Label {
 
 interface PayOnce {
   readonly key?: PaymentKey;
-  /** The payee was asked for a new invoice. One that is paid already would pass for this payment, and is refused. */
+  /** The invoice was freshly requested. If we have paid it before, reject it instead of reporting success. */
   readonly isNew?: boolean;
 }
 
 /**
- * Answers what the API asks of payments, invoices and tips. Each request is a turn in which the hub tells the actors
- * what to do. To the dispatcher, the hub stands for these actors.
+ * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to
+ * `PaymentActors`. The dispatcher also reaches those actors through this class.
  */
 export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
@@ -116,7 +116,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Makes an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
+   * Creates an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
    * `InvoiceError`. `onMade` runs in the turn that makes it.
    */
   createInvoice(
@@ -132,7 +132,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     });
   }
 
-  /** Gives an invoice without blinded paths the route hints of now, if it is open. `onDone` runs in that turn then. */
+  /** Refreshes the route hints of an unblinded invoice if it is open, and then calls `onDone` in the same turn. */
   async rewriteInvoice(
     paymentHash: Uint8Array,
     jit: JitHint | undefined,
@@ -150,8 +150,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Takes the payment that a hold invoice holds. The preimage may be left out if this node made it. Settling twice is
-   * the same as once. `tokenId` names the token with limits that asks. Rejects with `PaymentError`.
+   * Settles a hold invoice. Idempotent. The preimage may be omitted if this node generated it. `tokenId` is the
+   * caller's restricted token, if any. Rejects with `PaymentError`.
    */
   settleInvoice(paymentHash: Uint8Array, preimage?: Uint8Array, tokenId?: number): Promise<InvoiceRecord> {
     return this.#actors.command(() =>
@@ -160,10 +160,9 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Begins to pay an invoice. Resolves with the payment as it is then, in most cases in flight. An invoice that is paid
-   * already is not paid again, also after its expiry, and neither is a second one with the same `key`.
-   * `tokenId` names the token with limits whose budget pays. Rejects with `InvoiceError`,
-   * `OfferError`, `PaymentError` or `TokenError`, and then nothing is sent.
+   * Starts paying an invoice, and resolves with the payment, usually still in flight. If the invoice (even an expired
+   * one) or the idempotency `key` was already paid, it returns that payment. The budget of `tokenId` is charged.
+   * Rejects with `InvoiceError`, `OfferError`, `PaymentError` or `TokenError`, in which case nothing is sent.
    */
   async pay(
     { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
@@ -194,7 +193,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return paymentHash && this.getPayment(paymentHash);
   }
 
-  /** Begins to pay a node that made no invoice (bLIP 3). Resolves and rejects as `pay` does. */
+  /** Starts a keysend payment (bLIP 3). Resolves and rejects as `pay` does. */
   async keysend(
     { label, key, ...request }: KeysendRequest & Label & Pick<PayOnce, 'key'>,
     tokenId?: number,
@@ -212,12 +211,12 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.getPayment(await this.#actors.begin(once));
   }
 
-  /** Notes a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */
+  /** Queues a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */
   tip(request: TipRequest): Promise<void> {
     return this.#actors.command(() => this.#actors.tips.add(request));
   }
 
-  /** Forgets the tips that wait for a payee. Those in flight stay. */
+  /** Cancels the queued tips for a payee. Payments in flight are not affected. */
   cancelTips(nodeId: NodeId): Promise<void> {
     return this.#actors.command(() => this.#actors.tips.cancel(nodeId));
   }
@@ -228,9 +227,9 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Begins to give back what an invoice received, or part of it. Resolves as `pay` does. A refund that is in flight or
-   * has succeeded is not made again. Rejects with `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`, and
-   * then nothing is sent.
+   * Starts a full or partial refund of a paid invoice. Resolves as `pay` does. A refund that is in flight or has
+   * succeeded is not made again. Rejects with `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`, and then
+   * nothing is sent.
    */
   async refund(request: RefundRequest, tokenId?: number): Promise<PaymentRecord> {
     const { paymentHash } = request;
@@ -243,8 +242,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Gives the invoice and the payment with this hash a label, or removes it. Mostly there is only one of the two.
-   * Rejects with `PaymentError` if there is neither, or if another invoice has the label.
+   * Sets or removes the label of the invoice and the payment with this hash. Usually only one of them exists. Rejects
+   * with `PaymentError` if there is neither, or if another invoice has the label.
    */
   setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
     const { payments, invoices } = this.stores;
@@ -259,8 +258,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Begins a probe: a payment that nobody can settle. Resolves with the probe as it is then. Rejects with
-   * `InvoiceError`, `PaymentError` or `RoutingError`, and then nothing is sent.
+   * Begins a probe: a payment that nobody can settle. Resolves with its initial record. Rejects with `InvoiceError`,
+   * `PaymentError` or `RoutingError`, and then nothing is sent.
    */
   async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
     const { randomBytes } = this.#options;
@@ -269,8 +268,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Pays this node itself, out over one channel and back over another. Rejects with `PaymentError` if money cannot go
-   * round between them, and then nothing is sent.
+   * Starts a circular rebalance, out over one channel and back over another. Rejects with `PaymentError` if the
+   * channels are unsuitable, in which case nothing is sent.
    */
   async rebalance(request: RebalanceRequest, ours: OwnNode, tokenId?: number): Promise<PaymentRecord> {
     checkRebalancing(request, ours);
@@ -281,13 +280,11 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       });
       return planRebalancing(planInvoice({ ...request, invoice }, this.#payer, this.#actors.moment()), request, ours);
     };
-    // One turn makes the invoice and begins its payment, so no such invoice is on disk without its payment.
+    // Create the invoice and start the payment in one turn, so that both are stored atomically.
     return this.getPayment(await this.#begin(plan, tokenId));
   }
 
-  /**
-   * Returns the router's request for a route that is looked for and not paid. Throws `PaymentError` or `RoutingError`.
-   */
+  /** Builds the router request for a route query, without paying. Throws `PaymentError` or `RoutingError`. */
   routeQuestion(request: FindRouteRequest): RouteRequest {
     return routeQuestion(request, this.#options.directory.blockHeight());
   }
@@ -303,17 +300,17 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.payments.budgets.spentMsat(token);
   }
 
-  /** Throws `PaymentError` or `TokenError` if a token may not lock so much in a stream channel now. */
+  /** Throws `PaymentError` or `TokenError` if a token may not lock `neededMsat` in a stream channel now. */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
   }
 
-  /** Sets an allowance within a payer's limits of a day, and returns its amount. Throws `PaymentError`. */
+  /** Sets an allowance within a payer's daily limits, and returns its amount. Throws `PaymentError`. */
   allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
     return this.#actors.payments.budgets.allow(wanted, leastMsat, limits);
   }
 
-  /** Makes the node keep received HTLCs on these terms. Only a node of a test mesh may be asked. */
+  /** Makes the node hold incoming HTLCs, to simulate jamming. Only for nodes of a test mesh. */
   keepHtlcs(terms: KeepTerms): Promise<KeptHtlcs> {
     return this.#actors.command(() => this.#actors.keeper.set(terms));
   }
@@ -322,12 +319,14 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.acceptedHtlcs();
   }
 
-  /** Returns the expiry of the incoming HTLC for which a channel offered this one; undefined if it is no forward. */
+  /**
+   * Returns the expiry of the incoming HTLC that belongs to this outgoing HTLC, or undefined if it is not a forward.
+   */
   upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
     return this.#actors.upstreamExpiry(channelIndex, id);
   }
 
-  /** Counts the forwards that wait, are held, or were refused for their peer's share. */
+  /** Counts the forwards that are queued, held downstream, or were rejected because the peer exceeded its share. */
   get laneCounts(): LaneCounts {
     return this.#actors.laneCounts;
   }
@@ -337,7 +336,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     return this.#actors.liveActors;
   }
 
-  /** Returns what a provider deducted from the payment of an invoice, also if the chain has taken that payment back. */
+  /** Returns the fee that an LSP deducted from an invoice's payment, even if that payment was later lost on chain. */
   liquidityFeeMsat(paymentHash: Uint8Array): Msat {
     return this.#options.jit?.().feePaidMsat(paymentHash) ?? 0n;
   }
@@ -371,8 +370,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /**
-   * Returns the hash of an invoice that cannot be paid now, but was paid before. The `refusal` would say that nothing
-   * is paid, and so invite a second payment. It is thrown only if that is true.
+   * Handles an invoice that is not payable now. Returns its hash if we paid it earlier. Throws `refusal` only if no
+   * payment succeeded or is in flight, since that error could lead the caller to pay again.
    */
   #paidBefore(invoice: string, refusal: unknown): Uint8Array {
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
@@ -382,14 +381,14 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
     throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
   }
 
-  /** Returns the hash of a key's payment if that is in flight or has succeeded. */
+  /** Returns the payment hash for an idempotency key, if its payment is in flight or has succeeded. */
   #standingOf(key: PaymentKey): Uint8Array | undefined {
     const paymentHash = this.#actors.keys.paymentOf(key);
     const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
     return state === undefined || state === 'failed' ? undefined : paymentHash;
   }
 
-  /** Tells whether the payment succeeded before, and a token with limits did not make it. So it must not change it. */
+  /** Returns whether a different token already paid this hash. A restricted token must not relabel such a payment. */
   #isPaidByOther(paymentHash: Uint8Array, tokenId: number | undefined): boolean {
     if (tokenId === undefined) return false;
     const paid = this.stores.payments.get(paymentHash);

@@ -3,7 +3,7 @@ import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { InvoiceStore } from './invoice-store.ts';
 import type { PresentTurn } from './present-turn.ts';
 
-/** Invoices that one turn lets expire, or deletes. */
+/** The maximum number of invoices that one turn expires or deletes. */
 const INVOICES_PER_TURN = 100;
 
 export interface InvoiceExpiryOptions {
@@ -17,8 +17,8 @@ export interface InvoiceExpiryOptions {
 }
 
 /**
- * Lets open invoices expire in time, and later deletes those that are temporary. One timer for each suffices, since the
- * other invoices wait on disk.
+ * Expires open invoices, and later deletes the temporary ones. Each of these two tasks has a single timer, set for the
+ * next invoice that is due according to the database.
  */
 export class InvoiceExpiry {
   readonly #options: InvoiceExpiryOptions;
@@ -27,7 +27,7 @@ export class InvoiceExpiry {
     this.#options = options;
   }
 
-  /** Hears of an invoice that is open now. Most expire after the one that the timer waits for. */
+  /** Called for a newly opened invoice. Resets the timer only if this invoice is the next to expire. */
   opened(expiresAtMs = Infinity): void {
     if (expiresAtMs < (this.#options.timers.timeOf('expiry') ?? Infinity)) this.watch();
   }

@@ -31,9 +31,9 @@ export interface InvoiceRequest {
   readonly descriptionHash?: Uint8Array;
   /** The default is one hour. */
   readonly expirySeconds?: number;
-  /** Given for a hold invoice, whose payment is held until the owner settles or cancels it. */
+  /** Set for a hold invoice, whose payment is held until the owner settles or cancels it. */
   readonly hold?: HoldTerms;
-  /** The token with limits that makes the invoice. It may refund only those that it made. */
+  /** The restricted token that makes the invoice. A restricted token may refund only its own invoices. */
   readonly tokenId?: number;
   /** The invoice is deleted some time after its expiry, unless it is paid. */
   readonly isTemporary?: boolean;
@@ -42,19 +42,19 @@ export interface InvoiceRequest {
   /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
   readonly hiding?: Hiding;
   readonly jit?: JitHint;
-  /** Writes the text of an invoice with blinded paths that is not one of BOLT 11. It may throw, and nothing is made. */
+  /** A custom encoder for an invoice with blinded paths, such as BOLT 12. If it throws, no invoice is created. */
   readonly write?: (terms: BlindedTerms) => string;
 }
 
-/** An invoice's only route hint, which names a channel that a provider opens when the payment comes (bLIP 52). */
+/** An invoice's only route hint, which names a channel that an LSP opens when the payment comes (bLIP 52). */
 export interface JitHint {
   readonly hop: RouteHint;
   readonly isOnePart: boolean;
-  /** The provider's offer ends then, and the invoice's text with it. */
+  /** When the LSP's fee offer expires. The encoded invoice expires no later than that. */
   readonly expiresAtMs: number;
 }
 
-/** The text of an invoice with blinded paths must say this. */
+/** The fields that must be encoded in an invoice with blinded paths. */
 export interface BlindedTerms {
   readonly paymentHash: Uint8Array;
   readonly paths: readonly PayablePath[];
@@ -66,9 +66,9 @@ export interface BlindedTerms {
 }
 
 export interface HoldTerms {
-  /** The hash of a preimage that the owner keeps. If left out, this node makes the preimage and keeps it back. */
+  /** The hash of a preimage that the owner keeps. If left out, this node generates and stores the preimage. */
   readonly paymentHash?: Uint8Array;
-  /** The owner has at least this many blocks to decide. The default is a day. */
+  /** The minimum number of blocks that the owner has to settle or cancel. The default is one day. */
   readonly blocks?: number;
 }
 
@@ -92,22 +92,27 @@ export interface MadeInvoice {
 
 export const DEFAULT_EXPIRY_SECONDS = 3_600;
 /**
- * BOLT 2, "`cltv_expiry_delta` Selection": the number of blocks that the last hop must leave us. It is more than BOLT
- * 11's default, at which the channel would go on chain for the HTLC. It is also more than what is left when a part is
- * given up, since blocks are mined while the other parts are still in flight.
+ * BOLT 2, "`cltv_expiry_delta` Selection": the `min_final_cltv_expiry_delta` of our invoices. It exceeds the BOLT 11
+ * default, which is so close to expiry that we would force close to claim the HTLC. It also includes a margin for
+ * blocks that are mined while we wait for the remaining parts of an MPP payment.
  */
 export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_TAKE + 3;
 
 export const DEFAULT_HOLD_BLOCKS = 144;
 
-/** BOLT 11, "Feature Bits": this node accepts payments in several parts. */
+/** BOLT 11, "Feature Bits": this node accepts multi-part payments (MPP). */
 const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
-/** bLIP 52: a provider that does not know the amount cannot tell when it has all parts. */
+/**
+ * bLIP 52: MPP is disabled if the LSP does not know the amount, since it could not tell when all parts have arrived.
+ */
 const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
-/** bLIP 52: so many blocks may come while the provider opens the channel. */
+/** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
 const JIT_OPENING_BLOCKS = 2;
 
-/** Makes an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or `InvoiceError` if the request is not valid. */
+/**
+ * Creates an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or
+ * `InvoiceError` if the request is not valid.
+ */
 export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
   const { currency, randomBytes } = options;
   const { amountMsat, description, descriptionHash, hold, jit } = request;
@@ -136,17 +141,17 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     minFinalCltvExpiryDelta,
     expirySeconds,
   });
-  // A reader recovers the key from the signature, so a key that is used once signs in place of the node's (bLIP 39).
+  // Sign with an ephemeral key, since the signature would otherwise reveal our node id (bLIP 39).
   const text =
     request.write?.({ paymentHash, paths, isHidden, timestamp, expirySeconds }) ??
     encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
       secp256k1.signRecoverable(hash, randomBytes(32)),
     );
-  // No payer learns this secret, so nobody can pay the invoice outside its paths to try whether it is this node's.
+  // Payers never learn this secret, so they cannot identify us by paying the invoice outside its blinded paths.
   return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
 }
 
-/** Returns the text of an invoice without blinded paths once more, with the route hints of now. */
+/** Encodes an unblinded invoice again, with up-to-date route hints. */
 export function rewriteInvoice(options: InvoiceMakerOptions, stored: StoredInvoice, jit: JitHint | undefined): string {
   const { paymentSecret = new Uint8Array(), expiresAtMs = 0, minFinalCltvExpiryDelta } = stored.data;
   const timestamp = Math.floor(stored.createdAtMs / 1_000);
@@ -189,7 +194,7 @@ function textWithHints(
   );
 }
 
-/** Throws `PaymentError` if this node must be hidden and cannot be, and `chain_old` if it does not know the height. */
+/** Throws `PaymentError` if hiding is required but impossible, and `chain_old` if our chain tip is stale. */
 function blindedPaths(
   { signer, directory, randomBytes }: InvoiceMakerOptions,
   { amountMsat, hiding = 'wanted' }: InvoiceRequest,
@@ -211,7 +216,7 @@ function blindedPaths(
   };
 }
 
-/** Returns the payment hash, and its preimage where this node makes it. */
+/** Returns the payment hash, and also the preimage if we generate it. */
 function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<MadeInvoice, 'preimage' | 'paymentHash'> {
   if (hold?.paymentHash !== undefined) return { preimage: undefined, paymentHash: hold.paymentHash };
   const preimage = randomBytes(32);

@@ -7,7 +7,7 @@ const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
   open: 'open',
   collecting: 'accepted',
   held: 'accepted',
-  // We have released the preimage, so the invoice is paid. What is left concerns only us and our peers.
+  // We have released the preimage, so the invoice counts as paid while its HTLCs are still being removed.
   settling: 'paid',
   paid: 'paid',
   expired: 'expired',
@@ -15,7 +15,7 @@ const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
   lost: 'canceled',
 };
 
-/** A hold invoice is accepted only when all parts are there, since its owner may then deliver what was paid for. */
+/** A hold invoice is reported as accepted only once all parts have arrived, since its owner may then deliver. */
 export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
   state === 'collecting' && data.isHold ? 'open' : STATUS[state];
 

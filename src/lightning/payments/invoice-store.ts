@@ -14,27 +14,27 @@ import { readPage, type Condition } from './list-page.ts';
 import type { InvoiceRecord, InvoiceStatus, Page } from './records.ts';
 import { storedText } from './schema.ts';
 
-/** An invoice's row: the chart's data, and the secrets and texts that the chart does not need. */
+/** An invoice's row: the statechart's data, and the secrets and texts that the statechart does not need. */
 export interface StoredInvoice {
   readonly state: InvoiceState;
   readonly data: InvoiceData;
-  /** Undefined for a hold invoice whose owner has not given it yet. */
+  /** Undefined for a hold invoice whose owner has not provided the preimage yet. */
   readonly preimage: Uint8Array | undefined;
   /** The secret that this node shares with the sender of each part, by the part's `htlcKey`. */
   readonly partSecrets: ReadonlyMap<string, Uint8Array>;
-  /** Undefined for a spontaneous payment. */
+  /** Undefined for a keysend payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   readonly descriptionHash?: Uint8Array | undefined;
   readonly price?: Conversion | undefined;
   readonly createdAtMs: number;
-  /** The token with limits that made the invoice, or undefined for the one that may do all. */
+  /** The restricted token that made the invoice, or undefined for the admin token. */
   readonly tokenId: number | undefined;
   /** The invoice is deleted `TEMPORARY_KEPT_MS` after its expiry, unless it is paid. */
   readonly isTemporary: boolean;
-  /** Given for an invoice with blinded paths. False if one of them begins at this node, and so names it. */
+  /** Set for an invoice with blinded paths. False if we are the introduction node of a path, which reveals our id. */
   readonly isHidden?: boolean | undefined;
-  /** The payer of a spontaneous payment sent these with it. */
+  /** The custom TLV records of a keysend payment. */
   readonly customRecords: readonly RawRecord[];
 }
 
@@ -47,7 +47,7 @@ interface InvoiceRow {
   readonly price: string | null;
   readonly amount_msat: Msat | null;
   readonly payment_secret: Uint8Array | null;
-  /** Empty where it is not known. */
+  /** Empty if the preimage is unknown. */
   readonly preimage: Uint8Array;
   readonly min_final_cltv_expiry_delta: number;
   readonly is_hold: number;
@@ -72,7 +72,7 @@ interface PartRow {
   readonly shared_secret: Uint8Array;
 }
 
-/** Stands for a preimage that is not known, since the column must have a value. */
+/** The placeholder for an unknown preimage, since the column is NOT NULL. */
 const NOT_KNOWN = new Uint8Array();
 
 export interface InvoiceQuery extends Page {
@@ -99,25 +99,25 @@ const WHERE: Readonly<Record<InvoiceStatus, string>> = {
  * or all expired invoices to find the next one.
  */
 const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
-/** Strangers can cause any number of open invoices, so a sum has only so many. */
+/** Anybody can create open invoices, so `openMsat` sums at most this many. */
 const MAX_SUMMED = 200;
-/** Nobody can pay these any more, and no HTLC is left. An invoice whose payment was lost stays for the accounts. */
+/** Temporary invoices that are unpayable and have no HTLCs. Invoices in the state `lost` are kept for the ledger. */
 const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND state IN ('expired', 'cancelled')";
-/** A payer who looks at a temporary invoice too late can still be told that it expired. */
+/** An expired temporary invoice is kept for this long, so that a late payer sees "expired" rather than "unknown". */
 export const TEMPORARY_KEPT_MS = 3_600_000;
 
 /**
- * Returns the condition that an invoice was paid over a channel, whose index `channel` gives in SQL. Earlier versions
- * noted that in a table of its own.
+ * Returns an SQL condition that matches invoices paid over a channel. `channel` is an SQL expression for the channel
+ * index. Invoices stored by earlier versions have their channels in the `invoice_channels` table.
  */
 export const paidOver = (channel: string): string => `(instr(taken_parts, '[' || ${channel} || ',') OR EXISTS (
   SELECT 1 FROM invoice_channels c WHERE c.channel_index = ${channel} AND c.created_ms = invoices.created_ms
     AND c.payment_hash = invoices.payment_hash))`;
 
-/** The table is that of `src/lightning/offers`. */
+/** The `requested_invoices` table belongs to `src/lightning/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
-/** The books need to know what each channel brought, and the rows of the parts go when their HTLCs end. */
+/** Encodes the amount received per channel for the ledger, since a part's row is deleted once its HTLC is resolved. */
 const takenParts = (parts: readonly InvoicePart[]): string =>
   JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
 
@@ -175,7 +175,7 @@ export class InvoiceStore {
     return rows.map((row) => row.payment_hash);
   }
 
-  /** Returns what the open invoices of at most `largestMsat` ask for, without `except`. Only the newest are read. */
+  /** Sums the amounts of the newest open invoices, skipping `except` and any invoice above `largestMsat`. */
   openMsat(largestMsat: Msat, except: Uint8Array = NOT_KNOWN): Msat {
     const rows = this.#database.all<{ amount_msat: Msat | null }>(
       `SELECT amount_msat FROM ${OPEN} AND payment_hash != ? ORDER BY expires_ms DESC LIMIT ${MAX_SUMMED}`,
@@ -206,7 +206,7 @@ export class InvoiceStore {
     this.#database.run('DELETE FROM invoices WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Writes a new invoice, or what has changed of one that the disk has with `partsBefore`. */
+  /** Inserts or updates an invoice. `partsBefore` lists its stored parts, and is undefined for a new invoice. */
   save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
     const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
     const taken = state === 'settling' ? takenParts(data.parts) : undefined;
@@ -262,12 +262,12 @@ export class InvoiceStore {
 
   list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
-    // Most invoices may be paid over one channel. So they are read by time, and only as many as a page has.
+    // One channel may have received most invoices, so scan by time and stop once the page is full.
     if (page.channelIndex !== undefined) conditions.push([paidOver('?'), page.channelIndex, page.channelIndex]);
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
     const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
-    // The parts say how much a hold invoice holds, and for how long. Other records do not show them.
+    // Load parts only for accepted hold invoices, whose records show the held amount and the cancel height.
     const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
     return { total, invoices: stored.map(invoiceRecord), next };
   }

@@ -50,23 +50,23 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
   readonly upstream: Upstream;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
   readonly publish: (notice: PaymentsNotice) => void;
-  /** Deletes what is kept of an invoice elsewhere. It runs in the turn that deletes the invoice. */
+  /** Deletes an invoice's data from other tables. It runs in the turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
   readonly onReceived: PaymentsListener['received'];
-  /** Called once it is on disk that the HTLCs which paid an invoice have ended. */
+  /** Called after the commit in which all HTLCs that paid an invoice are irrevocably resolved. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onMoney?: MoneyListener;
   readonly jit?: () => JitGate;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
-/** Programs pay most invoices within moments. So many of the newest open ones are kept, and need not be read again. */
+/** The cache size for new open invoices. Most are paid within moments, so the cache saves a database read. */
 const RECENT_INVOICES = 1_024;
 
-/** The invoices. Those that have HTLCs or that this turn has changed are live, all others wait on disk. */
+/** Manages invoices. Only those with HTLCs or with changes in this turn are live; the rest are loaded on demand. */
 export class Invoices {
   readonly #options: InvoicesOptions;
   readonly #live = new Map<string, LiveInvoice>();
@@ -74,7 +74,7 @@ export class Invoices {
   readonly #byPart = new Map<string, LiveInvoice>();
   readonly #touched = new Set<LiveInvoice>();
   readonly #rewritten = new Set<LiveInvoice>();
-  /** The turn deletes these when it is written. */
+  /** The hashes of the invoices to delete when this turn is committed. */
   readonly #outdated: Uint8Array[] = [];
   readonly #timers: Tasks;
   readonly #expiry: InvoiceExpiry;
@@ -95,7 +95,7 @@ export class Invoices {
     return this.#live;
   }
 
-  /** Makes an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
+  /** Creates an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
     const made = makeInvoice(this.#options, request, nowMs);
@@ -107,7 +107,7 @@ export class Invoices {
     return invoiceRecord(storedInvoice(invoice));
   }
 
-  /** Gives an invoice the route hints of now. Returns false if it is not open, and then it stays as it is. */
+  /** Refreshes an invoice's route hints. Returns false and changes nothing if the invoice is not open. */
   rewrite(paymentHash: Uint8Array, jit: JitHint | undefined): boolean {
     const invoice = this.#known(paymentHash);
     if (invoice.actor.state !== 'open') return false;
@@ -116,10 +116,7 @@ export class Invoices {
     return true;
   }
 
-  /**
-   * Cancels an invoice. One that cannot be paid any more stays as it is. Throws `PaymentError` if the invoice is
-   * unknown or paid.
-   */
+  /** Cancels an invoice, unless it is already expired or canceled. Throws `PaymentError` if it is unknown or paid. */
   cancel(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.#known(paymentHash);
     if (isPaid(invoice)) {
@@ -131,8 +128,8 @@ export class Invoices {
   }
 
   /**
-   * Takes the payment that a hold invoice holds. `given` is its preimage, unless this node has kept it back. Throws
-   * `PaymentError` if that is not the preimage, or if the payment is not there, and then nobody learns the preimage.
+   * Settles a hold invoice. `given` is the preimage, which may be omitted if we generated it. Throws `PaymentError`,
+   * without revealing the preimage, if the preimage is wrong or the invoice has no accepted payment.
    */
   settle(paymentHash: Uint8Array, given: Uint8Array | undefined, tokenId?: number): InvoiceRecord {
     const { clock, directory } = this.#options;
@@ -140,14 +137,14 @@ export class Invoices {
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
-      // Settling reveals the preimage and binds the maker to deliver. Whoever has the preimage was given that choice.
+      // Settling obliges the invoice's creator to deliver, so another token may settle only if it has the preimage.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
         throw new PaymentError('invoice_of_another', 'this token has not made the hold invoice, and gives no preimage');
       if (directory.isChainOld()) throw chainOld();
       invoice.preimage = preimage;
       const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
       this.#send(invoice, { type: 'settle', blockHeight, nowMs, isLost: isLost(invoice, directory) });
-      // The chart cancels instead if the payment is lost, or its first part is too near its expiry by now.
+      // The statechart cancels instead of settling if a part was lost on chain or is too close to its expiry.
       if (!isPaid(invoice)) throw notAccepted(storedInvoice(invoice));
     }
     return invoiceRecord(storedInvoice(invoice));
@@ -159,20 +156,20 @@ export class Invoices {
     if (invoice !== undefined && !isPaid(invoice)) this.cancel(paymentHash);
   }
 
-  /** Returns an invoice as it is in the present turn. */
+  /** Returns an invoice as it is in the current turn. */
   get(paymentHash: Uint8Array): InvoiceRecord | undefined {
     const invoice = this.#find(paymentHash);
     return invoice && invoiceRecord(storedInvoice(invoice));
   }
 
-  /** Deletes an invoice of an earlier turn now, unless a payment has come for it. */
+  /** Deletes a stored invoice immediately, unless it is paid or being paid. */
   discard(paymentHash: Uint8Array): void {
     const invoice = this.#find(paymentHash);
     if (invoice?.actor.state === 'open') this.cancel(paymentHash);
     if (invoice?.actor.state === 'cancelled' || invoice?.actor.state === 'expired') this.#remove(paymentHash);
   }
 
-  /** Takes an HTLC whose payment ends here. It pays an invoice, is a spontaneous payment, or is failed. */
+  /** Handles an HTLC for which we are the final hop. It pays an invoice, is a keysend payment, or is failed. */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
     const { upstream, directory, clock, jit, store } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
@@ -183,7 +180,7 @@ export class Invoices {
     const standIn = named ? standInHash(named, payload) : store.archived.invoice(htlc.paymentHash)?.standInHash;
     const known = standIn === undefined ? named : this.#find(standIn);
     const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), standIn);
-    // The preimage of an archived invoice is public, so anybody could send it again as a spontaneous payment.
+    // The preimage of an archived invoice is public, so anybody could send it again as a keysend payment.
     if (made === undefined || (known === undefined && store.archived.invoice(standIn ?? htlc.paymentHash)))
       return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const invoice = known ?? this.#add(made);
@@ -201,16 +198,14 @@ export class Invoices {
       blockHeight,
       nowMs: clock.now(),
     });
-    // A refused spontaneous payment leaves no trace: it is neither stored nor reported.
+    // A refused keysend payment leaves no trace: it is neither stored nor reported.
     if (known === undefined && invoice.actor.state === 'open') {
       this.#live.delete(invoice.key);
       this.#touched.delete(invoice);
     }
   }
 
-  /**
-   * Takes the notice, repeated after a restart, that a channel holds the HTLC. Returns false if no invoice knows it.
-   */
+  /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no invoice. */
   received(htlc: HtlcLocation): boolean {
     return this.#tell({ type: 'htlcReceived', htlc });
   }
@@ -339,7 +334,7 @@ export class Invoices {
       if (lostMsat > 0n) publish(lossNotice(invoice, lostMsat));
       if (isRefused || (state === before && lostMsat <= 0n)) return;
       if (before === 'settling' && state !== before) onSettled(paymentHash);
-      // The states `settling` and `paid` have one status, and a shop that gets its event twice may deliver twice.
+      // `settling` was already reported as paid. A second event could make a shop deliver twice.
       if (before === 'settling' && state === 'paid' && lostMsat === 0n) return;
       publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
       if (state === 'open') this.#expiry.opened(data.expiresAtMs);
@@ -375,7 +370,7 @@ export class Invoices {
 
   #awaitRest(invoice: LiveInvoice, atMs: number): void {
     this.#timers.at(invoice.key, atMs, () => {
-      // By now that set of parts may have ended, and another one begun that has its own deadline.
+      // Check the deadline again, since a new MPP set may have replaced the set that started this timer.
       const live = this.#live.get(invoice.key);
       const deadlineMs = live?.actor.data.deadlineMs;
       if (live === undefined || deadlineMs === undefined || deadlineMs > this.#options.clock.now()) return;
@@ -383,7 +378,7 @@ export class Invoices {
     });
   }
 
-  /** Finds the invoice by the HTLCs that it has now. The secrets of its former HTLCs are dropped. */
+  /** Indexes the invoice by its current HTLCs, and drops the shared secrets of HTLCs that were removed. */
   #indexParts(invoice: LiveInvoice): void {
     const now = new Set(invoice.actor.data.parts.map(htlcKey));
     for (const key of invoice.partSecrets.keys()) {

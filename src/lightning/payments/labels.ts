@@ -18,7 +18,7 @@ export const labelMigrations: readonly Migration[] = [
   },
 ];
 
-/** An invoice of this node and its payment by this node (a rebalancing) have the same hash, and a label each. */
+/** In a rebalance, our invoice and our payment share a hash, but have separate labels. */
 export type Labelled = 'invoice' | 'payment';
 
 interface NewLabel {
@@ -29,15 +29,15 @@ interface NewLabel {
 }
 
 /**
- * The owner's names for invoices and payments, which nobody else sees. No two invoices have the same label, as in Core
- * Lightning: a shop that asks for the invoice of an order again cannot get a second one. Payments may share a label.
+ * Stores the owner's private labels for invoices and payments. Invoice labels are unique, as in Core Lightning, so a
+ * shop cannot create two invoices for one order. Payments may share a label.
  */
 export class Labels {
   readonly #database: Database;
   /** The labels of this turn, which are not on disk yet. */
   readonly #new = new Map<string, NewLabel>();
 
-  /** Most nodes have no label at all, and each payment would ask for one several times. */
+  /** Most nodes have no labels. This flag saves them several queries per payment. */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -88,7 +88,7 @@ export class Labels {
 
   persist(): void {
     const changed = [...this.#new.values()];
-    // All old labels go first, since one invoice may take over the label of another within a turn.
+    // Delete all old labels first, since one invoice may take over the label of another within a turn.
     for (const { kind, paymentHash } of changed)
       this.#database.run('DELETE FROM labels WHERE kind = ? AND payment_hash = ?', kind, paymentHash);
     for (const { kind, paymentHash, label } of changed) {

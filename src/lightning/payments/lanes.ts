@@ -10,7 +10,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { PaymentsNotice } from './records.ts';
 
-/** A lane needs this of a forward. */
+/** The fields of a forward that a lane uses. */
 export interface LaneForward {
   readonly createdAtMs: number;
   readonly amountMsat: Msat;
@@ -18,7 +18,7 @@ export interface LaneForward {
 
 /** The forwards that come from one peer and leave over one channel. */
 export class Lane<Forward extends LaneForward> implements PeerUse {
-  /** These forwards wait for room, the oldest first. */
+  /** The queued forwards, oldest first. */
   readonly waiting = new Set<Forward>();
   readonly key: string;
   readonly peer: NodeId;
@@ -53,7 +53,9 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
     else this.#young.delete(forward);
   }
 
-  /** Counts the forwards that began by this time as held. Each moves once, so the cost for a forward is constant. */
+  /**
+   * Marks forwards created at or before `beganByMs` as held. Each is marked once, so the amortized cost is constant.
+   */
   age(beganByMs: number): this {
     for (const forward of this.#young) {
       if (forward.createdAtMs > beganByMs) break;
@@ -67,7 +69,7 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
 
 const laneKey = (peer: NodeId, channelIndex: number): string => `${peer}/${channelIndex}`;
 
-/** A forward has its outgoing HTLC, waits for room, or does neither. */
+/** `passing`: the forward has an outgoing HTLC. `waiting`: it is queued. Undefined in all other states. */
 export type Place = 'passing' | 'waiting' | undefined;
 
 /** The numbers for the node's metrics. */
@@ -75,7 +77,7 @@ export interface LaneCounts {
   readonly waiting: number;
   readonly heldCount: number;
   readonly heldMsat: Msat;
-  /** This process has refused so many forwards. */
+  /** The number of forwards rejected since startup, by the limit that they exceeded. */
   readonly refused: Readonly<Record<ShareLimit, number>>;
 }
 
@@ -87,15 +89,15 @@ export interface LanesOptions {
 }
 
 /**
- * Counts what each incoming peer takes of each outgoing channel. Nothing of it is stored, since the circuits on disk
- * give it again.
+ * Tracks the slots and liquidity that each incoming peer uses in each outgoing channel. The counts are not persisted,
+ * since they are rebuilt from the stored circuits.
  */
 export class Lanes<Forward extends LaneForward> {
   readonly #options: LanesOptions;
   readonly #lanes = new Map<string, Lane<Forward>>();
-  /** The number of passing forwards, by their outgoing channel. */
+  /** The number of forwards in flight, by outgoing channel. */
   readonly #passing = new Map<number, number>();
-  /** The keys of the lanes that the owner was told of. */
+  /** The keys of the lanes that were reported as jammed. */
   readonly #jammed = new Set<string>();
   readonly #refused = { slots: 0, liquidity: 0 };
 
@@ -113,7 +115,7 @@ export class Lanes<Forward extends LaneForward> {
     return counts;
   }
 
-  /** Returns a lane. It is kept when it is empty: there is at most one for each pair of channels. */
+  /** Gets or creates a lane. Empty lanes are never removed, since there is at most one per pair of channels. */
   of(peer: NodeId, channelIndex: number): Lane<Forward> {
     const known = this.#lanes.get(laneKey(peer, channelIndex));
     if (known !== undefined) return known;
@@ -142,7 +144,7 @@ export class Lanes<Forward extends LaneForward> {
     this.#passing.set(lane.channelIndex, (this.#passing.get(lane.channelIndex) ?? 0) + change);
   }
 
-  /** Tells the owner of a refusal that is on disk. */
+  /** Reports the lane as jammed. Call this once the rejection of a forward is on disk. */
   refused(lane: Lane<Forward>, limit: ShareLimit): void {
     const { key, peer, channelIndex, count, amountMsat } = lane;
     this.#refused[limit] += 1;
@@ -150,7 +152,7 @@ export class Lanes<Forward extends LaneForward> {
     this.#options.publish({ type: 'jam', key, peer, channelIndex, limit, count, amountMsat });
   }
 
-  /** Tells the owner that a jam is over, if no forward of the lane is held or waits any more. */
+  /** Reports the end of a jam, once the lane has no held or queued forwards. */
   eased(lane: Lane<Forward>): void {
     if (!this.#jammed.has(lane.key) || lane.waiting.size > 0 || this.#aged(lane).heldCount > 0) return;
     this.#jammed.delete(lane.key);

@@ -1,7 +1,7 @@
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
 import { DEFAULT_PAGE_LIMIT, type Page } from './records.ts';
 
-/** A condition of a list in SQL, followed by its parameters. */
+/** An SQL condition, followed by its parameters. */
 export type Condition = readonly [sql: string, ...parameters: readonly SqlParameter[]];
 
 export interface PageOfRows<Row> {
@@ -19,7 +19,7 @@ interface Position {
   readonly position: number;
 }
 
-/** The tables that can be read so, each with the column that tells rows of the same time apart. */
+/** The tables that support pagination, each with the column that orders rows with equal timestamps. */
 const positions = {
   payments: 'rowid',
   invoices: 'rowid',
@@ -31,10 +31,12 @@ const positions = {
 } as const;
 
 /**
- * Reads a page of a table, newest first. A cursor names the last row of the page before. So a list that is read page by
- * page has each row once, also while new rows come in. The cursor also has the total, so that only the first page counts
- * all rows. `totals` names a table of totals that has the columns of the conditions: then no page counts them, unless
- * it is limited in time.
+ * Reads one page of a table, newest first. The cursor identifies the last row of the previous page, so no row is
+ * repeated or skipped when new rows are inserted. The cursor also carries the total, so only the first page counts
+ * rows.
+ *
+ * `totals` names a table of precomputed counts, which must have the columns used in `conditions`. It replaces the
+ * counting unless the query has a time filter.
  */
 export function readPage<Row extends object>(
   database: Database,
@@ -65,7 +67,7 @@ export function readPage<Row extends object>(
   return { total, rows: rows.slice(0, limit), next: next?.join('.') };
 }
 
-/** Returns the conditions for the time at which a row was made. */
+/** Returns the SQL conditions that filter rows by creation time. */
 export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>): Condition[] {
   const conditions: Condition[] = [];
   if (sinceMs !== undefined) conditions.push(['created_ms >= ?', sinceMs]);
@@ -73,7 +75,9 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
   return conditions;
 }
 
-/** The column with the time at which the books count a row, and each index and condition of rows that moved money. */
+/**
+ * For each table: the column with the settlement time, and the partial indexes of settled rows with their conditions.
+ */
 const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Readonly<Record<string, string>>]>> = {
   payments: ['finished_ms', { payments_succeeded: "state = 'succeeded'" }],
   invoices: ['paid_ms', { invoices_received: 'paid_ms IS NOT NULL' }],
@@ -81,9 +85,8 @@ const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Rea
 };
 
 /**
- * Returns the conditions for the time at which a row was paid. A list is ordered by the time at which its rows were
- * made. So these conditions also say between which times that was, and SQLite reads no others. `made` has these times if
- * they are known.
+ * Returns the SQL conditions that filter rows by settlement time. Lists are ordered by creation time, so the conditions
+ * also bound the creation time, which lets SQLite skip all other rows. Pass those bounds in `made` if they are known.
  */
 export function paidWithin(
   database: Database,

@@ -1,4 +1,4 @@
-/** Holds a circuit's actor together with what its row and its lane need. */
+/** A circuit in memory: its actor, and the data needed to store and queue it. */
 import {
   createCircuit,
   restoreCircuit,
@@ -19,16 +19,16 @@ import type { outgoingChannel } from './outgoing-channel.ts';
 export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
   readonly key: string;
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
-  /** The lane follows the outgoing channel. Undefined if one of the two channels is unknown. */
+  /** Changes with the outgoing channel. Undefined if the incoming or outgoing channel is unknown. */
   lane: Lane<LiveCircuit> | undefined;
   /**
-   * A circuit that waits or is held is forwarded with this. It is not stored: a restart refuses those that wait, and
-   * reads the onions of held ones again.
+   * The request needed to forward a queued or held circuit later. It is not persisted. After a restart, queued circuits
+   * are failed, and held circuits decode their onion again.
    */
   request: ForwardRequest | undefined;
   /** Reads the onion of a circuit that came from disk, once the incoming channel has reported its HTLC again. */
   readAgain?: () => ForwardRequest | undefined;
-  /** This start has withdrawn the outgoing HTLC, which was not signed yet. */
+  /** The outgoing HTLC was still unsigned when the node restarted, and was therefore dropped. */
   isWithdrawn?: boolean;
   /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
   readonly refusedBy: number[];
@@ -42,7 +42,7 @@ export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introd
   readonly next: NextHop;
 }
 
-/** Makes the circuit of an HTLC that has just come. */
+/** Creates the circuit for a new incoming HTLC. */
 export function newCircuit(
   request: ForwardRequest,
   { shortChannelId, channel }: ReturnType<typeof outgoingChannel>,

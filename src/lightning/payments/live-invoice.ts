@@ -15,20 +15,20 @@ import { LiveActor } from '../../common/runtime/live-actor.ts';
 import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
 import { hashKey, type StoredInvoice } from './invoice-store.ts';
 
-/** An invoice in memory: its actor, and the data that the chart does not need. */
+/** An invoice in memory: its actor, and the data that the statechart does not need. */
 export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage' | 'invoice'> {
   readonly key: string;
-  /** An open invoice may get other route hints. */
+  /** The encoded invoice. It changes when the route hints are refreshed. */
   invoice: string | undefined;
   readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
-  /** The owner of a hold invoice may give it later. */
+  /** For a hold invoice, the owner may provide the preimage only when settling. */
   preimage: Uint8Array | undefined;
   readonly partSecrets: Map<string, Uint8Array>;
   /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
   savedParts: readonly InvoicePart[] | undefined;
 }
 
-/** Makes an open invoice. */
+/** Creates an open invoice. */
 function newInvoice(
   asked: Pick<
     InvoiceData,
@@ -59,8 +59,8 @@ export function requestedInvoice(request: InvoiceRequest, made: MadeInvoice, cre
 }
 
 /**
- * Makes the record for a spontaneous payment (bLIP 3): the payer made the preimage, and the onion brings it. Returns
- * undefined if it does not. The record is found by `recordHash`.
+ * Creates the invoice record for a keysend payment (bLIP 3), stored under `recordHash`. Returns undefined if the onion
+ * does not contain the matching preimage.
  */
 export function spontaneousInvoice(
   paymentHash: Uint8Array,
@@ -74,7 +74,7 @@ export function spontaneousInvoice(
       paymentHash: recordHash,
       paymentSecret: undefined,
       amountMsat: undefined,
-      // No invoice asked the payer for more blocks than this node needs.
+      // A keysend payer has seen no invoice, so require only our minimum CLTV delta.
       minFinalCltvExpiryDelta: MIN_BLOCKS_TO_TAKE,
       isHold: false,
       expiresAtMs: undefined,
@@ -92,9 +92,11 @@ export function spontaneousInvoice(
 }
 
 /**
- * Returns the hash under which an HTLC is looked up and recorded, if it has the hash of a blinded invoice and came over
- * none of its paths. The node must answer as one without that invoice does. Else the payer, who learns the preimage,
- * could find the payee as the one node that refuses a keysend with it. No payer can know the hash that stands in.
+ * Returns a secret substitute hash for an HTLC that matches a blinded invoice but did not arrive over one of its paths.
+ * The HTLC is looked up and recorded under the substitute, so we behave as if the invoice did not exist.
+ *
+ * Otherwise a payer could reuse the invoice's preimage in keysend payments, and identify us as the only node that
+ * rejects them.
  */
 export function standInHash({ isHidden, actor: { data } }: LiveInvoice, payload: FinalPayload): Uint8Array | undefined {
   if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;

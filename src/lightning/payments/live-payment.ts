@@ -13,7 +13,7 @@ import { hashKey } from './invoice-store.ts';
 import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, PaymentSearch, SavedPayment, StoredPayment } from './payment-store.ts';
 
-/** A payment in memory: its actor, and the data that the chart does not need. */
+/** A payment in memory: its actor, and the data that the statechart does not need. */
 export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly key: string;
   readonly actor: LiveActor<PaymentEvent, PaymentEffect, PaymentState, PaymentData>;
@@ -21,9 +21,9 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly learnt: Map<number, readonly Finding[]>;
   search: PaymentSearch;
   finishedAtMs: number | undefined;
-  /** The payment is on disk like this. Undefined if it is not stored yet. */
+  /** The payment's state as last written to disk. Undefined if it is not stored yet. */
   saved: SavedPayment | undefined;
-  /** The disk has a failed payment with the same hash, which goes when this one is first written. */
+  /** A failed payment with the same hash is on disk. It is deleted when this payment is first written. */
   readonly replacesFailed: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface LivePart {
   readonly part: PaymentPart;
 }
 
-/** Makes a payment that waits for `search`. */
+/** Creates a payment. The `search` event starts it. */
 export function newPayment(plan: PaymentPlan, createdAtMs: number, replacesFailed: boolean): LivePayment {
   const { purpose, paymentHash, amountMsat, deadlineMs, maxAttempts } = plan;
   const { payee, tokenId, isKeysend, refundOf, invoice, description, search } = plan;
@@ -103,12 +103,10 @@ export function storedPayment(payment: LivePayment): StoredPayment {
 
 const REFERENCE = /^pay\/([0-9a-f]{64})\/(\d+)$/;
 
-/** Returns the reference under which a channel is asked for the part's HTLC. The channel's answer repeats it. */
+/** Returns the id of a part's HTLC request. The channel echoes this id in its response. */
 export const referenceOf = ({ key }: LivePayment, { number }: PaymentPart): string => `pay/${key}/${number}`;
 
-/**
- * Reads the payment's key and the part's number from a reference. Returns undefined if no payment made the reference.
- */
+/** Parses the result of `referenceOf`. Returns undefined if the reference does not belong to a payment. */
 export function parseReference(reference: string): { readonly key: string; readonly number: number } | undefined {
   const [, key, number] = REFERENCE.exec(reference) ?? [];
   return key === undefined ? undefined : { key, number: Number(number) };

@@ -3,7 +3,7 @@ import { outstanding } from '../../../machines/payment/payment.machine.ts';
 import { htlcKey } from './htlc-key.ts';
 import { parseReference, type LivePart, type LivePayment } from './live-payment.ts';
 
-/** The payments in memory, found by payment hash, by the reference in a channel's answer, or by HTLC. */
+/** The payments in memory, indexed by payment hash, by HTLC request reference, and by HTLC. */
 export class LivePayments {
   readonly #byKey = new Map<string, LivePayment>();
   readonly #byHtlc = new Map<string, LivePart>();
@@ -41,10 +41,7 @@ export class LivePayments {
     this.#asking.clear();
   }
 
-  /**
-   * Finds the part by the reference of its HTLC. Returns undefined if no payment made the reference, or the payment
-   * ended.
-   */
+  /** Finds a part by its HTLC request reference. Returns undefined unless it belongs to a payment in memory. */
   byReference(reference: string): LivePart | undefined {
     const asked = parseReference(reference);
     const payment = asked && this.#byKey.get(asked.key);
@@ -58,17 +55,17 @@ export class LivePayments {
   }
 
   /**
-   * Returns a copy of the payments that wait for an answer within the turn. The copy leaves out those that ask again
-   * while the caller goes through it.
+   * Returns the payments that await a response from the router or a channel. The result is a copy, so the caller can
+   * trigger new requests while iterating.
    */
   asking(): readonly LivePayment[] {
     return [...this.#asking];
   }
 
-  /** Updates how the payment is found. Must be called after each change of the payment. */
+  /** Updates the indexes. Must be called after each change of the payment. */
   index(payment: LivePayment): void {
     const { state, data } = payment.actor;
-    // While a payment fails or settles, other parts of it may still wait for a channel's answer.
+    // While a payment fails or settles, other parts of it may still wait for a channel's response.
     const isAsking = state === 'routing' || outstanding(data).some(({ htlc }) => htlc === undefined);
     if (isAsking) this.#asking.add(payment);
     else this.#asking.delete(payment);
@@ -77,7 +74,7 @@ export class LivePayments {
       const key = htlcKey(part.htlc);
       const known = this.#byHtlc.get(key);
       if (part.outcome === undefined) this.#byHtlc.set(key, { payment, part });
-      // The id of a withdrawn HTLC may belong to another part by now.
+      // If the HTLC was dropped before being signed, another part may have reused its id.
       else if (known?.payment === payment && known.part.number === part.number) this.#byHtlc.delete(key);
     }
   }

@@ -10,17 +10,17 @@ export interface MaskedFailuresOptions {
   readonly upstream: Upstream;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
 }
 
-/** The longest delay is as long as a few hops take, so that a payer cannot count them by the time of the answer. */
+/** About the latency of a few hops, so that a payer cannot infer the failing hop from the response time. */
 const MAX_DELAY_MS = 1_000;
 
 /**
- * The introduction node of a blinded path fails each HTLC in the same words, and after a random delay (BOLT 2,
- * "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc"). Nothing of this is
- * stored: after a restart the channel reports the HTLC again.
+ * The introduction node of a blinded path fails each HTLC with `invalid_onion_blinding`, after a random delay
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc"). Pending failures
+ * are not persisted: after a restart the channel reports the HTLC again.
  */
 export class MaskedFailures {
   readonly #options: MaskedFailuresOptions;
@@ -33,7 +33,7 @@ export class MaskedFailures {
     this.#timers = new Tasks(options.clock, options.later);
   }
 
-  /** Fails the HTLC later. The delay begins when the turn is on disk, since a discarded turn has decided nothing. */
+  /** Fails the HTLC after a random delay. The delay starts after the commit, since the turn may still be discarded. */
   fail(htlc: HtlcLocation, sharedSecret: Uint8Array, sha256OfOnion: Uint8Array): void {
     const { presentTurn, upstream, clock, randomBytes } = this.#options;
     const key = htlcKey(htlc);
@@ -50,12 +50,12 @@ export class MaskedFailures {
     });
   }
 
-  /** Tells whether the HTLC is about to be failed. Then it must not be forwarded, whatever has changed meanwhile. */
+  /** Returns whether the HTLC is about to be failed. Then it must not be forwarded, whatever has changed meanwhile. */
   has(htlc: HtlcLocation): boolean {
     return this.#waiting.has(htlcKey(htlc));
   }
 
-  /** Sets the timers again, since the turn that was discarded may have been that of a timer. */
+  /** Restarts the timers, since the discarded turn may have consumed one of them. */
   reset(): void {
     for (const [key, { atMs, send }] of this.#waiting) this.#timers.at(key, atMs, send);
   }

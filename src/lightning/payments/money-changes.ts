@@ -1,6 +1,6 @@
 /**
- * Says what a turn has done to the money of an invoice or payment. It compares what the turn writes with what the disk
- * had, so a notice that a channel repeats after a restart is no change.
+ * Detects the financial changes that a turn made to an invoice or payment. It compares the new state with the stored
+ * state, so a notice that a channel replays after a restart is not reported twice.
  */
 import type { Msat } from '../../../protocols/units.ts';
 import type { LiveInvoice } from './live-invoice.ts';
@@ -11,7 +11,7 @@ export interface MoneyChange {
     | `invoice.${'accepted' | 'canceled' | 'expired' | 'paid' | 'reversed'}`
     | `payment.${'succeeded' | 'failed'}`;
   readonly paymentHash: Uint8Array;
-  /** The token with limits that made the payment. */
+  /** The restricted token that made the payment. */
   readonly tokenId?: number | undefined;
   /** The invoice has received or lost this amount. */
   readonly amountMsat?: Msat;

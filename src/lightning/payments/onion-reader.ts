@@ -1,4 +1,4 @@
-/** These functions find out what the onion of a received HTLC asks of this node, outside and inside a blinded path. */
+/** Decodes the onion of an incoming HTLC, with or without route blinding. */
 import { isAllowed, relayed } from '../../../machines/forwarding/blinded-relay.ts';
 import { MAX_HTLC_CLTV, type HtlcTerms } from '../../../machines/forwarding/rules.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
@@ -19,9 +19,9 @@ import { peelOnion, type PeeledOnion } from '../../../protocols/onion/sphinx.ts'
 import type { NodeId } from '../../../protocols/units.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 
-/** This node is to offer such an HTLC for the one that it got. */
+/** The outgoing HTLC that an onion asks us to offer. */
 export interface NextHop extends HtlcTerms {
-  /** The short channel id names a channel. A blinded path may name only the peer. */
+  /** The outgoing short channel id, or the next node's id, which a blinded path may give instead. */
   readonly to: bigint | NodeId;
   readonly onion: Uint8Array;
   /** The next node needs this key if it is inside a blinded path. */
@@ -32,15 +32,15 @@ export type Instruction =
   | { readonly type: 'forward'; readonly next: NextHop }
   | { readonly type: 'receive'; readonly payload: FinalPayload }
   | { readonly type: 'fail'; readonly failure: FailureMessage }
-  /** This node is the payee of one of lnd's atomic multi-path payments, which it does not take. */
+  /** We are the payee of an AMP payment from lnd, which we do not support. */
   | { readonly type: 'amp' };
 
 export interface ReadOnion {
   readonly instruction: Instruction;
   readonly sharedSecret: Uint8Array;
-  /** Given if a blinded path begins here and leads on: SHA-256 of the received onion, which every failure then names. */
+  /** Set if we forward as the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
   readonly introducedOnionHash?: Uint8Array | undefined;
-  /** The onion could come again in an HTLC that expires as late as this. */
+  /** The highest HTLC expiry with which this onion could be replayed. */
   readonly lastExpiry: number;
 }
 
@@ -49,12 +49,12 @@ const AMP_RECORD = 14n;
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
 /**
- * Returns the payment secret that a blinded path stands for. The invoice keeps only this hash of its `path_id`, so the
- * secret that an ordinary invoice shows is of no use for making a path (BOLT 4, "Route Blinding").
+ * Derives an invoice's payment secret from a blinded path's `path_id`. Because this is a hash, a payer cannot forge a
+ * blinded path from the public payment secret of an ordinary invoice (BOLT 4, "Route Blinding").
  */
 export const secretOfPath = (pathId: Uint8Array): Uint8Array => sha256(pathId);
 
-/** Reads an HTLC's onion. Throws `OnionError` if it cannot be peeled, and then there is no secret for an answer. */
+/** Decodes an HTLC's onion. Throws `OnionError` if it is malformed, in which case no error packet can be encrypted. */
 export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
   const ecdh = (publicKey: Uint8Array): Uint8Array => signer.ecdh(publicKey);
   const inside = htlc.pathKey && unblind(htlc.pathKey, ecdh);
@@ -87,12 +87,13 @@ function readUnblinded({ payload, next: onion }: PeeledOnion): Instruction {
 
 type Reading = Pick<ReadOnion, 'instruction' | 'lastExpiry'>;
 
-/** Reads this node's hop of a blinded path, and a dummy hop behind it. All faults get the same answer. */
+/** Decodes our hop of a blinded path, and any dummy hop after it. Every error becomes `invalid_onion_blinding`. */
 function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, signer: Signer): Reading {
   try {
     const first = readHop(htlc, onion, keys, htlc.pathKey === undefined);
     let instruction = first?.instruction;
-    // This node's paths have one dummy hop at most. One that begins here has none: no channel would mask its failures.
+    // Our paths have at most one dummy hop. A path that starts at this node has none, since the incoming channel would
+    // not mask the dummy hop's failures.
     if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
       instruction = readDummy(instruction.next, htlc.paymentHash, signer);
     if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };
@@ -115,8 +116,8 @@ function readHop(htlc: HtlcTerms, onion: PeeledOnion, keys: Unblinding, isFirst:
   const data = keys.decrypt(encryptedRecipientData);
   if (data === undefined || !isAllowed(htlc, data) || (currentPathKey !== undefined && !isFirst)) return undefined;
   const { pathId, paymentRelay, paymentConstraints, shortChannelId, nextNodeId } = data;
-  // No expiry stands in a blinded payload, so the onion is good for as long as its path. A path may claim to last for
-  // ever, though, and must not make this node remember for ever.
+  // A blinded payload has no expiry, so the onion can be replayed until its path expires. Cap that height, so that a
+  // path without an expiry cannot stay in our replay log forever.
   const lastExpiry = Math.min(paymentConstraints?.maxCltvExpiry ?? Infinity, htlc.cltvExpiry + MAX_HTLC_CLTV);
 
   if (final !== undefined && pathId !== undefined) {

@@ -4,11 +4,11 @@ import { u64, type Database } from '../../common/storage/database.ts';
 
 interface SeenOnion extends HtlcLocation {
   readonly replayKey: Uint8Array;
-  /** No HTLC that brings the onion and expires later than this would be accepted. */
+  /** The highest HTLC expiry with which this onion would be accepted. */
   readonly cltvExpiry: number;
 }
 
-/** So much of a key tells onions apart. Earlier versions stored all of it. */
+/** This prefix of the replay key is enough to identify an onion. Rows of earlier versions have the whole key. */
 const KEY_BYTES = 16;
 
 /**

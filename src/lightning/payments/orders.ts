@@ -14,9 +14,9 @@ export const orderMigrations: readonly Migration[] = [
   },
 ];
 
-/** An order is an invoice with a page. It has no state of its own: the invoice's chart decides what is paid. */
+/** An invoice with a checkout page. The order has no status of its own, only that of the invoice. */
 export interface Order {
-  /** The secret in the page's address. The payment hash would not do, since every node on the route learns it. */
+  /** The secret in the checkout URL. The payment hash is unsuitable, since every node on the route learns it. */
   readonly orderId: string;
   readonly paymentHash: Uint8Array;
   readonly returnUrl: string | undefined;
@@ -38,7 +38,7 @@ export class Orders {
     database.migrate('orders', orderMigrations);
   }
 
-  /** Stores the order and returns it. If its invoice has an order already, that one is returned. */
+  /** Stores the order and returns it. If its invoice has an order already, the existing order is returned. */
   add(order: Order): Order {
     const { paymentHash, orderId, returnUrl = null, cancelUrl = null } = order;
     const before = this.ofInvoice(paymentHash);

@@ -2,10 +2,10 @@ import type { ChannelDirectory, OwnChannel } from './directory.ts';
 import type { NextHop } from './onion-reader.ts';
 
 /**
- * Finds the channel over which an HTLC is to be forwarded, and the id by which the forward names it.
+ * Finds the outgoing channel of a forward, and its short channel id.
  *
- * A path key is an even record of `update_add_htlc`. A peer that does not know it would drop the connection, and again
- * each time that the signed HTLC is retransmitted. Anybody can make such a path, so no channel to that peer is found.
+ * For a blinded forward, no channel is returned if the peer lacks route blinding. `path_key` is an even TLV of
+ * `update_add_htlc`, so that peer would disconnect on every retransmission, and anybody could trigger this.
  */
 export function outgoingChannel(
   directory: Pick<ChannelDirectory, 'byShortChannelId' | 'byPeer' | 'hasRouteBlinding'>,

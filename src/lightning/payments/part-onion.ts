@@ -14,12 +14,12 @@ import type { PartSecrets, PaymentSearch } from './payment-store.ts';
 
 export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
   readonly packet: Uint8Array;
-  /** The HTLC must carry this key, since a blinded path begins with it. */
+  /** The `path_key` for `update_add_htlc`. Set if our peer is already inside the blinded path. */
   readonly pathKey: Uint8Array | undefined;
 }
 
 /**
- * Makes the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
+ * Creates the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
  * Throws `OnionRouteError` if the route does not fit into an onion, `RoutingError` or `CryptoError` if it is not valid.
  */
 export function makePartOnion(
@@ -41,7 +41,7 @@ export function makePartOnion(
   return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
 }
 
-/** Returns what the onion of a part tells each node. */
+/** Returns the onion payload for each hop of a part. */
 export function partPayloads(route: Route, search: PaymentSearch, totalMsat: Msat): HopPayload[] {
   const tail = tailOf(route, search);
   return tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...search.details });

@@ -17,7 +17,7 @@ import type { AttemptOutcome } from '../routing/liquidity/interpret-outcome.ts';
 import { heightAhead, heightOf } from '../routing/liquidity/payee-height.ts';
 import type { PolicyOverride } from '../routing/route-request.ts';
 
-/** The end of a part. The router learns from the outcome, and the user reads the failure. */
+/** The result of a failed part: `outcome` is for the router, and `failure` is for the user. */
 export interface PartReport {
   readonly outcome: AttemptOutcome;
   readonly failure: PaymentFailure;
@@ -44,7 +44,7 @@ export function readPartFailure(
   };
 }
 
-/** Reads the hold times of a part that was paid. A route of one hop has no channel that could be blamed. */
+/** Decodes the hold times of a successful part. They are skipped for a direct payment, which has no hop to score. */
 export function readPartSuccess(
   route: Route,
   sharedSecrets: readonly Uint8Array[],
@@ -90,7 +90,7 @@ export function notTaken(route: Route, code: ReturnCode): PartReport {
 /** The code of BOLT 4's `incorrect_or_unknown_payment_details`, whatever data comes with it. */
 const UNKNOWN_DETAILS = PERM | 15;
 
-/** Whether the payee itself says that it does not know the payment, so that the HTLC has reached it. */
+/** Whether the payee itself returned `incorrect_or_unknown_payment_details`, which proves that the HTLC arrived. */
 export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
   outcome.type === 'failed' &&
   outcome.hopIndex === outcome.route.hops.length - 1 &&
@@ -98,8 +98,8 @@ export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
 
 /**
  * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports that the
- * peer could not read the onion. No other node has had that onion. But a peer inside a blinded path reports every
- * failure in this way.
+ * peer could not read the onion. The HTLC then went no further. The exception is a peer inside a blinded path, which
+ * reports every failure as malformed.
  */
 function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
   if (route.hops.length === 1 && isInBlindedPath(route, -1, failure))
@@ -109,7 +109,7 @@ function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
   return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, failed) };
 }
 
-/** The introduction node is named, since the path is known by it. The failure may be that of any node behind it. */
+/** Names the introduction node to identify the path, although any node in the path may have caused the failure. */
 function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
   const code = codeOf(failure);
   const { nodeId } = nodeAt(route, route.hops.length - 1);
@@ -117,7 +117,7 @@ function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
   return { code, message: `blinded path ${number}, which begins at ${nodeId}, says ${code}`, nodeId };
 }
 
-/** Names the last hop that signed what it passed on, if there is one. */
+/** Describes an unreadable failure, and names the last hop with valid attribution data, if any. */
 function garbled(route: Route, heldMs: readonly number[] = []): PaymentFailure {
   const said = (who: string): PaymentFailure => ({
     code: 'unreadable_failure',
@@ -144,7 +144,7 @@ function describe(route: Route, hopIndex: number, failure: FailureMessage): Paym
       cause: `this node's chain is behind: it is at block ${heightOf(route)}, and the payee at ${height}`,
     }),
   };
-  // A failure that does not concern the whole node concerns the channel over which the node was to forward.
+  // A failure without the NODE flag concerns the failing node's outgoing channel.
   return isPayee || failureFlags(failure).node ? said : withChannel(route, hopIndex + 1, said);
 }
 

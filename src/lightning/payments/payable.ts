@@ -1,4 +1,4 @@
-/** These functions read what a payer needs of an invoice, be it one of BOLT 11 or of BOLT 12. */
+/** Extracts the fields that a payer needs from a BOLT 11 or BOLT 12 invoice. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Invoice, RouteHint } from '../../../protocols/invoice/invoice.ts';
@@ -25,11 +25,11 @@ export interface PayerNetwork {
   readonly chainHash: Uint8Array;
 }
 
-/** An invoice that can be paid now says this. */
+/** The fields of a valid, unexpired invoice. */
 export interface Payable {
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat | undefined;
-  /** This key has signed the invoice. With blinded paths it need not be a node's. */
+  /** The key that signed the invoice. With blinded paths, it may differ from the payee's node id. */
   readonly payee: NodeId;
   readonly description: string | undefined;
   readonly expiresAtMs: number;
@@ -45,19 +45,19 @@ interface NamedPayee {
 
 interface HiddenPayee {
   readonly paths: readonly PayablePath[];
-  /** The payer adds so many blocks to what a path asks for. */
+  /** The number of blocks that the payer adds to a path's CLTV delta. */
   readonly expiryMargin: number;
 }
 
-/** Throws `InvoiceError` or `OfferError` if the text is no invoice, and also `PaymentError` if it cannot be paid. */
+/** Throws `InvoiceError` or `OfferError` if the text is not an invoice, and `PaymentError` if it cannot be paid. */
 export const readPayable = (text: string, network: PayerNetwork, nowMs: number): Payable =>
   /^lni1/i.test(text) ? ofBolt12(text, network, nowMs) : ofBolt11(text, network, nowMs);
 
-/** Returns the payment hash of an invoice, payable or not. Throws `InvoiceError` or `OfferError` if it is none. */
+/** Returns the payment hash of an invoice, payable or not. Throws `InvoiceError` or `OfferError` if it is malformed. */
 export const paymentHashOf = (text: string): Uint8Array =>
   /^lni1/i.test(text) ? readBolt12Invoice(text).invoicePaymentHash : decodeInvoice(text).paymentHash;
 
-/** Returns when an invoice of BOLT 11 expires, in milliseconds since 1970. */
+/** Returns when a BOLT 11 invoice expires, in milliseconds since 1970. */
 export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp' | 'expirySeconds'>): number =>
   (timestamp + expirySeconds) * 1_000;
 
@@ -80,7 +80,7 @@ function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Paya
     expiresAtMs,
     // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
     parts: hasFeature(invoice.features, 'basic_mpp') ? 'allowed' : 'forbidden',
-    // lnd has the margin in the delta of its paths, and leaves no room for another if the invoice expires soon.
+    // lnd includes a margin in its paths' CLTV delta. Adding ours could exceed a short-lived path's maximum expiry.
     way: blindedPaths === undefined ? namedPayee(invoice) : { paths: blindedPaths, expiryMargin: 0 },
   };
 }
@@ -94,8 +94,8 @@ const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, r
 const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
 
 /**
- * The rules are those of BOLT 12, "Invoices". A pasted invoice answers no request that this node knows, but it must
- * have the issuer and the amount of the request that it repeats.
+ * Validates an invoice by BOLT 12, "Invoices". We have no `invoice_request` for an invoice that the user pasted, so its
+ * issuer and amount are checked against the request fields that the invoice mirrors.
  */
 function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Payable {
   const invoice = readBolt12Invoice(text);

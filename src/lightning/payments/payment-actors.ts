@@ -46,15 +46,14 @@ export interface PaymentActorsOptions
    * turn is discarded.
    */
   readonly inTurn: Dispatcher['inTurn'];
-  /** Takes a notice once its turn is on disk. It must not throw. */
+  /** Publishes a notice once its turn is on disk. It must not throw. */
   readonly publish: (notice: PaymentsNotice) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
 /**
- * The payments' side of the dispatcher. It gives the channels' notices to the actors that pay, get paid and forward,
- * performs their effects within the turn, and saves them. Only actors with HTLCs are in memory; all others are on disk
- * alone.
+ * Connects payments, invoices and forwards to the dispatcher. It routes HTLC notices from channels to their actors,
+ * performs the actors' effects within the turn, and persists them. Only actors with HTLCs are kept in memory.
  */
 export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   readonly payments: Payments;
@@ -125,8 +124,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Must be called once the channels are loaded. Its turn settles every request to a channel that had no answer when
-   * the node stopped, even if nothing else happens.
+   * Must be called once the channels are loaded. It runs a turn, which resolves the HTLC requests that were pending
+   * when the node stopped.
    */
   start(): Promise<void> {
     return this.command(() => this.#circuits.repeatWarnings());
@@ -159,7 +158,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
           return;
         case 'continueQueued':
           this.#circuits.queue.continuePaused();
-          // The event comes again behind this payment's HTLC, so the next payment sees the channel with it.
+          // Queue the event again after this payment's HTLC, so that the next payment sees the updated channel.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
         case 'blockHeight':
@@ -191,12 +190,12 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     return this.#options.inTurn((turn) => this.#within(turn, work));
   }
 
-  /** Runs a request for a new payment or invoice like a command. In a burst of these, all else goes first. */
+  /** Like `command`, but with low priority under load. Used for new payments and invoices. */
   begin<T>(work: () => T): Promise<T> {
     return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
   }
 
-  /** Returns the way to the actors for another part of the node. */
+  /** Returns the interface through which other modules use the actors. */
   desk(plan: PaymentsDesk['plan']): PaymentsDesk {
     return {
       command: (work) => this.command(work),
@@ -212,7 +211,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     };
   }
 
-  /** Returns the time and the block height at which a payment is planned now. */
+  /** Returns the current time and block height, for planning a payment. */
   moment(): Moment {
     return { nowMs: this.#options.clock.now(), blockHeight: this.#options.directory.blockHeight() };
   }
@@ -231,7 +230,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs `work` in a turn, after the answers that earlier turns left open: a channel answers within the turn or never.
+   * Runs `work` in a turn. HTLC requests left over from earlier turns are resolved first, since a channel responds only
+   * within the turn of the request.
    */
   #within<T>(turn: Turn, work: () => T): T {
     return this.#presentTurn.within(turn, () => {
@@ -244,17 +244,14 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     });
   }
 
-  /**
-   * Runs the work of a timer in a turn. If the turn is discarded, `reset` sets the timer again; if the node stops, the
-   * next start does.
-   */
+  /** Runs a timer's callback in a turn. Errors are ignored, since timers are set again after a reset or a restart. */
   #later(work: () => void): void {
     this.command(work).catch(() => {});
   }
 
   /**
-   * Gives a channel's notice to the actor that it concerns. An HTLC that no actor knows is finished already, since
-   * channels repeat their notices after a restart.
+   * Routes a channel's notice to the actor that owns the HTLC. If there is none, the HTLC is already resolved and the
+   * notice is a replay after a restart.
    */
   #notice(channelIndex: number, notice: HtlcNotice): void {
     const circuits = this.#circuits;

@@ -18,11 +18,11 @@ export const paymentKeyMigrations: readonly Migration[] = [
   },
 ];
 
-/** A payer's name for one intention to pay. Each token has its own names. */
+/** An idempotency key for a payment. Keys are scoped to a token. */
 export interface PaymentKey {
   readonly key: string;
   readonly tokenId: number | undefined;
-  /** The hash of what the payer asked for. The same key with other terms is a mistake. */
+  /** A hash of the request's parameters. Reusing the key with different parameters is an error. */
   readonly terms: Uint8Array;
 }
 
@@ -31,12 +31,12 @@ interface KeyRow {
   readonly payment_hash: Uint8Array;
 }
 
-/** No token with limits has this number. */
+/** The id stored for the admin token. No restricted token has this id. */
 const OWNER = 0;
 
 /**
- * Keeps which payment an idempotency key has led to. An offer gives a new invoice each time, so the payment hash cannot
- * show that a call is repeated. The key is written in the turn that begins its payment, and stays when that is archived.
+ * Maps idempotency keys to payments. An offer yields a new invoice each time, so the payment hash cannot detect a
+ * repeated call. A key is written in the turn that starts its payment, and is kept after the payment is archived.
  */
 export class PaymentKeys {
   readonly #database: Database;
@@ -48,7 +48,7 @@ export class PaymentKeys {
     database.migrate('payment keys', paymentKeyMigrations);
   }
 
-  /** Returns the hash of the key's latest payment. Throws `PaymentError` if that had other terms. */
+  /** Returns the hash of the key's latest payment. Throws `PaymentError` if its parameters were different. */
   paymentOf(key: PaymentKey): Uint8Array | undefined {
     const row = this.#find(key);
     if (row === undefined || equals(row.terms, key.terms)) return row?.payment_hash;

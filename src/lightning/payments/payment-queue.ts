@@ -1,13 +1,13 @@
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { LivePayment } from './live-payment.ts';
 
-/** Each waiting payment is an actor in memory. One stream of calls cannot have this many under way. */
+/** Bounds the memory used by queued payments. It exceeds the number of concurrent calls that one API stream allows. */
 export const MAX_QUEUED = 5_000;
 
-/** A search that finds nothing is slow. So the more payments wait for the graph, the more rarely each searches again. */
+/** A failed route search is slow, so the retry interval grows with the number of payments that wait for gossip sync. */
 const GRAPH_WAIT = { leastMs: 1_000, perPaymentMs: 200 };
 
-/** Holds the payments that wait for a full channel, in the order of their arrival, and those that wait for the graph. */
+/** Queues payments that wait for a free HTLC slot in one of our channels (first in, first out), or for gossip sync. */
 export class PaymentQueue {
   readonly #timers: Tasks;
   readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
@@ -44,7 +44,7 @@ export class PaymentQueue {
     });
   }
 
-  /** Takes out the first payment of a channel that is not among the full ones. */
+  /** Dequeues the oldest payment of a channel that is no longer full. */
   takeNext(fullChannels: readonly bigint[]): LivePayment | undefined {
     for (const [shortChannelId, [payment]] of this.#byChannel) {
       if (payment === undefined || fullChannels.includes(shortChannelId)) continue;
@@ -61,7 +61,7 @@ export class PaymentQueue {
     this.#forGraph.clear();
   }
 
-  /** Returns false if the payment did not wait for this channel any more. */
+  /** Returns false if the payment was no longer queued for this channel. */
   #remove(shortChannelId: bigint, payment: LivePayment): boolean {
     const waiting = this.#byChannel.get(shortChannelId);
     if (waiting?.delete(payment) !== true) return false;

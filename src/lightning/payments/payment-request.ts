@@ -24,13 +24,13 @@ import type { PaymentSearch } from './payment-store.ts';
 export interface PaymentLimits {
   /** The default is 1 % of the amount, and at least 5 sat. */
   readonly maxFeeMsat?: Msat;
-  /** The most blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
+  /** The maximum number of blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
   readonly maxCltvExpiryDelta?: number;
   /** No attempt begins after this time. The default is 60 seconds. */
   readonly timeoutSeconds?: number;
-  /** The most HTLCs that are tried in all. Each part counts. */
+  /** The maximum total number of HTLCs to try. Each part counts. */
   readonly maxAttempts?: number;
-  /** The most HTLCs that are in flight at once. The default is 16, or 1 if the payee does not accept several parts. */
+  /** The maximum number of HTLCs in flight at once. The default is 16, or 1 if the payee does not support MPP. */
   readonly maxParts?: number;
 }
 
@@ -43,17 +43,17 @@ export interface PayRequest extends PaymentLimits {
 export interface KeysendRequest extends PaymentLimits {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
-  /** Records that the payee gets with the payment, as `checkCustomRecords` allows them. */
+  /** Custom TLV records for the payee. They must pass `checkCustomRecords`. */
   readonly customRecords?: readonly RawRecord[];
   /** The preimage in hex, if the caller chooses it. */
   readonly preimage?: string;
 }
 
-/** A request for a route that is not paid. */
+/** A request to find a route without paying. */
 export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta'> {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
-  /** Weights that are left out are the node's own. */
+  /** Omitted weights default to the node's settings. */
   readonly weights?: Weights;
 }
 
@@ -63,12 +63,12 @@ export interface PaymentPlan {
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat;
   readonly payee: NodeId;
-  /** The token with limits that pays, or undefined for the one that may do all. */
+  /** The restricted token that pays, or undefined for the admin token. */
   readonly tokenId?: number | undefined;
-  /** The payment buys this by HTTP, if a payer said so. */
+  /** The HTTP resource that this payment buys, if the client specified one. */
   readonly purchase?: PurchaseTerms | undefined;
   readonly isKeysend: boolean;
-  /** The payment hash of the invoice that a refund gives back. */
+  /** For a refund, the payment hash of the refunded invoice. */
   readonly refundOf?: Uint8Array;
   readonly invoice: string | undefined;
   readonly description: string | undefined;
@@ -77,9 +77,9 @@ export interface PaymentPlan {
   readonly search: PaymentSearch;
 }
 
-/** A plan needs this of the node that pays. */
+/** The information about our own node that is needed to plan a payment. */
 export interface Payer extends PayerNetwork, PathReader {
-  /** Tells whether this node made the invoice with that hash and text. */
+  /** Returns whether this node made the invoice with that hash and text. */
   readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
 }
 
@@ -93,8 +93,8 @@ export const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_MAX_ATTEMPTS = 100;
 const DEFAULT_MAX_PARTS = 16;
 /**
- * The final CLTV delta of a spontaneous payment, whose payee has not said how many blocks it needs. Eclair refuses
- * fewer than 30, and Core Lightning gives 42.
+ * The final CLTV delta of a keysend payment, whose payee has not said how many blocks it needs. Eclair refuses fewer
+ * than 30, and Core Lightning sends 42.
  */
 const KEYSEND_FINAL_CLTV_DELTA = 42;
 
@@ -105,8 +105,8 @@ const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_
 });
 
 /**
- * Plans the payment of an invoice of BOLT 11 or BOLT 12. Throws `InvoiceError` or `OfferError` if the text is not an
- * invoice, and also `PaymentError` if the invoice cannot be paid.
+ * Plans the payment of a BOLT 11 or BOLT 12 invoice. Throws `InvoiceError` or `OfferError` if the text is not an
+ * invoice, and `PaymentError` if the invoice cannot be paid.
  */
 export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHeight }: Moment): PaymentPlan {
   const invoice = readPayable(request.invoice, payer, nowMs);
@@ -114,7 +114,7 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
-  // A path that begins at another node does not show that it leads back here.
+  // A blinded path hides that it ends at this node, so recognize our own invoices by their key or text.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
   const { details, ...end } =
@@ -144,7 +144,7 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   };
 }
 
-/** BOLT 12, "Invoice Features": if the payee requires several parts, no path takes the whole amount. */
+/** BOLT 12, "Invoice Features": if the payee requires MPP, cap each path below the total amount to force a split. */
 function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: number, tails: readonly BlindedTail[]) {
   if (parts !== 'required' || amountMsat === 1n) return tails;
   if (maxParts === 1)
@@ -156,7 +156,7 @@ function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: numbe
 }
 
 /**
- * Plans a spontaneous payment (bLIP 3): we make the preimage, and it travels in the onion. Throws `PaymentError` or
+ * Plans a keysend payment (bLIP 3): we make the preimage, and it travels in the onion. Throws `PaymentError` or
  * `RoutingError`.
  */
 export function planKeysend(
@@ -190,7 +190,7 @@ export function planUnasked(
     maxAttempts,
     search: {
       details,
-      // No payment secret tells the payee which parts belong together.
+      // MPP needs a payment secret, which only an invoice can provide.
       maxParts: 1,
       request: {
         ...routeQuestion(request, blockHeight),

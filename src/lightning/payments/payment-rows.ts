@@ -5,7 +5,7 @@ import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { readFindings, readInvoice, readRoute, readSearch } from './compact-texts.ts';
 import type { PartSecrets, StoredPayment } from './payment-store.ts';
 
-/** The tables `payments` and `payment_parts` have these rows. */
+/** The row types of the tables `payments` and `payment_parts`. */
 export interface PaymentRow {
   readonly payment_hash: Uint8Array;
   readonly purpose: PaymentPurpose;
@@ -79,7 +79,7 @@ function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
   };
 }
 
-/** Returns nothing for a part that ended before a channel was asked for its HTLC. */
+/** Returns an empty list for a part that failed before its HTLC was requested. */
 function secretsFromRow(row: PartRow): [number, PartSecrets][] {
   const { number, channel_index: channelIndex, shared_secrets: joined, onion_hash: onionHash } = row;
   if (channelIndex === null) return [];

@@ -25,27 +25,27 @@ export interface PartSecrets {
   readonly channelIndex: number;
   /** One secret for each hop. Error packets are read with them. */
   readonly sharedSecrets: readonly Uint8Array[];
-  /** SHA-256 of the part's onion. It finds the HTLC if the HTLC's id is not known. */
+  /** SHA-256 of the part's onion. Used to find the HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
 }
 
-/** The payment's request to the router. What the payment has learned is in the request's exclusions. */
+/** The payment's request to the router. Failed attempts add exclusions to the request. */
 export interface PaymentSearch {
   readonly request: RouteRequest;
   readonly details: PayeeDetails;
-  /** The most parts that are in flight at once. */
+  /** The maximum number of parts in flight at once. */
   readonly maxParts: number;
 }
 
-/** A payment's row: the chart's data, and the secrets and times that the chart does not need. */
+/** A payment's row: the statechart's data, and the secrets and times that the statechart does not need. */
 export interface StoredPayment {
   readonly state: PaymentState;
   readonly data: PaymentData;
   readonly payee: NodeId;
-  /** The token with limits that made the payment, or undefined for the one that may do all. */
+  /** The restricted token that made the payment, or undefined for the admin token. */
   readonly tokenId: number | undefined;
   readonly isKeysend: boolean;
-  /** The payment hash of the invoice that this payment gives back, if it is a refund. */
+  /** For a refund, the payment hash of the refunded invoice. */
   readonly refundOf: Uint8Array | undefined;
   readonly invoice: string | undefined;
   readonly description: string | undefined;
@@ -54,11 +54,11 @@ export interface StoredPayment {
   readonly search: PaymentSearch;
   /** The secrets of the parts, by the parts' numbers. */
   readonly partSecrets: ReadonlyMap<number, PartSecrets>;
-  /** The router learned this from each part, by the part's number. A payment that has ended teaches nothing more. */
+  /** What the router learned from each part, by part number. Nothing is added after the payment has completed. */
   readonly learnt: ReadonlyMap<number, readonly Finding[]>;
 }
 
-/** The disk has these parts and this search of a payment. Neither is written again unless it changes. */
+/** A payment's parts and search as last written to disk. They are written again only if they change. */
 export interface SavedPayment {
   readonly parts: readonly PaymentPart[];
   readonly search: PaymentSearch;
@@ -99,8 +99,8 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
 };
 
 /**
- * A payment that succeeded belongs to the channels that carried it, and not to those where an attempt failed. Without the
- * plus SQLite makes this a join, and then keeps to only one end of a period.
+ * Matches payments that used a channel. For a successful payment, failed attempts do not count. The unary `+` stops
+ * SQLite from turning this into a join, which would use only one bound of a time range.
  */
 const USES_CHANNEL = `+EXISTS (
   SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
@@ -120,19 +120,21 @@ export class PaymentStore {
     this.archived = new Archived(database);
   }
 
-  /** Throws `storage_damaged` for a payment that cannot be read, so that nobody takes it for one that was never made. */
+  /**
+   * Throws `storage_damaged` for a corrupt row, so that the caller does not conclude that the payment was never made.
+   */
   get(paymentHash: Uint8Array): StoredPayment | undefined {
     const row = this.#rowOf(paymentHash);
     const payment = row && this.#fromRow(row);
     if (row === undefined || payment !== undefined) return payment;
-    // A `StorageError` would end the node.
+    // Not a `StorageError`, since that would shut down the node.
     throw new RunnelError(
       'storage_damaged',
       `the record of the payment ${hexOf(paymentHash)} is damaged (check the disk, and ask the payee whether it arrived)`,
     );
   }
 
-  /** Returns undefined also for a payment that cannot be read. */
+  /** Like `get`, but returns undefined for a corrupt row. */
   getIfSound(paymentHash: Uint8Array): StoredPayment | undefined {
     const row = this.#rowOf(paymentHash);
     return row && this.#fromRow(row);
@@ -143,7 +145,7 @@ export class PaymentStore {
     return this.#rowOf(paymentHash)?.state ?? (this.archived.hasPayment(paymentHash) ? 'succeeded' : undefined);
   }
 
-  /** Leaves out the payments that cannot be read. */
+  /** Omits the payments that cannot be read. */
   inFlight(): StoredPayment[] {
     return this.#rowsInFlight().flatMap((row) => this.#fromRow(row) ?? []);
   }
@@ -163,7 +165,7 @@ export class PaymentStore {
     this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Writes a new payment, or what has changed since it was `before`. */
+  /** Inserts a new payment, or writes the changes since the stored state `before`. */
   save(payment: StoredPayment, before: SavedPayment | undefined): void {
     const { data, tokenId, finishedAtMs } = payment;
     if (before === undefined) this.#insert(payment);
@@ -180,8 +182,8 @@ export class PaymentStore {
   }
 
   /**
-   * Writes the payments above one rowid and up to another in today's form. Setting the rowid makes SQLite delete a row
-   * and insert it again, which frees the pages that it has left.
+   * Rewrites the payments with rowids in (`after`, `upTo`] in the compact format. Assigning the rowid makes SQLite
+   * delete and reinsert each row, which frees unused pages.
    */
   compact(after: number, upTo: number): void {
     const sql = 'SELECT * FROM payments WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL';
@@ -200,7 +202,7 @@ export class PaymentStore {
     }
   }
 
-  /** Returns what refunds take of the amount that an invoice received: all of them, or only those that have ended. */
+  /** Returns the total cost of an invoice's refunds. With `ended`, refunds in flight are excluded. */
   refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
     const sums = this.#database.get<{ refunded_msat: Msat }>(
       `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments
@@ -210,7 +212,7 @@ export class PaymentStore {
     return sums?.refunded_msat ?? 0n;
   }
 
-  /** Lists payments, of one token only if `tokenId` is given. */
+  /** Lists payments, optionally filtered by token. */
   list({ status, ...page }: PaymentQuery = {}): PaymentList {
     const { total, stored, next } = this.#page('payment', status && WHERE[status], page);
     return { total, payments: stored.map(paymentRecord), next };
@@ -226,9 +228,8 @@ export class PaymentStore {
     status: string | undefined,
     { tokenId, ...page }: Omit<PaymentQuery, 'status'>,
   ): { readonly total: number; readonly stored: readonly StoredPayment[]; readonly next: string | undefined } {
-    // Only few payments are in flight, or belong to one token. The plus keeps SQLite from the index on the purpose, so
-    // that it finds them by that. A channel may have carried most payments, so its payments are read by time, and only
-    // as many as a page has.
+    // Filters by token or by in-flight status match few rows, so the unary `+` makes SQLite use their indexes instead
+    // of the index on `purpose`. A channel filter may match most rows, so it scans by time until the page is full.
     const areFew = status === IN_FLIGHT || tokenId !== undefined;
     const conditions: Condition[] = [[`${areFew ? '+' : ''}purpose = '${purpose}'`]];
     if (status !== undefined) conditions.push([status]);
@@ -281,7 +282,10 @@ export class PaymentStore {
     );
   }
 
-  /** In flight, a payment's `search` is empty, and has a row of its own. A row that shrinks would leave a gap for good. */
+  /**
+   * While a payment is in flight, its search is stored in a separate table. Shrinking the payment's own row on
+   * completion would leave unused space in the page permanently.
+   */
   #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
     const key = [createdAtMs, data.paymentHash];
     if (finishedAtMs === undefined) {
@@ -353,7 +357,7 @@ const endedSearchOf = ({ finishedAtMs, search, data }: StoredPayment): string | 
         data.parts.map(({ route }) => route),
       );
 
-/** A part needs its secrets only until it has an outcome, and the hash of its onion only until it has an HTLC. */
+/** The shared secrets are erased once the part has an outcome, and the onion hash once its HTLC id is known. */
 function progressAndKeyOf(payment: StoredPayment, { number, route, htlc, outcome }: PaymentPart): SqlParameter[] {
   const secrets = payment.partSecrets.get(number);
   const needed = outcome === undefined ? secrets : undefined;

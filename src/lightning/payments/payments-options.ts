@@ -16,9 +16,9 @@ export interface PaymentsOptions extends RouteSources {
   readonly lockedSince: BudgetsOptions['lockedSince'];
   readonly presentTurn: PresentTurn;
   readonly randomBytes: RandomBytes;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
-  /** Hears that a rebalancing payment has failed. It may hear so more than once. */
+  /** Called when a rebalance has failed, possibly more than once. */
   readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
   readonly onEnded: PaymentsListener['ended'];
   readonly publish: (notice: PaymentsNotice) => void;

@@ -62,7 +62,7 @@ export class PaymentsReader {
     return this.stores.payments.damagedInFlight();
   }
 
-  /** Throws `PaymentError` `payment_unknown`, or `payment_archived` for one that has succeeded. */
+  /** Throws `PaymentError` `payment_unknown`, or `payment_archived` for a successful payment that was archived. */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);
     if (payment === undefined && this.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
@@ -116,7 +116,7 @@ export class PaymentsReader {
     return searchHashes(this.#database, kind, digits, tokenId);
   }
 
-  /** Returns when a payment hash was on its way in which of these channels. */
+  /** Returns the periods in which these channels had HTLCs with this payment hash. */
   htlcPeriods(paymentHash: Uint8Array, channelIndexes: readonly number[]): HtlcPeriod[] {
     return htlcPeriods(this.#database, paymentHash, channelIndexes);
   }
@@ -139,12 +139,12 @@ export class PaymentsReader {
     return this.stores.circuits.list(query);
   }
 
-  /** Returns what forwarding has earned and lost in all. */
+  /** Returns the all-time earnings and losses from forwarding. */
   forwardTotals(): ForwardTotals {
     return this.stores.circuits.totals();
   }
 
-  /** Returns what a channel has earned by forwarding within some time, or all channels. */
+  /** Returns the forwarding fees earned in a period, by one channel or by all. */
   earnedWithin(limits: Page): Msat {
     return this.stores.circuits.earnedWithin(limits);
   }
@@ -168,7 +168,7 @@ export class PaymentsReader {
     return label === undefined ? record : { ...record, label };
   }
 
-  /** Adds the owner's label, and what refunds have given back. */
+  /** Adds the owner's label and the refunded amount. */
   protected completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
     const labelled = this.withLabel('invoice', invoice);
     if (invoice.receivedMsat === undefined) return labelled;
@@ -176,14 +176,14 @@ export class PaymentsReader {
     return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
   }
 
-  /** Adds to the record of a notice what is kept apart from it. */
+  /** Adds the separately stored fields, such as the label, to the record in a notice. */
   protected complete(notice: PaymentsNotice): PaymentsNotice {
     if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
     if (notice.type === 'payment') return { ...notice, payment: this.#completePayment(notice.payment) };
     return notice;
   }
 
-  /** Adds the owner's label, and after a success what the payee's server had to say. */
+  /** Adds the owner's label and, for a successful payment, the LNURL success action. */
   #completePayment(payment: PaymentRecord): PaymentRecord {
     const { paymentHash, status, preimage } = payment;
     const labelled = this.withLabel('payment', payment);
@@ -192,7 +192,7 @@ export class PaymentsReader {
   }
 }
 
-/** Makes the error for a payment hash of which nothing is known. */
+/** Creates the error for a payment hash of which nothing is known. */
 export function unknown(
   code: 'payment_unknown' | 'probe_unknown' | 'invoice_unknown',
   what: string,

@@ -67,17 +67,17 @@ export class Payments {
     return this.#live.size;
   }
 
-  /** Returns the payments in flight, and those that have ended in the present turn. */
+  /** Returns the payments in flight, and those that have ended in the current turn. */
   live(): Iterable<LivePayment> {
     return this.#live.all();
   }
 
-  /** Returns a payment that the latest turn with payments wrote. The API asks for these at once, to answer its calls. */
+  /** Returns a payment from the cache of the last write. The API reads these payments right away for its responses. */
   justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#written.get(hashKey(paymentHash));
   }
 
-  /** Returns the state of a payment as it is in the present turn, or undefined if none has the payment hash. */
+  /** Returns the state of a payment as it is in the current turn, or undefined if none has the payment hash. */
   stateOf(paymentHash: Uint8Array): StoredPayment['state'] | undefined {
     return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.stateOf(paymentHash);
   }
@@ -103,7 +103,7 @@ export class Payments {
     this.#send(payment, { type: 'search' });
   }
 
-  /** Takes a channel's answer to the request `reference`. Returns false if the request was not made by a payment. */
+  /** Handles `htlcOffered` for the request `reference`. Returns false if no payment made that request. */
   offered(reference: string, htlc: HtlcLocation): boolean {
     const found = this.#live.byReference(reference);
     if (found === undefined) return false;
@@ -143,7 +143,7 @@ export class Payments {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
     const report = notTaken(found.part.route, code);
-    // A channel that has lost its connection over a splice is back in a moment, so the next attempt may take it again.
+    // A peer that disconnected during a splice will reconnect shortly, so the next attempt may reuse the channel.
     if (this.#options.directory.isPaused(htlc.channelIndex))
       this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
     else this.#failed(found, report);
@@ -151,9 +151,8 @@ export class Payments {
   }
 
   /**
-   * Continues the payments that asked in an earlier turn and got no answer. It runs at the beginning of a turn. A
-   * part's onion, which no other HTLC has, shows whether the channel has offered the HTLC. A payment that was looking
-   * for routes looks again.
+   * Runs at the start of a turn, and resolves requests from earlier turns that got no response. A route search is
+   * repeated. For an HTLC request, the hash of the unique onion shows whether the channel has offered the HTLC.
    */
   reconcile(): void {
     for (const payment of this.#live.asking()) {
@@ -173,7 +172,7 @@ export class Payments {
     if (payment === undefined) return false;
     // A part may have ended since the payment was loaded.
     if (payment.actor.state !== 'queued') return true;
-    // The timer of the deadline may not have had its turn yet.
+    // The deadline may have passed before its timer could run.
     const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
     this.#send(payment, isLate ? { type: 'giveUp', isRouteBusy: queued === undefined } : { type: 'search' });
     return true;
@@ -199,7 +198,7 @@ export class Payments {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
-      // A failed payment is loaded once for each part that a block settles after all.
+      // If a block settles several parts of a failed payment, it is loaded once per part. Report its success once.
       const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
       if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
@@ -225,13 +224,13 @@ export class Payments {
       purchases.resume(payment);
       this.#live.add(payment);
       for (const part of outstanding(row.data)) this.#busy.sent(payment, part);
-      // The disk does not say which channel was full. No channel has the id 0, so the next turn searches again.
-      // After a restart no peer is connected by then, and the payment fails.
+      // We do not store which channel was full. The dummy id 0 is never full, so the next turn searches again. After a
+      // restart, no peer is connected by then, and the payment fails.
       if (row.state === 'queued') this.#queue.add(0n, payment);
     }
   }
 
-  /** Finds the part of a failed payment whose HTLC the chain seemed to have given back for good. */
+  /** Finds the part of a payment that we already failed, for an HTLC that was fulfilled after all. */
   #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
     const row = this.#options.store.getIfSound(paymentHash);
     if (row?.state !== 'failed') return undefined;
@@ -299,7 +298,7 @@ export class Payments {
     }
   }
 
-  /** A new payment must not overtake those that wait, so their channels count as full for it. */
+  /** Channels with queued payments count as full for a new payment, so that it cannot jump the queue. */
   #busyChannels(isNew: boolean): readonly bigint[] {
     const full = this.#options.directory.fullChannels();
     return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
@@ -359,14 +358,14 @@ export class Payments {
     this.#partFailed(found, { failure, mayRetry: advice.retry, isUnknownToPayee: isUnknownToPayee(outcome) });
   }
 
-  /** Fails a part for which no channel was asked. */
+  /** Fails a part before its HTLC was requested from a channel. */
   #notSent(found: LivePart, { code, message }: Pick<PaymentFailure, 'code' | 'message'>): void {
     this.#partFailed(found, { failure: { code, message, isLocal: true }, mayRetry: false, isUnknownToPayee: false });
   }
 
   /**
    * Gives the part's outcome to the router. A part may have two outcomes, if it is settled after it seemed to have
-   * failed for good. The findings of both are kept.
+   * failed permanently. The findings of both are kept.
    */
   #learn({ payment, part }: LivePart, outcome: AttemptOutcome): RetryAdvice {
     const advice = this.#options.router.reportOutcome(outcome);

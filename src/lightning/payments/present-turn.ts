@@ -3,11 +3,11 @@ import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
 
-/** The turn that is being made now. The payments' actors reach the channels and the node only through it. */
+/** The current turn. Payment, invoice and circuit actors reach channels and the rest of the node only through it. */
 export class PresentTurn {
   #turn: Turn | undefined;
 
-  /** Runs `work` with `turn` as the present turn. */
+  /** Runs `work` with `turn` as the current turn. */
   within<T>(turn: Turn, work: () => T): T {
     const outer = this.#turn;
     this.#turn = turn;
@@ -18,7 +18,7 @@ export class PresentTurn {
     }
   }
 
-  /** Asks a channel for an HTLC. The channel answers with `htlcOffered` or `htlcRefused` within the turn. */
+  /** Asks a channel to offer an HTLC. The channel responds with `htlcOffered` or `htlcRefused` within the turn. */
   offerHtlc(channelIndex: number, add: Omit<AddHtlcCommand, 'type'>): void {
     this.#now().dispatch({ to: 'channel', channelIndex, event: { type: 'addHtlc', ...add } });
   }

@@ -20,13 +20,12 @@ export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
 
 const DEFAULT_MAX_ATTEMPTS = 10;
 const NODE_ID = /^[0-9a-f]{66}$/;
-/** An offer or an invoice of BOLT 12 is always paid over blinded paths. */
+/** BOLT 12 offers and invoices are always paid over blinded paths. */
 const BOLT12 = /^ln[io]1/i;
 
 /**
- * Plans a probe of the payment, in one part. Its payment hash and payment secret are random, also if an invoice has
- * both: the payee would otherwise take the HTLC for the payment and keep it. Throws `InvoiceError`, `PaymentError` or
- * `RoutingError`.
+ * Plans a single-part probe. The payment hash and secret are random even if the target is an invoice, since the payee
+ * would otherwise settle the HTLC. Throws `InvoiceError`, `PaymentError` or `RoutingError`.
  */
 export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: RandomBytes, moment: Moment): PaymentPlan {
   const paymentHash = randomBytes(32);

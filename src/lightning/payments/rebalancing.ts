@@ -4,20 +4,20 @@ import type { LocalChannel, RouteRequest } from '../routing/route-request.ts';
 import { PaymentError } from './errors.ts';
 import type { PaymentLimits, PaymentPlan } from './payment-request.ts';
 
-/** A rebalancing request: money is to leave over one of our channels and to come back over another. */
+/** A request for a circular rebalance: a payment out over one of our channels and back over another. */
 export interface RebalanceRequest extends Omit<PaymentLimits, 'maxParts'> {
   readonly amountMsat: Msat;
   readonly from?: bigint;
   readonly to?: bigint;
 }
 
-/** This node and its channels, between which money goes round. */
+/** Our node id, and the channels that are available for a rebalance. */
 export interface OwnNode {
   readonly self: NodeId;
   readonly channels: readonly LocalChannel[];
 }
 
-/** Throws `PaymentError` `circle_invalid` if money cannot go round between these channels. */
+/** Throws `PaymentError` `circle_invalid` if no rebalance is possible between these channels. */
 export function checkRebalancing({ from, to }: RebalanceRequest, { channels }: OwnNode): void {
   if (from === undefined && to === undefined)
     throw invalid(
@@ -29,8 +29,8 @@ export function checkRebalancing({ from, to }: RebalanceRequest, { channels }: O
 }
 
 /**
- * Turns the plan for an invoice of our own into one for a circle: the payment leaves over one channel and comes back
- * over another, in one part.
+ * Turns the plan for paying our own invoice into a circular rebalance: the payment leaves over one channel and comes
+ * back over another, in one part.
  */
 export function planRebalancing(
   plan: PaymentPlan,
@@ -40,7 +40,7 @@ export function planRebalancing(
   const { request } = plan.search;
   const mayReturn = ({ shortChannelId }: LocalChannel): boolean =>
     to === undefined ? shortChannelId !== from : shortChannelId === to;
-  // A hint names a channel by the peer's alias, which another peer may have chosen as well.
+  // Match the peer too: a hint uses an scid alias chosen by the peer, and two peers may choose the same alias.
   const routeHints = (request.routeHints ?? []).filter(([hop]) =>
     channels.some(
       (channel) =>

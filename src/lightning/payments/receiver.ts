@@ -35,13 +35,14 @@ export interface ReceiverOptions {
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
   readonly jit: (() => JitGate) | undefined;
-  /** Runs `work` in a turn of its own. Rejects if that turn is discarded. */
+  /** Runs `work` in a separate turn. Rejects if that turn is discarded. */
   readonly command: (work: () => void) => Promise<void>;
 }
 
 /**
- * A payment to us that fits once others have settled is tried again after each of these delays, and is then refused. It
- * waits because lnd avoids this node for an hour after a refusal. The wait risks nothing, since the payer has no preimage.
+ * Retry delays for an incoming payment that the fee reserve can cover only after other HTLCs settle. After the last
+ * delay, the payment is failed. We wait because lnd avoids this node for an hour after a failure. Waiting is safe,
+ * since we have not revealed the preimage.
  */
 const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 
@@ -49,7 +50,7 @@ const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 export class Receiver {
   readonly #options: ReceiverOptions;
   readonly #tasks: Tasks;
-  /** These HTLCs wait while the node looks for the funding of their just-in-time channel, or for the fee reserve. */
+  /** HTLCs that wait for the fee reserve, or for the funding transaction of their just-in-time channel to be found. */
   readonly #waiting = new Set<string>();
 
   constructor(options: ReceiverOptions) {
@@ -61,10 +62,7 @@ export class Receiver {
     this.#tasks.stop();
   }
 
-  /**
-   * Takes an HTLC that is irrevocably committed. After a restart, the channel reports it again until its end is
-   * decided.
-   */
+  /** Handles an irrevocably committed HTLC. The channel reports it again after each restart, until it is resolved. */
   receive(channelIndex: number, htlc: HtlcDetails): void {
     const { circuits, invoices, keeper, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
@@ -85,7 +83,7 @@ export class Receiver {
   async #takeLater(check: Promise<void> | undefined, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
     const { command, presentTurn } = this.#options;
     const key = htlcKey(location);
-    // An HTLC of a discarded turn was never committed, and must not be taken.
+    // Wait for the commit, since an HTLC from a discarded turn must not be processed.
     await new Promise<void>((resolve) => presentTurn.afterCommit(resolve));
     if (this.#waiting.has(key)) return;
     this.#waiting.add(key);
@@ -117,7 +115,7 @@ export class Receiver {
     return true;
   }
 
-  /** Reads the onion of a forward again. A channel that was repaired from its journal may have only a stand-in. */
+  /** Decodes a forward's onion again. A channel that was rebuilt from its journal may have only the onion's digest. */
   #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
     if (isStandIn(htlc.onionRoutingPacket)) return undefined;
     const { instruction, sharedSecret, introducedOnionHash } = readOnion(htlc, this.#options.signer);
@@ -133,7 +131,7 @@ export class Receiver {
 
   /**
    * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": peels the onion.
-   * A node that cannot read an onion has no key for an error packet, so the peer has to make it.
+   * A node that cannot read an onion has no key for an error packet, so it reports the HTLC as malformed.
    */
   #read(channelIndex: number, htlc: HtlcDetails): ReadOnion | undefined {
     try {
@@ -157,10 +155,10 @@ export class Receiver {
     const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
     const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
-    // Only the sender of the first onion can read this failure, so whoever replays the onion learns nothing from it.
+    // A replayed onion. Only the original sender can decrypt this failure, so the replaying node learns nothing.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
-    // BOLT 4 has `invalid_onion_payload` for the unknown record, but lnd then avoids this node for all payments.
+    // BOLT 4 specifies `invalid_onion_payload` for the unknown record, but lnd then avoids this node for all payments.
     if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
@@ -168,7 +166,7 @@ export class Receiver {
       return this.#unwelcome(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#unwelcome(instruction);
-    // This failure tells a wallet that probes before it pays that its payment would arrive.
+    // A wallet that probes before paying interprets this failure as a successful probe.
     if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
       return unknownDetails(htlc, directory.blockHeight());
     if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
@@ -178,7 +176,9 @@ export class Receiver {
     return undefined;
   }
 
-  /** Fails an HTLC that was kept, as a payee without the invoice does, or as a node whose next channel is full. */
+  /**
+   * Fails an intercepted HTLC: as an unknown payment if we are the payee, otherwise as if the next channel were full.
+   */
   #giveBack(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
     const { id, amountMsat } = htlc;
     const failure =
@@ -189,9 +189,9 @@ export class Receiver {
   }
 
   /**
-   * Returns the failure for an HTLC that should not have come over its channel. BOLT 4 has no code for that.
-   * `temporary_node_failure` comes closest, but makes lnd avoid every channel of this node for an hour. So only
-   * payments to us get it, where no other channel can be named.
+   * Returns the failure for an HTLC that is rejected because of its incoming channel. BOLT 4 has no code for this case.
+   * `temporary_node_failure` comes closest, but makes lnd avoid all our channels for an hour. We therefore use it only
+   * as the final hop, and blame the outgoing channel for a forward.
    */
   #unwelcome(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };

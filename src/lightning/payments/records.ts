@@ -15,7 +15,7 @@ export interface AttemptRecord {
   readonly status: PaymentStatus;
   readonly route: Route;
   readonly failure: PaymentFailure | undefined;
-  /** The router learned this from it about the channels of the route. */
+  /** What the router learned about the route's channels from this attempt. */
   readonly learnt: readonly Finding[];
 }
 
@@ -26,15 +26,15 @@ export interface PaymentRecord {
   readonly label?: string;
   readonly status: PaymentStatus;
   readonly payee: NodeId;
-  /** The token with limits that made the payment, or undefined for the one that may do all. */
+  /** The restricted token that made the payment, or undefined for the admin token. */
   readonly tokenId: number | undefined;
   readonly amountMsat: Msat;
   /** The fees of the parts that succeeded or are in flight. */
   readonly feeMsat: Msat;
   readonly isKeysend: boolean;
-  /** The payment goes over blinded paths. `payee` has signed the invoice then, and need not be a node. */
+  /** The payment uses blinded paths. `payee` is then the invoice's signing key, which may not be a node id. */
   readonly isBlinded: boolean;
-  /** The payment hash of the invoice that this payment gives back, if it is a refund. */
+  /** For a refund, the payment hash of the refunded invoice. */
   readonly refundOf: Uint8Array | undefined;
   readonly invoice: string | undefined;
   readonly description: string | undefined;
@@ -42,7 +42,7 @@ export interface PaymentRecord {
   readonly finishedAtMs: number | undefined;
   readonly preimage: Uint8Array | undefined;
   readonly failure: PaymentFailure | undefined;
-  /** Given once the payment has succeeded, if an LNURL server sent one with the invoice. */
+  /** The LNURL success action, if any. Set only after the payment has succeeded. */
   readonly successAction?: SuccessAction;
   /** The attempts, oldest first. */
   readonly attempts: readonly AttemptRecord[];
@@ -79,47 +79,45 @@ export interface ProbeRecord extends Pick<
 }
 
 /**
- * `accepted`: some parts are held, and the others are awaited. For a hold invoice: all parts are held, and its owner
- * decides.
+ * `accepted`: some MPP parts have arrived and the rest are awaited. For a hold invoice, it means that all parts have
+ * arrived and the owner must settle or cancel.
  */
 export type InvoiceStatus = 'open' | 'accepted' | 'paid' | 'expired' | 'canceled';
 
-/** An invoice that this node made, or a spontaneous payment that it received. */
+/** An invoice that this node made, or a keysend payment that it received. */
 export interface InvoiceRecord {
   readonly paymentHash: Uint8Array;
-  /** The owner's name for the invoice, if it has one. No two invoices have the same. */
+  /** The owner's label for the invoice, if any. Invoice labels are unique. */
   readonly label?: string;
   readonly status: InvoiceStatus;
-  /** Undefined for a spontaneous payment. */
+  /** Undefined for a keysend payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   /** The invoice carries this hash in place of the description. */
   readonly descriptionHash?: Uint8Array | undefined;
-  /** The token with limits that made the invoice, or undefined for the one that may do all. */
+  /** The restricted token that made the invoice, or undefined for the admin token. */
   readonly tokenId: number | undefined;
   readonly isTemporary: boolean;
-  /** Given for an invoice with blinded paths. False if one of them begins at this node, and so names it. */
+  /** Set for an invoice with blinded paths. False if we are the introduction node of a path, which reveals our id. */
   readonly isHidden?: boolean | undefined;
-  /** The payer of a spontaneous payment sent these with it. */
+  /** The custom TLV records of a keysend payment. */
   readonly customRecords: readonly RawRecord[];
   readonly amountMsat: Msat | undefined;
   /** The price in another currency from which the amount was converted. */
   readonly price?: Conversion | undefined;
-  /** A provider deducted this from the payment, as the price of a channel. */
+  /** The channel opening fee that an LSP deducted from the payment. */
   readonly liquidityFeeMsat?: Msat;
   readonly isHold: boolean;
   /**
-   * The payment that a hold invoice holds. At the block height `cancelHeight` this node cancels the invoice by itself.
-   * Undefined unless all of the payment is there and the owner has not decided yet.
+   * The accepted payment of a hold invoice, set from the arrival of all parts until the owner settles or cancels. The
+   * node cancels the invoice automatically at block `cancelHeight`.
    */
   readonly held: { readonly amountMsat: Msat; readonly cancelHeight: number } | undefined;
   readonly createdAtMs: number;
   readonly expiresAtMs: number | undefined;
   readonly paidAtMs: number | undefined;
   readonly receivedMsat: Msat | undefined;
-  /**
-   * Refunds have taken this much of what the payer paid, fees included. A refund in flight counts with its highest fee.
-   */
+  /** The total of all refunds, including routing fees. A refund in flight counts with its fee limit. */
   readonly refundedMsat?: Msat;
   /** Undefined until the invoice is paid. */
   readonly preimage: Uint8Array | undefined;
@@ -131,7 +129,7 @@ export type ForwardStatus = 'inFlight' | 'settled' | 'failed' | 'lost';
 /** An HTLC that this node forwarded, or was asked to forward. */
 export interface ForwardRecord {
   readonly status: ForwardStatus;
-  /** The state of the forwarding chart. */
+  /** The state of the forwarding statechart. */
   readonly state: string;
   readonly paymentHash: Uint8Array;
   readonly incomingChannelIndex: number;
@@ -142,11 +140,11 @@ export interface ForwardRecord {
   readonly outgoingChannelIndex: number | undefined;
   readonly outgoingHtlcId: bigint | undefined;
   readonly outgoingMsat: Msat;
-  /** This node earned this much: 0 unless the forward is settled, and negative if it is lost. */
+  /** The fee earned: 0 unless the forward is settled, and negative if it is lost. */
   readonly feeMsat: Msat;
   /** BOLT 4's name of the failure if this node failed the HTLC, or `downstream`. */
   readonly failureCode: string | undefined;
-  /** Given if this node failed the HTLC because the incoming peer had its share of the outgoing channel. */
+  /** Set if this node failed the HTLC because the incoming peer had used up its share of the outgoing channel. */
   readonly limit: ShareLimit | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
@@ -159,13 +157,13 @@ export type PaymentsNotice =
   | { readonly type: 'invoice'; readonly invoice: InvoiceRecord }
   | { readonly type: 'forward'; readonly forward: ForwardRecord }
   | JamNotice
-  /** The forwards that an earlier notice of this key reported are no longer held. */
+  /** The jam that was reported with this key has ended. */
   | { readonly type: 'jamOver'; readonly key: string }
   | LossNotice
-  /** Money that an earlier notice of this key reported at risk has come back. */
+  /** The funds that were reported at risk with this key are safe again. */
   | { readonly type: 'lossAverted'; readonly key: string };
 
-/** A report for the node's owner: a peer's forwards take its share of a channel, and a further one was refused. */
+/** Reports that a forward was rejected because its incoming peer has used up its share of the outgoing channel. */
 export interface JamNotice {
   readonly type: 'jam';
   readonly key: string;
@@ -188,8 +186,7 @@ export interface LossNotice {
 }
 
 /**
- * Reports an event that a chart has no answer for. It changed nothing, and this node or one of its channels is at
- * fault.
+ * Reports an event that a statechart does not handle in its current state. The event was ignored, and indicates a bug.
  */
 export interface UnexpectedEvent {
   readonly actor: 'payment' | 'invoice' | 'forwarding' | 'tip' | 'offer' | 'payout';
@@ -200,20 +197,20 @@ export interface UnexpectedEvent {
 }
 
 export interface Page {
-  /** The most entries that are returned, newest first. The default is 100. */
+  /** The maximum number of entries to return, newest first. The default is 100. */
   readonly limit?: number;
   /** The number of newest entries that are left out. */
   readonly offset?: number;
-  /** The `next` of an earlier page, at whose end this one begins. */
+  /** The `next` value of the previous page. */
   readonly cursor?: string;
-  /** Leaves out entries that were made before this time. */
+  /** Omits entries that were made before this time. */
   readonly sinceMs?: number;
-  /** Leaves out entries that were made after this time. */
+  /** Omits entries that were made after this time. */
   readonly untilMs?: number;
-  /** Leave out entries that were not paid within these times. Only payments, invoices and forwards are paid. */
+  /** Omits entries that were not settled in this period. Applies only to payments, invoices and forwards. */
   readonly paidSinceMs?: number;
   readonly paidUntilMs?: number;
-  /** Leaves out entries that have no HTLC in this channel. */
+  /** Omits entries that have no HTLC in this channel. */
   readonly channelIndex?: number;
 }
 

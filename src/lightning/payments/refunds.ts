@@ -15,11 +15,11 @@ import type { PaymentStore } from './payment-store.ts';
 import type { PaymentRouter } from './search-routes.ts';
 
 export interface RefundRequest extends PaymentLimits {
-  /** The payment hash of the invoice that is given back. */
+  /** The payment hash of the invoice to refund. */
   readonly paymentHash: Uint8Array;
   /** An invoice that the payer made to get the money back. */
   readonly invoice: string;
-  /** The most that the refund may take of what the payer paid, fees included. The default is all that is left. */
+  /** The maximum cost of the refund, including fees. Defaults to the amount that is not refunded yet. */
   readonly amountMsat?: Msat;
 }
 
@@ -27,18 +27,18 @@ export interface RefundsOptions {
   readonly payer: Payer;
   readonly invoices: Pick<InvoiceStore, 'get'>;
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
-  /** The payments in flight, and those that have ended in the present turn. */
+  /** The payments in flight, and those that have ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
-  /** Returns what a provider deducted from the payment of an invoice. */
+  /** Returns what an LSP deducted from the payment of an invoice. */
   readonly liquidityFeeMsat: (paymentHash: Uint8Array) => Msat;
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
 }
 
-/** A refund waits so long for the peer to confirm the payment that is given back. */
+/** How long a refund waits for the HTLCs of the original payment to be irrevocably settled. */
 const SETTLING_MS = 10_000;
 
-/** Plans payments that give back what a payer paid. All refunds of an invoice cost at most that, with fees. */
+/** Plans refunds. The refunds of an invoice, including fees, never exceed the amount that the payer paid. */
 export class Refunds {
   readonly #options: RefundsOptions;
   readonly #settled: SettledInvoices;
@@ -48,7 +48,7 @@ export class Refunds {
     this.#settled = new SettledInvoices(options.clock);
   }
 
-  /** Waits a while for the peer to confirm that it handed over the payment of the invoice. */
+  /** Waits up to `SETTLING_MS` for the invoice's HTLCs to be irrevocably settled. */
   settled(paymentHash: Uint8Array): Promise<void> {
     return this.#settled.next(paymentHash, SETTLING_MS);
   }
@@ -80,7 +80,7 @@ export class Refunds {
     });
     if (returned.amountMsat === undefined) {
       const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
-      // The price of a channel never arrived, so a new node may lack it. It then stays for a later refund.
+      // We never received the LSP's fee, so a new node may be unable to refund it. If so, leave it for a later refund.
       const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
       if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
@@ -90,10 +90,10 @@ export class Refunds {
   }
 
   /**
-   * Plans to give back `takenMsat`, less the fee. A payer to whom a route without fees leads gets all of it.
+   * Plans a refund of `takenMsat` minus routing fees. Over a route without fees, the full amount is refunded.
    *
-   * Otherwise the fee of the best route is taken off, and up to 1 % more, so that another route may follow if that one
-   * fails. The payee must be told one amount for all routes.
+   * Otherwise we deduct the best route's fee, plus up to 1 % of the amount to allow retries over more expensive routes.
+   * The deduction is fixed in advance, since all attempts must deliver the same amount.
    */
   #planAll(
     takenMsat: Msat,
@@ -114,7 +114,7 @@ export class Refunds {
     return result.found ? result.totalFeeMsat : undefined;
   }
 
-  /** Returns the invoice if it has been paid for good, and the token may refund it. */
+  /** Returns the invoice if it is irrevocably settled, and the token may refund it. */
   #invoiceOf(paymentHash: Uint8Array, tokenId: number | undefined): StoredInvoice {
     const invoice = this.#options.invoices.get(paymentHash);
     const key = hashKey(paymentHash);
@@ -132,7 +132,7 @@ export class Refunds {
     throw new PaymentError('invoice_not_paid', message, { paymentHash: key, status });
   }
 
-  /** Tells whether a refund of this invoice to the payer's invoice is in flight or has succeeded. */
+  /** Returns whether a refund of the invoice `invoiceHash` to `returnHash` is in flight or has succeeded. */
   #isBegun(returnHash: Uint8Array, invoiceHash: Uint8Array): boolean {
     const { invoices, payments, live } = this.#options;
     const paymentHash = hashKey(returnHash);
@@ -170,10 +170,7 @@ function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
   return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
 }
 
-/**
- * Lets callers wait until the peer has confirmed the payment of an invoice. That takes a moment after its status became
- * `paid`.
- */
+/** Lets callers wait until an invoice's HTLCs are irrevocably settled, shortly after its status becomes `paid`. */
 class SettledInvoices {
   readonly #clock: Clock;
   readonly #waiting = new Map<string, Set<() => void>>();

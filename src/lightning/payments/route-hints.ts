@@ -1,15 +1,15 @@
-/** Chooses the channels that an invoice names, since payers cannot find them in gossip (BOLT 11, tagged field `r`). */
+/** Selects an invoice's route hints, for channels that payers cannot find in gossip (BOLT 11, tagged field `r`). */
 import { bytesOf } from '../../../protocols/hex.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
 
-/** The most route hints in an invoice: enough that one of them works, and few enough for a QR code. */
+/** The maximum number of route hints in an invoice: enough that one of them works, and few enough for a QR code. */
 const MAX_ROUTE_HINTS = 4;
 
 export function routeHints(directory: ChannelDirectory): RouteHint[] {
   const open = [...directory.channels()].filter(({ isDisabled, inbound }) => !isDisabled && inbound !== undefined);
   const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
-  // lnd enables a channel only some 20 minutes after its peer is back, but forwards over it at once.
+  // lnd re-enables a channel in gossip about 20 minutes after a reconnect, but forwards over it immediately.
   const disabled = open.filter(({ isAnnounced, isDisabledByPeer }) => isAnnounced && isDisabledByPeer === true);
   const hinted = [unannounced, disabled].flatMap((channels) => hintedAmong(channels, (channel) => channel));
   return hinted
@@ -18,11 +18,10 @@ export function routeHints(directory: ChannelDirectory): RouteHint[] {
 }
 
 /**
- * Returns the channels that get a hint, those that can receive most first.
+ * Returns the channels that get a route hint, ordered by inbound liquidity.
  *
- * Channels whose peer is offline and empty channels are included. An invoice is paid later than it is made: by then the
- * peer may be back, or the channel may have been paid out of. The best channel whose peer is online comes first, since
- * the other peers may stay away.
+ * Offline channels and channels without inbound liquidity are included, since both conditions may change before the
+ * invoice is paid. The best online channel always comes first, in case the other peers stay offline.
  */
 export function hintedAmong<Channel>(
   channels: readonly Channel[],

@@ -2,13 +2,13 @@ import type { Migration } from '../../common/storage/database.ts';
 import { archivedMigration } from './archived.ts';
 import { totalsMigration } from './totals-schema.ts';
 
-/** Replaces the NULs in the text of an invoice, at which SQLite would cut it off. Anyone may have written that text. */
+/** Replaces NUL characters in an untrusted invoice description, since SQLite would truncate the text there. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
 
 /**
  * The tables of payments, invoices and forwarding circuits. Finished rows stay until they are archived.
  *
- * Probes are among the payments, since they go through the same steps. Of the finished probes only the newest stay.
+ * Probes are stored as payments, since they go through the same steps. Only the newest finished probes are kept.
  */
 export const paymentsMigrations: readonly Migration[] = [
   {
@@ -204,7 +204,7 @@ export const paymentsMigrations: readonly Migration[] = [
     sql: 'ALTER TABLE invoices ADD COLUMN custom_records BLOB;',
   },
   {
-    // A row that is ordered by a hash lands on a page of its own, so each one made the commit write 4 kB.
+    // Rows ordered by hash land on random pages, so each one would add a 4 kB page write to the commit.
     name: 'rows in the order of time',
     sql: `
       ALTER TABLE payment_parts RENAME TO parts_by_hash;
@@ -280,7 +280,7 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   archivedMigration,
   {
-    // No statement here reads a table of history, which may have millions of rows.
+    // This migration avoids scanning the history tables, which may have millions of rows.
     name: 'compact rows',
     sql: `
       CREATE TABLE payment_searches (

@@ -16,7 +16,7 @@ import type { BusyHops } from './busy-hops.ts';
 import type { ChannelDirectory } from './directory.ts';
 import type { LivePayment } from './live-payment.ts';
 
-/** A search looks past so many parallel channels of busy hops. An invoice's hints may name hundreds. */
+/** The maximum number of searches to avoid the parallel channels of busy hops. Route hints may list hundreds. */
 const MAX_DETOURS = 10;
 
 /** The calls that payments make to the router. */
@@ -31,16 +31,15 @@ export interface RouteSources {
   readonly clock: Clock;
   /** Whether a sync of the graph is running that may bring new routes. */
   readonly isGraphLoading?: () => boolean;
-  /** Whether the node has just started, and the channel's peer is not back yet. */
+  /** Whether the node has just started, and the channel's peer has not reconnected yet. */
   readonly awaitsPeer?: (channelIndex: number) => boolean;
 }
 
 const STILL_LOADING = 'this node is still loading the graph';
 
 /**
- * Finds routes for the amount of a payment that is not in flight, and returns the result as an event of its chart. A
- * route over one of our `busy` channels counts only if there is no other, and then the payment has to wait. The same
- * holds for a route over a busy hop further on.
+ * Finds routes for the amount that a payment has yet to send, and returns the result as a statechart event. If every
+ * route needs one of our `busy` channels or a busy remote hop, the event makes the payment wait.
  */
 export function searchRoutes(
   { router, directory, clock, isGraphLoading, awaitsPeer }: RouteSources,
@@ -61,7 +60,7 @@ export function searchRoutes(
     }
     if (!plain.found) {
       const { message, cause, ruledOut } = plain;
-      // A node is ready before its peers are back, and its owner may pay at once.
+      // Right after startup, the owner may pay before our peers have reconnected.
       const isEarly =
         ruledOut.local_offline > 0 && [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
       const mayWait = isEarly && clock.now() < data.deadlineMs;
@@ -83,7 +82,7 @@ export function searchRoutes(
     if (best === undefined) return { type: 'routeBusy' };
     const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
     if (shortChannelId === undefined) return routesFound(best);
-    // A search that finds nothing takes the longest, so it is left out where no other channel could help.
+    // A failed search is the slowest case, so search again only if we have a usable channel that is not busy.
     if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
       if (other !== undefined) return routesFound(other);
@@ -106,7 +105,7 @@ export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): Pay
 const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>
   withAdvice(request, { retry: true, exclude });
 
-/** Tells whether more of the graph could help. It cannot where our own channels are the cause (see `causeOf`). */
+/** Returns whether more gossip could yield a route. It cannot if our own channels are the cause (see `causeOf`). */
 function mayBeInGraph({ reason, ruledOut }: NoRoute): boolean {
   if (reason === 'constrained')
     return ruledOut.local_balance + ruledOut.local_offline + ruledOut.local_htlc_limits === 0;
@@ -127,8 +126,8 @@ function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest 
 }
 
 /**
- * Makes expiries count from the height of this attempt, or from the payee's height if the payee's chain is ahead of
- * ours (`RetryAdvice.blockHeight`). Either way our own chain limits how long funds are locked.
+ * Bases expiries on the current height, or on the payee's height if that is higher (`RetryAdvice.blockHeight`). The
+ * limit on how long funds are locked is always measured from our own height.
  */
 function requestAt(request: RouteRequest, height: number): RouteRequest {
   const blockHeight = Math.max(height, request.blockHeight);
@@ -136,7 +135,7 @@ function requestAt(request: RouteRequest, height: number): RouteRequest {
   return { ...request, blockHeight, maxTotalCltvDelta: Math.max(maxTotalCltvDelta, 0) };
 }
 
-/** Reduces a request by the routes in use: by their amounts and fees, and by the liquidity that they hold. */
+/** Subtracts the amounts and fees of the routes in flight from a request, and reserves the liquidity that they use. */
 export function requestBeside(request: RouteRequest, routes: readonly Route[]): RouteRequest {
   if (routes.length === 0) return request;
   const sum = (of: (route: Route) => Msat): Msat => routes.reduce((total, route) => total + of(route), 0n);
@@ -149,7 +148,7 @@ export function requestBeside(request: RouteRequest, routes: readonly Route[]): 
   };
 }
 
-/** Returns what a route holds in other nodes' channels and in a blinded path. That of our own channels is known. */
+/** Returns the liquidity that a route uses in remote channels and its blinded path. Our own channels track theirs. */
 function reservedBy(route: Route): ReservedLiquidity[] {
   const htlcs = htlcsOf(route);
   const inChannels = route.hops.slice(1).map(({ nodeId, shortChannelId }, index) => ({

@@ -10,8 +10,8 @@ import type { LiveInvoice } from './live-invoice.ts';
 import type { InvoiceStatus, PaymentsNotice } from './records.ts';
 
 /**
- * Returns the preimage with which the owner settles an invoice: the one given, or else the one that this node kept
- * back. Throws `PaymentError` if it is another's, or if there is none.
+ * Returns the preimage for settling a hold invoice: `given`, or else the stored preimage. Throws `PaymentError` if the
+ * preimage is missing or does not match the payment hash.
  */
 export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array | undefined): Uint8Array {
   const paymentHash = hashKey(data.paymentHash);
@@ -27,7 +27,7 @@ export function preimageFor({ data, preimage }: StoredInvoice, given: Uint8Array
   return known;
 }
 
-/** Tells whether the end of a channel has made the parts that an invoice holds unfit to be taken. */
+/** Returns whether a channel close has made it unsafe to settle the invoice's pending HTLCs. */
 export const isLost = ({ actor }: LiveInvoice, directory: Pick<ChannelDirectory, 'lossOf'>): boolean =>
   isSetLost(
     actor.data.parts.map((part) => directory.lossOf(part)),
@@ -51,7 +51,7 @@ const WHY: Readonly<Record<InvoiceStatus, string>> = {
   canceled: 'it is canceled, and what was held went back to the payer or was lost in a force close: do not deliver',
 };
 
-/** Makes the error for an invoice without a payment to take. */
+/** Creates the error for an invoice without an accepted payment to settle. */
 export function notAccepted(invoice: StoredInvoice): PaymentError {
   const status = statusOf(invoice);
   const paymentHash = hashKey(invoice.data.paymentHash);
@@ -61,8 +61,6 @@ export function notAccepted(invoice: StoredInvoice): PaymentError {
   });
 }
 
-/**
- * Makes the error for a payment that may have expired meanwhile: the payer could take it back, and know the preimage.
- */
+/** Creates the error for settling with a stale tip. The payer could learn the preimage and still time out the HTLC. */
 export const chainOld = (): PaymentError =>
   new PaymentError('chain_old', 'this node lacks the latest blocks, so the payment may have expired already');

@@ -2,18 +2,18 @@ import type { Msat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import { Archived } from './archived.ts';
 
-/** The payments of a token that ended after `sinceMs` have taken this from its budget. */
+/** The total cost of a token's payments that completed after `sinceMs`. */
 interface Window {
   readonly sinceMs: number;
   chargedMsat: Msat;
 }
 
-/** A window that was not read for so long is added up anew, since the payments that have left it may be archived. */
+/** A window that is older than this is recomputed, since the payments to subtract from it may have been archived. */
 const LONGEST_SLIDE_MS = 3_600_000;
 
 /**
- * Adds up what finished payments take from the budgets of tokens. Each payment of a token asks for that sum, so it is
- * kept as a sliding window: only the payments that have left the window since are read.
+ * Sums the cost of completed payments per token. Every payment needs this sum for its budget check, so it is cached as
+ * a sliding window. Each call reads only the payments that left the window since the previous call.
  */
 export class TokenCharges {
   readonly #database: Database;
@@ -23,7 +23,7 @@ export class TokenCharges {
     this.#database = database;
   }
 
-  /** Returns what the payments of a token that ended after `sinceMs` take from its budget. */
+  /** Returns the total cost of a token's payments that completed after `sinceMs`. */
   since(tokenId: number, sinceMs: number): Msat {
     const last = this.#windows.get(tokenId);
     const chargedMsat =
@@ -34,7 +34,7 @@ export class TokenCharges {
     return chargedMsat;
   }
 
-  /** Counts a payment whose end is being written. Only a failed one, which took nothing, can end a second time. */
+  /** Adds a completed payment. Nothing is counted twice: only a failed payment, which cost 0, can complete again. */
   add(tokenId: number, finishedAtMs: number, chargedMsat: Msat): void {
     const window = this.#windows.get(tokenId);
     if (window !== undefined && finishedAtMs > window.sinceMs) window.chargedMsat += chargedMsat;
@@ -52,7 +52,7 @@ export class TokenCharges {
       afterMs,
       untilMs,
     );
-    // Only a budget in total reaches back to archived payments.
+    // Only a lifetime (`total`) budget includes archived payments.
     const isTotal = afterMs === 0 && untilMs > 0;
     const archivedMsat = isTotal ? new Archived(this.#database).total('charges', tokenId).amountMsat : 0n;
     return (sums?.charged_msat ?? 0n) + archivedMsat;

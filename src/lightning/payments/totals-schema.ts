@@ -2,9 +2,7 @@ import type { Migration } from '../../common/storage/database.ts';
 
 export const HOUR_MS = 3_600_000;
 
-/**
- * Returns the triggers that keep a table's totals. `add` gives the statement that adds a row to them, or takes it out.
- */
+/** Returns the triggers that maintain a table's totals. `add` builds the SQL that adds or subtracts one row. */
 function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => string): string {
   return `
     CREATE TRIGGER ${table}_inserted AFTER INSERT ON ${table} BEGIN ${add('NEW', 1)}; END;

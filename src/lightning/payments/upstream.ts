@@ -8,14 +8,14 @@ import type { PresentTurn } from './present-turn.ts';
 
 /**
  * An `update_fail_htlc` has room for an error packet of this length. Its other fields take 44 of its 65,535 bytes, and
- * the record of attribution data has a head of 4.
+ * the TLV header of the attribution data takes 4.
  */
 const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
 
 /**
- * Answers received HTLCs in words that only their sender can read, and says with each answer how long this node held
- * the HTLC (BOLT 4, "Returning Errors" and "Hold times for successful payments"). `downstream` is the attribution data
- * of the next node, if that sent any.
+ * Fulfills or fails incoming HTLCs. It encrypts failures for the sender, and adds our hold time as attribution data
+ * (BOLT 4, "Returning Errors" and "Hold times for successful payments"). `downstream` is the attribution data of the
+ * next node, if any.
  */
 export class Upstream {
   readonly #presentTurn: PresentTurn;
@@ -33,7 +33,7 @@ export class Upstream {
     this.#receivedAtMs.set(htlcKey(htlc), this.#clock.now());
   }
 
-  /** Forgets an HTLC that is gone for good. */
+  /** Forgets an HTLC that is irrevocably resolved. */
   ended(htlc: HtlcLocation): void {
     this.#receivedAtMs.delete(htlcKey(htlc));
   }
@@ -50,7 +50,7 @@ export class Upstream {
 
   /**
    * Fails an HTLC with an error packet, to which this node adds its layer. A packet that leaves no room for attribution
-   * data is cut: the payer cannot read it then, but the HTLC ends.
+   * data is truncated. The payer then cannot decrypt it, but the HTLC is still failed.
    */
   passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
     const packet = whole.subarray(0, MAX_PACKET_LENGTH);

@@ -2,8 +2,9 @@ import type { ChannelDirectory } from './directory.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 
 /**
- * Lets a circuit ask again for the HTLC that a start has withdrawn. The disk may be an old copy, and the HTLC sent or
- * failed long ago. So the peers of both channels must have confirmed their states, and no other channel may take it.
+ * Lets a circuit retry an unsigned outgoing HTLC that was dropped by a restart. If the database is stale, the HTLC may
+ * in fact have been sent or failed long ago. Both channels must therefore be reestablished first, and the retry may use
+ * only the original outgoing channel.
  */
 export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory): void {
   const { incoming, outgoing } = circuit.actor.data;
@@ -12,7 +13,7 @@ export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory):
     channels.some(({ channelIndex, isOffline }) => channelIndex === index && isOffline !== true);
   if (!isOnline(incoming.channelIndex) || !isOnline(outgoing.channelIndex)) return;
   const request = circuit.readAgain?.();
-  // A provider has deducted its fee from such a forward, which a new offer would not tell the payee.
+  // The amounts differ if we deducted an LSP fee. Do not retry, since the new HTLC would not declare that fee.
   if (request?.next.amountMsat !== outgoing.amountMsat) return;
   circuit.request = request;
   for (const { channelIndex } of channels)

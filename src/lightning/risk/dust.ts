@@ -1,4 +1,4 @@
-/** Adds up the HTLCs that a force close would give to the miners. In both directions that can be at our cost. */
+/** Sums the dust HTLCs, which a force close pays to miners. We can lose both offered and received dust HTLCs. */
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
@@ -30,7 +30,7 @@ export function laterDustMsat({ data, htlcs }: LiveChannel, id: bigint): Msat {
   return sumMsat;
 }
 
-/** Returns the dust among these HTLCs, by the index of the channel. */
+/** Sums the dust among these HTLCs, by channel index. */
 export function dustByChannel(
   channels: Pick<ChannelManager, 'get'>,
   htlcs: readonly OutgoingHtlc[],

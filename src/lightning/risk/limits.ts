@@ -3,22 +3,23 @@ import { DEFAULT_MAX_UNBACKED_SAT } from '../fees/fee-reserve.ts';
 import type { LightningOptions } from '../options.ts';
 import type { Stake, Threat } from './stakes.ts';
 
-/** By default the node bears so many peers at their limit. */
+/** The default node-wide limit is this multiple of the per-peer limit. */
 const PEERS_AT_LIMIT = 10n;
-/** The part of the node's default limit that is kept back has room for so many peers. */
+/** The reserved part of the default node-wide limit is sized for this many peers with small exposure. */
 const SMALL_PEERS = 100n;
 
 export interface RiskLimit {
   readonly setting: 'channel.max_peer_risk_sat' | 'channel.max_risk_sat';
   readonly maxSat: Sat;
   /**
-   * A default limit leaves out one channel of each peer whose unconfirmed funding the owner has chosen to rely on. Such a
-   * channel carries payments of any size, so no fixed amount would suit it.
+   * Whether the limit is the default. If so, one zero-conf channel per peer is exempt, provided that the owner opened,
+   * sold or allowed it. Such a channel carries payments of any size, so no fixed limit would suit it.
    */
   readonly isDefault: boolean;
   /**
-   * The node takes at most this in HTLCs without coins for their claims, and a limit counts no more of them. The rest had
-   * coins until the reserve fell short, which a peer can cause, and must not stop dust.
+   * The maximum value of HTLCs that we accept without UTXOs to pay for their claims. Unbacked HTLCs count towards this
+   * risk limit only up to that value. Any excess arises when the fee reserve later falls short, which a peer can
+   * provoke, and must not block dust payments.
    */
   readonly maxUnbackedSat: Sat;
 }
@@ -33,7 +34,7 @@ export type LimitOptions = Pick<
   'maxPeerRiskSat' | 'maxRiskSat' | 'maxUnbackedSat' | 'maxPurchaseRiskSat' | 'channelPolicy'
 >;
 
-/** By default a peer can use the largest of the separate limits once, beside the dust of two full channels. */
+/** The default per-peer limit is the larger of the unbacked and purchase limits, plus twice the dust exposure limit. */
 export function riskLimits(options: LimitOptions): RiskLimits {
   const { maxPeerRiskSat, maxRiskSat, maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, maxPurchaseRiskSat = 0n } = options;
   const largestSat = maxOf(maxUnbackedSat, maxPurchaseRiskSat);
@@ -56,15 +57,15 @@ export function riskLimits(options: LimitOptions): RiskLimits {
 }
 
 /**
- * Returns how high a peer with this sum of its own may bring the node's sum. The last tenth of a default limit is kept for
- * peers with small sums, so that a few others cannot stop all micropayments.
+ * Returns the node-wide limit that applies to a peer whose exposure is `peerMsat`. The last 10 % of a default limit is
+ * reserved for peers with small exposure, so that a few large peers cannot block all micropayments.
  */
 export function nodeCeilingMsat({ maxSat, isDefault }: RiskLimit, peerMsat: Msat): Msat {
   const keptMsat = isDefault ? toMsat(maxSat) / PEERS_AT_LIMIT : 0n;
   return toMsat(maxSat) - (peerMsat <= keptMsat / SMALL_PEERS ? 0n : keptMsat);
 }
 
-/** Returns what a limit counts of the stakes: of those that one peer threatens, or of all. */
+/** Returns the exposure that counts towards a limit, for one peer or for all peers. */
 export function countedMsat(stakes: readonly Stake[], { isDefault, maxUnbackedSat }: RiskLimit, peer?: NodeId): Msat {
   const exempt = isDefault ? largestChosen(stakes) : undefined;
   const counts = (threat: Threat): boolean =>
@@ -80,7 +81,7 @@ export function countedMsat(stakes: readonly Stake[], { isDefault, maxUnbackedSa
   return sumMsat + minOf(unbackedMsat, toMsat(maxUnbackedSat));
 }
 
-/** Returns for each peer the index of the channel on whose chosen funding most depends. */
+/** Returns the index of each peer's owner-approved zero-conf channel with the highest exposure. */
 function largestChosen(stakes: readonly Stake[]): Map<NodeId, number> {
   const sums = new Map<number, Msat>();
   const largest = new Map<NodeId, number>();

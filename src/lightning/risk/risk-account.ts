@@ -49,13 +49,13 @@ import {
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
-/** Lists the other forwards that are on their way to a channel in this turn. */
+/** Lists the outgoing HTLCs that other forwards have requested in this turn, but that are not offered yet. */
 type Asked = () => readonly OutgoingHtlc[];
 
 interface Request {
   readonly isForward: boolean;
   readonly asked: Asked;
-  /** The limits count this much that is not in the channels' running sums yet. */
+  /** Exposure that counts towards the limits but is not yet included in the channels' running totals. */
   readonly unlistedMsat: Msat;
 }
 
@@ -70,27 +70,31 @@ export interface RiskParts {
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
-  /** The provider's budget limits the dust in the channels that it has sold. */
+  /** When we act as an LSP, a separate budget limits the dust in the channels that we sold. */
   readonly mayCarryDust: Slots['soldChannels']['mayCarryDust'];
 }
 
 export interface LimitedSum extends RiskSum {
-  /** The limit counts this much of the total. */
+  /** The part of the total that counts towards the limit. */
   readonly countedSat: Sat;
   readonly limitSat: Sat;
 }
 
 export interface RiskReport extends LimitedSum {
-  /** The fees for enforcing all HTLCs at the reserve's feerate, if every peer pads its commitment. */
+  /**
+   * The cost of enforcing all HTLCs at the fee reserve's feerate, if every peer bloats its commitment with tiny HTLCs.
+   */
   readonly worstFeesSat: Sat;
-  /** A forward is in the sums of both its peers, since either could take it. The node's sum has it once. */
+  /**
+   * The exposure per peer. A forward counts for both peers, since either could steal it, but only once in the total.
+   */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
 }
 
 /**
- * Knows what the node can lose if its peers cheat now, and decides whether it may risk more. Every feature that takes on
- * risk asks here. The account stores nothing: it reads channels, forwards, invoices and purchases as they are in the
- * present turn, so an amount counts until it is safe or lost.
+ * Computes how much we could lose if our peers cheated now, and enforces the limits on that exposure. Every feature
+ * that adds risk must check here first. Nothing is stored: the exposure is derived from the current channels, forwards,
+ * invoices and purchases, so an amount counts until it is safe or lost.
  */
 export class RiskAccount {
   readonly #options: Pick<LightningOptions, 'channelPolicy' | 'logger'>;
@@ -105,7 +109,7 @@ export class RiskAccount {
     this.#limits = riskLimits(options);
   }
 
-  /** Returns the most that the node loses if all peers cheat now, beside on-chain fees. */
+  /** Returns our maximum loss if all peers cheat now, excluding on-chain fees. */
   totalSat(): Sat {
     return riskSum(this.#stakes(this.#conditions())).totalSat;
   }
@@ -122,7 +126,7 @@ export class RiskAccount {
     return { ...sum(all), worstFeesSat: enforcement.worstSat, peers };
   }
 
-  /** Tells whether a received HTLC may be accepted for an invoice or a forward. */
+  /** Returns whether a received HTLC may be accepted for an invoice or a forward. */
   mayAccept(channel: LiveChannel, htlc: HtlcDetails, isForward: boolean, asked: Asked = () => []): boolean {
     const { reserve } = this.#parts;
     const { id, amountMsat } = htlc;
@@ -131,7 +135,7 @@ export class RiskAccount {
       return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
     if (amountMsat < dustLimitMsat(channel.data)) {
       const { mayCarryDust } = this.#parts;
-      // Of many HTLCs that come together, the first ones fit.
+      // Ignore later HTLCs, so that the first HTLCs of a batch can be accepted.
       const fits =
         mayCarryDust(channel, () => 0n) ||
         mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
@@ -141,7 +145,7 @@ export class RiskAccount {
     return this.#admits(channel, { incoming, valueMsat: amountMsat }, { isForward, asked, unlistedMsat: 0n });
   }
 
-  /** Tells whether the fee reserve would allow this payment alone, but does not beside the HTLCs in flight. */
+  /** Returns whether the fee reserve could cover this HTLC alone, but not together with the other HTLCs in flight. */
   isCrowdedOut(channel: LiveChannel, { id, amountMsat }: HtlcDetails): boolean {
     const { accepted, reserve } = this.#parts;
     if (!hasOutput(channel, amountMsat) || reserve.backsAll([])) return false;
@@ -151,7 +155,7 @@ export class RiskAccount {
     return !fitsBeside(accepted()) && fitsBeside([]);
   }
 
-  /** Returns the largest HTLC above dust that the limits on the sum let the node accept over a channel now. */
+  /** Returns the largest non-dust HTLC that the risk limits currently allow us to accept over a channel. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;
     // Unbacked HTLCs have a limit of their own, which is lower by default.
@@ -165,7 +169,7 @@ export class RiskAccount {
     return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
-  /** Tells whether a forward may leave over this channel. */
+  /** Returns whether a forward may leave over this channel. */
   mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: Asked): boolean {
     const { amountMsat } = outgoing;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
@@ -191,27 +195,27 @@ export class RiskAccount {
     return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat });
   }
 
-  /** Returns why no splice of the channel may begin now. The replacement of a pending one adds no risk. */
+  /** Returns why the risk limits forbid a splice now, if they do. An RBF attempt for a pending splice adds no risk. */
   spliceFault(channel: LiveChannel): string | undefined {
     if (hasViableSplice(channel.data)) return undefined;
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();
-    // The row has the peer's proposal already while it is being checked.
+    // Set the splice state explicitly in both cases, since the channel data already includes the peer's proposal.
     const stakesIf = (isSplicing: boolean): Stake[] =>
       this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
-  /** Tells whether a new channel, which puts `amountMsat` at risk from the start, may be used before it confirms. */
+  /** Returns whether a new channel, which puts `amountMsat` at risk from the start, may be used before it confirms. */
   mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
-    // A channel that could not receive the smallest amount is of no use before it confirms.
+    // Require room for at least 1 msat more, since a zero-conf channel that cannot receive is useless.
     const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
     const fault = this.#addedFault(amountMsat + 1n, threat);
     return fault === undefined || this.#refuse(amountMsat, fault, 'a zero-conf channel');
   }
 
-  /** Returns why the node may not trust a provider with this much more until a channel has confirmed. */
+  /** Returns why the risk limits forbid prepaying this amount to an LSP for a channel, if they do. */
   purchaseFault(provider: NodeId, amountMsat: Msat): string | undefined {
     return this.#addedFault(amountMsat, { peer: provider, part: 'purchases' });
   }
@@ -221,14 +225,14 @@ export class RiskAccount {
     return this.#excess(threat.peer, before, [...before, { amountMsat, threats: [threat] }]);
   }
 
-  /** Tells whether no limit counts such an HTLC if the wallet backs it. */
+  /** Returns whether this HTLC is exempt from the risk limits, provided that the fee reserve covers it. */
   #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
     return partOfHtlc(data, amountMsat, this.#conditionsIfBacked()) === 'htlcs';
   }
 
   /**
-   * Checks an HTLC against the wallet, and against the limits of a channel's peer and of the node. The channels' running
-   * sums give a bound for each, and single HTLCs are looked at only if that bound is too high.
+   * Checks an HTLC against the fee reserve, the per-peer limit and the node-wide limit. Each check first uses a cheap
+   * upper bound from the channels' running totals, and examines individual HTLCs only if that bound is too high.
    */
   #admits(channel: LiveChannel, htlc: AcceptedHtlc, { isForward, asked, unlistedMsat }: Request): boolean {
     const { accepted, reserve } = this.#parts;
@@ -282,7 +286,7 @@ export class RiskAccount {
     return peerMsat <= toMsat(limits.peer.maxSat) && nodeMsat <= nodeCeilingMsat(limits.node, peerMsat);
   }
 
-  /** Names the limit that a change exceeds. A change that adds nothing to a sum passes, however high that is. */
+  /** Describes the limit that a change exceeds. A change that adds no exposure passes, even above the limit. */
   #excess(peer: NodeId, before: readonly Stake[], after: readonly Stake[]): string | undefined {
     const { peer: own, node } = this.#limits;
     const peerMsat = countedMsat(after, own, peer);
@@ -290,7 +294,7 @@ export class RiskAccount {
       return `${toSatCeil(peerMsat)} sat would be at risk with this peer, and ${own.setting} is ${own.maxSat}`;
     const nodeMsat = countedMsat(after, node);
     if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
-    // A peer whose splice is declined reads this too, and must not learn what the node risks with others.
+    // Omit the amount: this text is sent to a peer whose splice we reject, and must not reveal our other exposure.
     return `the money at risk with all peers would exceed ${node.setting}`;
   }
 
@@ -330,7 +334,7 @@ export interface RiskSum {
   readonly partsSat: Readonly<Record<RiskPart, Sat>>;
 }
 
-/** Adds up the stakes that one peer threatens, or all. */
+/** Sums the exposure to one peer, or to all peers. */
 function riskSum(stakes: readonly Stake[], peer?: NodeId): RiskSum {
   const sums = new Map<RiskPart | undefined, Msat>();
   for (const { amountMsat, threats } of stakes) {
@@ -345,7 +349,7 @@ function riskSum(stakes: readonly Stake[], peer?: NodeId): RiskSum {
   };
 }
 
-/** Returns the stakes that each peer threatens. A forward is listed for both of its peers. */
+/** Groups the amounts at risk by peer. A forward is listed for both of its peers. */
 function stakesByPeer(stakes: readonly Stake[]): Map<NodeId, Stake[]> {
   const byPeer = new Map<NodeId, Stake[]>();
   for (const stake of stakes) {

@@ -1,4 +1,4 @@
-/** Lists the amounts that peers could take. Each is listed once, however many peers and ways could take it. */
+/** Lists the amounts at risk. Each amount is listed once, even if several peers or attacks threaten it. */
 import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -8,15 +8,17 @@ import { htlcKey } from '../payments/htlc-key.ts';
 import { dustLimitMsat } from './dust.ts';
 import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 
-/** This peer could take a stake in this way. */
+/** A peer that could steal an amount, and the category of the risk. */
 export interface Threat {
   readonly peer: NodeId;
   readonly part: RiskPart;
-  /** The stake depends on the funding of the channel with this index, which the owner has chosen to rely on. */
+  /**
+   * The channel index, if the amount depends on the funding transaction of a zero-conf channel that the owner approved.
+   */
   readonly chosenIndex?: number | undefined;
 }
 
-/** A forward has a threat from each of its two peers, and every other stake has one. */
+/** An amount at risk. A forward has two threats, one per peer, and any other amount has one. */
 export interface Stake {
   readonly amountMsat: Msat;
   readonly threats: readonly Threat[];
@@ -41,7 +43,7 @@ function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Condi
   return { amountMsat: valueMsat, threats };
 }
 
-/** Lists what is at stake in channels: the accepted HTLCs, our own ones, and the balances. */
+/** Lists the amounts at risk in channels: accepted HTLCs, the HTLCs of our own payments, and balances. */
 export function channelStakes(channels: Channels, accepted: readonly AcceptedHtlc[], conditions: Conditions): Stake[] {
   const stakes = accepted.map((htlc) => htlcStake(channels, htlc, conditions));
   const forwarded = new Set<string>();
@@ -53,14 +55,15 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     if (htlcs.size === 0 && !isUndoable) continue;
     // The balance includes the offered HTLCs.
     let balanceMsat = data.toLocalMsat;
-    // Our own payment loses nothing by waiting. But a channel on chain may hold a forward that was given up upstream.
+    // Our own non-dust payments are not at risk, since they have no upstream deadline. In a closing channel, count all
+    // HTLCs anyway, since any of them may be a forward that we already failed upstream.
     const countsAll = isEndingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))
         stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions), conditions)] });
     }
-    // After a reorg, this node may have paid more than it has on the funding that remains.
+    // The balance can be negative if a reorg undid a splice-in whose funds we have already spent.
     if (isUndoable && balanceMsat >= 0n)
       stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
   }
@@ -73,7 +76,7 @@ interface Offered {
   readonly isPaid: boolean;
 }
 
-/** The rows of HTLCs stay as they were when a block took the commitment. From then on the outputs tell what is open. */
+/** Lists our offered HTLCs. Once a commitment confirms, HTLC rows are no longer updated, so its outputs are used. */
 function* offeredHtlcs({ data, htlcs }: LiveChannel, isUndoable: boolean): Iterable<Offered> {
   if (data.fundingSpend === undefined || isUndoable) {
     for (const { details, removal } of htlcs.rows())

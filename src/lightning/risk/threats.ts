@@ -1,4 +1,4 @@
-/** Says how a peer could take the money that is in one of its channels. */
+/** Classifies the ways in which a peer could steal the funds in a channel. */
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { dependsOnPeer } from '../../../machines/channel/lifecycle.ts';
@@ -9,14 +9,17 @@ import { awaitsSplice } from '../channels/splicing/splice-exposure.ts';
 import { dustLimitMsat, dustSide } from './dust.ts';
 
 /**
- * The parts of the money at risk. An amount that fits several belongs to the first.
- * - `fundings` depends on a funding that may never confirm, or too late.
- * - `dust` is in HTLCs without an output, which a force close gives to the miners.
- * - `splices` is in HTLCs of a channel whose commitment a pinned splice can keep out of the blocks.
- * - `unverified` is in HTLCs of a channel whose commitment the node may withhold, since its stored state may be stale.
- * - `unbacked` is in HTLCs that the wallet could not enforce against a dishonest peer, or whose commitment the backend cannot relay.
- * - `purchases` was paid for channels that have not confirmed.
- * - `htlcs` is in all other HTLCs. Only pinning, replacement cycling or a fee spike takes these, and no limit counts them.
+ * The categories of money at risk. An amount that fits several categories belongs to the first.
+ *
+ * - `fundings`: funds that depend on a funding transaction that may confirm too late or never.
+ * - `dust`: trimmed HTLCs, which a force close pays to miners.
+ * - `splices`: HTLCs in a channel where a pinned splice could keep the commitment from confirming.
+ * - `unverified`: HTLCs in a channel that we may not force close, since its stored state may be stale.
+ * - `unbacked`: HTLCs that the wallet could not afford to enforce against a dishonest peer, or whose commitment the
+ *   backend cannot relay.
+ * - `purchases`: fees paid for channels that have not confirmed.
+ * - `htlcs`: all other HTLCs. They can be lost only to pinning, replacement cycling or a fee spike, and count towards
+ *   no limit.
  */
 export const RISK_PARTS = ['fundings', 'dust', 'splices', 'unverified', 'unbacked', 'purchases', 'htlcs'] as const;
 export type RiskPart = (typeof RISK_PARTS)[number];
@@ -25,19 +28,19 @@ export type RiskPart = (typeof RISK_PARTS)[number];
 export interface Conditions {
   readonly height: number;
   readonly policy: ChannelPolicy;
-  /** Tells whether the wallet could not enforce a channel's HTLCs after the peer's worst move: see `enforcement`. */
+  /** Returns whether the wallet could not afford to enforce a channel's HTLCs in the worst case. See `enforcement`. */
   readonly isUnbacked: (channelIndex: number) => boolean;
-  /** See `Doubts.isWaiting` (default: no channel is). */
+  /** See `Doubts.isWaiting` (default: false). */
   readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
-  /** See `canRelayCommitment` (default: it can). */
+  /** See `canRelayCommitment` (default: true). */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
-  /** The channel with this index counts as being spliced, or as not, whatever its row says. */
+  /** Overrides whether one channel is being spliced, to compute the risk that a splice would add. */
   readonly assumed?: { readonly channelIndex: number; readonly isSplicing: boolean };
 }
 
 /**
- * Tells whether a channel has been used, and its funding is unconfirmed or replaced. The funding of a zero-conf channel
- * must also have the depth that this node asks of any other.
+ * Returns whether a channel is in use although its funding transaction is unconfirmed or replaced. A zero-conf channel
+ * stays unsafe until it reaches our usual `minimum_depth`.
  */
 function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boolean {
   const { confirmation } = data;
@@ -46,15 +49,21 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
   return height - confirmation.blockHeight + 1 < minimumDepthFor(data.fundingSatoshis, policy);
 }
 
-/** Tells whether the peer could undo the funding, and with it our balance. It cannot undo a funding of our wallet alone. */
+/**
+ * Returns whether the peer could void our balance by double-spending the funding transaction. That is impossible if all
+ * inputs are ours.
+ */
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && (!data.isOpener || (data.dualFunding ?? data.formerFundings) !== undefined);
 
-/** The owner opens or sells zero-conf channels and names the peers that may. Any provider opens one just in time. */
+/**
+ * Returns whether the owner accepted the risk of this unsafe funding transaction, by opening or selling the channel or
+ * by allowing the peer. Just-in-time channels do not qualify, since any LSP can open them.
+ */
 export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && data.isJit !== true;
 
-/** Returns the part for the channel's HTLCs above dust. */
+/** Returns the risk category of the channel's non-dust HTLCs. */
 function outputsPart(data: ChannelData, conditions: Conditions): RiskPart {
   if (isFundingUnsafe(data, conditions)) return 'fundings';
   const { assumed } = conditions;
@@ -71,8 +80,8 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
 }
 
 /**
- * Returns an upper bound of what the limits count in a channel beside unbacked HTLCs, without a look at single HTLCs. It
- * includes the HTLCs that this node refuses, and a forward is in the bounds of both its channels.
+ * Returns a cheap upper bound on a channel's exposure that counts towards the limits, excluding unbacked HTLCs. It
+ * overestimates, since it includes HTLCs that we reject and counts a forward in both of its channels.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
   let boundMsat = isBalanceAtRisk(data, conditions) ? maxOf(data.toLocalMsat, 0n) : 0n;

@@ -2,7 +2,7 @@ import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { BackupStream } from '../backup/backup-stream.ts';
 import { isEnded, type PayerStream, type Stream } from './stream.ts';
 
-/** Whether the backup must know the channel: it may still owe this node money. */
+/** Whether the channel belongs in the backup, because it may still return funds to us. */
 export const isBackedUp = (stream: Stream): stream is PayerStream => stream.role === 'payer' && !isEnded(stream);
 
 export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: PayerStream): BackupStream {
@@ -21,7 +21,7 @@ export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: P
   };
 }
 
-/** Makes the row of a restored channel. The blocks since it was opened then say what has become of it. */
+/** Creates the row of a restored channel. Its actual state is then recovered by rescanning the chain. */
 export function fromBackup(backup: BackupStream, signer: Pick<StreamSigner, 'payerKeys'>): PayerStream {
   const { channelIndex, funding: outpoint, capacitySat, expiryHeight, payeeKey, ...rest } = backup;
   return {

@@ -9,24 +9,24 @@ import type { Stream } from './stream.ts';
 /** A transaction that spends a stream channel. */
 export interface StreamSpend {
   readonly txid: Txid;
-  /** Whether the payer took all of it back after the expiry. Otherwise the payee has closed. */
+  /** True for the payer's refund after the expiry, and false for the payee's closing transaction. */
   readonly isRefund: boolean;
-  /** The output that pays the rest back when the payee closes has the index of the channel's input. */
+  /** The index of the payer's change output in a closing transaction. It equals the index of the channel's input. */
   readonly outputIndex: number;
   readonly returnedSat: Sat;
 }
 
-/** What one block holds for a stream channel. */
+/** The events in one block that affect a stream channel. */
 export interface StreamNews {
   isFunded?: boolean;
   spend?: StreamSpend;
-  /** The transaction by which the payer has taken what the payee's closing transaction paid back. */
+  /** The transaction in which the payer swept its change from the closing transaction. */
   sweepTxid?: Txid;
-  /** The payer's refund or sweep takes this output, and has so many inputs in all. */
+  /** The output that the payer's refund or sweep spends, and that transaction's total number of inputs. */
   taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }
 
-/** Finds what the transactions of a block, in their order, mean for these channels. */
+/** Scans a block's transactions in order for events that affect these channels. */
 export function newsOf(streams: Iterable<Stream>, transactions: readonly Transaction[]): Map<Stream, StreamNews> {
   const channels = new Map<string, Stream[]>();
   const returns = new Map<string, Stream>();
@@ -59,10 +59,10 @@ export function newsOf(streams: Iterable<Stream>, transactions: readonly Transac
 }
 
 function spendOf({ terms }: Stream, transaction: Transaction, index: number): StreamSpend {
-  // The element before the script chooses the branch of `OP_IF`.
+  // The witness element before the script chooses the branch of `OP_IF`.
   const isRefund = transaction.ins[index]?.witness.at(-2)?.length === 0;
   const paired = transaction.outs[index];
-  // Whoever has the payer's key can agree with the payee that nothing comes back.
+  // The change output may be missing, since the holder of the payer's key can sign a close without it.
   const isPaired = paired !== undefined && equals(paired.script, scriptHashOutput(returnScript(terms.refundKey)));
   const returnedSat = isRefund ? terms.capacitySat : isPaired ? paired.value : 0n;
   return { txid: transaction.getHash(), isRefund, outputIndex: index, returnedSat };

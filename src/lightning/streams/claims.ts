@@ -2,12 +2,12 @@ import type { Claim } from '../../../machines/onchain/claim.ts';
 import { closingClaim, refundClaim, returnClaim } from '../../../machines/stream/claims.ts';
 import type { Stream } from './stream.ts';
 
-/** Returns what this node may take of a stream channel now. All of it follows from the channel's row. */
+/** Returns the outputs of a stream channel that we can claim now, based only on its stored state. */
 export function claimsOf(stream: Stream): Claim[] {
   const { terms, data, payeeSalt } = stream;
   if (stream.role === 'payee') {
     const { voucher, confirmedHeight } = stream;
-    // Without a payment there is nothing to take: all of the channel would go back to the payer.
+    // Without any payment there is nothing to claim, since the whole capacity would return to the payer.
     const isDue = stream.state === 'closing' && data.spentHeight === undefined && confirmedHeight !== undefined;
     return isDue && voucher.totalMsat > 0n ? [closingClaim(terms, voucher, payeeSalt)] : [];
   }

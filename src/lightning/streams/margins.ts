@@ -1,35 +1,35 @@
 import type { Sat } from '../../../protocols/units.ts';
 
-/** The rules of this node for stream channels in which it is paid. All but the amount are numbers of blocks. */
+/** Our policy for incoming stream channels. All fields except `minCapacitySat` are numbers of blocks. */
 export interface StreamMargins {
   readonly minCapacitySat: Sat;
-  /** A new channel must last at least and at most so long. */
+  /** The minimum and maximum lifetime of a new channel. */
   readonly leastBlocks: number;
   readonly mostBlocks: number;
-  /** So long before its expiry, a channel pays for nothing more. */
+  /** We stop accepting payments this many blocks before the expiry. */
   readonly serviceEndsBlocks: number;
-  /** So long before its expiry, the node begins to close a channel. */
+  /** We start closing the channel this many blocks before the expiry. */
   readonly closingBlocks: number;
-  /** The node closes a channel over which nothing has come for so long. */
+  /** We close a channel after this many blocks without a payment. */
   readonly idleBlocks: number;
-  /** The depth of the funding from which on a channel pays. */
+  /** The confirmations that the funding transaction needs before we accept payments. */
   readonly confirmations: number;
 }
 
 const margins: StreamMargins = {
   minCapacitySat: 20_000n,
   leastBlocks: 432,
-  // Two weeks, and some blocks that come while the funding is made.
+  // Two weeks, plus a margin for blocks mined while the channel is being funded.
   mostBlocks: 2_100,
   serviceEndsBlocks: 288,
-  // A day: the fee can rise, and a node that is down can be started again.
+  // One day, which leaves time to bump the fee or to restart a node that is down.
   closingBlocks: 144,
   idleBlocks: 1_008,
-  // Lightning channels wait as long (`channel.min_depth`). Reorgs of one block happen every year.
+  // The same as for Lightning channels (`channel.min_depth`). One-block reorgs happen every year.
   confirmations: 3,
 };
 
-/** Blocks of a test chain come when somebody asks for them, so few are enough there. */
+/** Regtest blocks are mined on demand, so short margins are enough. */
 const regtestMargins: StreamMargins = {
   ...margins,
   leastBlocks: 60,
@@ -38,5 +38,5 @@ const regtestMargins: StreamMargins = {
   confirmations: 1,
 };
 
-/** `chainName` is that of bitcoind. */
+/** `chainName` is the name that bitcoind reports. */
 export const marginsOf = (chainName: string): StreamMargins => (chainName === 'regtest' ? regtestMargins : margins);

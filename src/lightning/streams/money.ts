@@ -3,7 +3,8 @@ import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../protocols/un
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
- * Returns what was paid. What servers get, programs sign: the payer's node learns of it only when the server closes.
+ * Returns the total paid over a channel. Payments to an HTTP server are signed by client programs, so the payer's node
+ * learns their total only when the server closes the channel.
  */
 export function paidMsat(stream: Stream): Msat {
   if (stream.role === 'payee') return receivedMsat(stream);
@@ -11,26 +12,26 @@ export function paidMsat(stream: Stream): Msat {
   return toMsat(stream.terms.capacitySat - stream.spend.returnedSat);
 }
 
-/** Once a block has the closing transaction, no total counts that it has not taken. */
+/** Once the closing transaction is confirmed, the amount received is capped at the amount that it claimed. */
 function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
   const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
   return takenSat > 0n ? minOf(voucher.totalMsat, toMsat(takenSat)) : voucher.totalMsat - lateMsat;
 }
 
-/** Returns what this node has earned in a channel and not taken yet. */
+/** Returns the amount that we have earned in a channel but not yet claimed on chain. */
 export const owedMsat = (stream: Stream): Msat =>
   stream.role === 'payee' && stream.wasOpen && stream.spend === undefined ? paidMsat(stream) : 0n;
 
-/** Returns what can still be paid. */
+/** Returns the remaining spendable amount. */
 export function leftMsat(stream: Stream): Msat {
   const isOpen = stream.state === 'open' || stream.state === 'funding' || stream.state === 'preparing';
   return isOpen ? spendableMsat(stream.terms) - paidMsat(stream) : 0n;
 }
 
 /**
- * Returns what a channel takes from the budget of a token, in a period that began at `sinceMs`. Coins count for as long
- * as they are locked, since they can be paid at any time. What was paid counts from the closing on, and the fee of
- * taking the rest back from the block that has it.
+ * Returns the amount that a channel charges to a token's budget in the period since `sinceMs`. Locked funds always
+ * count, since they can be spent at any time. The amount paid counts from the time of the close. The fee of the refund
+ * or sweep counts from its confirmation.
  */
 export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
   const { state, spend, createdAtMs, spentAtMs = createdAtMs, returnFee } = stream;
@@ -41,18 +42,18 @@ export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
   return toMsat(heldSat + (isCurrent ? costSat(stream) : 0n) + feeSat);
 }
 
-/** Returns the fee of a channel's funding, and what its payee has taken. */
+/** Returns the funding transaction's fee plus the amount that the payee has claimed. */
 export const costSat = ({ state, terms, spend, funding }: PayerStream): Sat =>
   state === 'abandoned' ? 0n : (funding?.feeSat ?? 0n) + terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
 
-/** Returns what a channel holds of this node's coins, or owes them, and what is not in the wallet yet. */
+/** Returns our funds that are still locked in the channel, or in its unswept change output. */
 function lockedSat({ terms, spend, sweptHeight, data }: PayerStream): Sat {
   const isRefunded = spend !== undefined && data.returned === undefined;
   if (isRefunded) return 0n;
   return sweptHeight === undefined ? (spend?.returnedSat ?? terms.capacitySat) : 0n;
 }
 
-/** Adds up what channels that have not ended hold. */
+/** Sums the locked and earned amounts of the live channels. */
 export function streamTotals(streams: readonly Stream[]) {
   const paying = streams.filter((stream): stream is PayerStream => stream.role === 'payer');
   const paid = streams.filter((stream): stream is PayeeStream => stream.role === 'payee');

@@ -5,28 +5,28 @@ import { leftMsat, paidMsat } from './money.ts';
 import type { Steps } from './steps.ts';
 import type { PayeeStream } from './stream.ts';
 
-/** A funding that no block has taken for so long is given up. Its payer can offer the channel again. */
+/** We forget a channel whose funding transaction stays unconfirmed for this long. The payer can offer it again. */
 const FUNDING_TIMEOUT_BLOCKS = 144;
 
-/** Takes a channel through an event of its chart. */
+/** Applies a statechart event to a channel. */
 export function stepPayee(stream: PayeeStream, event: StreamPayeeEvent, { onUnexpected }: Steps): PayeeStream {
   const { state, data, effects } = stepStreamPayee(stream.state, stream.data, event);
   for (const effect of effects) if (effect.type === 'unexpected') onUnexpected(stream, effect.event);
   return { ...stream, state, data };
 }
 
-/** Takes a channel through a block. A block that it has seen before changes nothing. */
+/** Applies a connected block to a channel. Applying the same block again changes nothing. */
 export function payeeConnected(before: PayeeStream, height: number, news: StreamNews, steps: Steps): PayeeStream {
   let stream = before;
   if (news.isFunded === true) stream = { ...stream, confirmedHeight: stream.confirmedHeight ?? height };
   stream = opened(stream, height, steps);
   if (news.spend !== undefined && stream.spend === undefined) {
     const { txid, isRefund, returnedSat } = news.spend;
-    // After a reorg, the spend can be in a block before the funding is deep again. The next reorg may remove it, so the
-    // channel must not be given up.
+    // After a reorg, the spend may confirm before the funding transaction has regained its required depth. Keep
+    // tracking the channel, since another reorg may undo the spend.
     if (stream.state === 'funding') stream = confirmed(stream, steps);
     stream = { ...stream, spend: { txid, returnedSat } };
-    // A copy of this node may have closed the channel.
+    // Another instance of this node may have closed the channel.
     if (!isRefund && stream.state === 'open') stream = stepPayee(stream, { type: 'close', reason: 'asked' }, steps);
     stream = stepPayee(stream, { type: isRefund ? 'refunded' : 'closed', height }, steps);
   }
@@ -36,7 +36,7 @@ export function payeeConnected(before: PayeeStream, height: number, news: Stream
   return isBuried ? stepPayee(stream, { type: 'buried' }, steps) : closedIfDue(stream, height, steps);
 }
 
-/** Takes back all that the blocks above `height` have done. */
+/** Undoes the effects of all blocks above `height`. */
 export function payeeReverted(before: PayeeStream, height: number, steps: Steps): PayeeStream {
   let stream = before;
   if ((stream.data.spentHeight ?? 0) > height)
@@ -48,7 +48,7 @@ export function payeeReverted(before: PayeeStream, height: number, steps: Steps)
   return stream;
 }
 
-/** Opens a channel whose funding is deep enough. If somebody has asked for its end meanwhile, it closes at once. */
+/** Opens the channel once it has enough confirmations. If a close was requested meanwhile, it starts immediately. */
 export function opened(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const { state, confirmedHeight } = stream;
   if (state !== 'funding' || confirmedHeight === undefined) return stream;
@@ -61,28 +61,28 @@ const confirmed = (stream: PayeeStream, steps: Steps): PayeeStream => ({
   wasOpen: true,
 });
 
-/** Notes that the payer or the owner asks for the end of a channel. */
+/** Records a close request from the payer or the owner. */
 export function askedToClose(stream: PayeeStream, steps: Steps): PayeeStream {
   const isClosable = stream.state === 'open' || stream.state === 'funding';
   return isClosable ? stepPayee(stream, { type: 'close', reason: 'asked' }, steps) : stream;
 }
 
-/** Takes a higher total of an open channel. The caller has checked its signature. */
+/** Records a higher total for an open channel. The caller must have verified its signature. */
 export const raised = (stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream =>
   closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
 
-/** Whether a total was paid without this node's knowledge, as before it got an old copy of its data, and can be taken. */
+/** Whether the voucher is still claimable and exceeds our stored total, as after restoring a stale database. */
 export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
   wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
 
-/** Takes such a total. The caller has checked its signature. */
+/** Records a total that our database was missing (see `lacksTotal`). The caller must have verified its signature. */
 export function recovered(stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream {
   if (!lacksTotal(stream, voucher)) return stream;
   if (stream.state === 'open') return raised(stream, voucher, height, steps);
   return { ...stream, voucher, lateMsat: voucher.totalMsat - paidMsat(stream) };
 }
 
-/** Closes a channel if there is a reason for it. */
+/** Closes a channel that is about to expire, exhausted or idle, or whose close was requested. */
 export function closedIfDue(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const reason = stream.state === 'open' ? reasonToClose(stream, height, steps) : undefined;
   return reason === undefined ? stream : stepPayee(stream, { type: 'close', reason }, steps);
@@ -92,12 +92,12 @@ function reasonToClose(stream: PayeeStream, height: number, { margins }: Steps):
   const { data, terms, paidAtHeight } = stream;
   if (data.reason !== undefined) return data.reason;
   if (height >= terms.expiryHeight - margins.closingBlocks) return 'expiring';
-  // Hardly any request costs less than what is left.
+  // Less than 0.1 % remains, which is too little for almost any request.
   if (leftMsat(stream) * 1_000n < spendableMsat(terms)) return 'usedUp';
   return height - paidAtHeight >= margins.idleBlocks ? 'idle' : undefined;
 }
 
-/** A channel that has paid before a reorg removed its funding gets time until its expiry. */
+/** If the channel was open before a reorg unconfirmed its funding transaction, we wait until its expiry. */
 const isTimedOut = ({ state, confirmedHeight, openedAtHeight, wasOpen, terms }: PayeeStream, height: number): boolean =>
   state === 'funding' &&
   confirmedHeight === undefined &&

@@ -6,24 +6,24 @@ import type { StreamNews } from './block-news.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
 
-/** Takes a channel through an event of its chart. */
+/** Applies a statechart event to a channel. */
 export function stepPayer(stream: PayerStream, event: StreamPayerEvent, { onUnexpected }: Steps): PayerStream {
   const { state, data, effects } = stepStreamPayer(stream.state, stream.data, event);
   for (const effect of effects) onUnexpected(stream, effect.event);
   return { ...stream, state, data };
 }
 
-/** Notes that the payee closes with this total. It makes no transaction if that is not worth its fee. */
+/** Records the payee's announcement that it closes at this total. It may never broadcast, if the fee is too high. */
 export function payerAnnounced(stream: PayerStream, signedMsat: Msat, steps: Steps): PayerStream {
   const isPaying = stream.state === 'open' || stream.state === 'funding';
   return isPaying ? stepPayer({ ...stream, signedMsat }, { type: 'announced' }, steps) : stream;
 }
 
-/** Tells whether the channel holds its money, and only the payee can take it yet. */
+/** Returns whether the channel is funded and unexpired, so that only the payee can spend it. */
 export const isLocked = ({ state, spend }: PayerStream): boolean =>
   state === 'open' || (state === 'closing' && spend === undefined);
 
-/** Takes a channel through a block. A block that it has seen before changes nothing. */
+/** Applies a connected block to a channel. Applying the same block again changes nothing. */
 export function payerConnected(before: PayerStream, height: number, news: StreamNews, steps: Steps): PayerStream {
   let stream = before;
   const step = (event: StreamPayerEvent): void => void (stream = stepPayer(stream, event, steps));
@@ -42,21 +42,23 @@ export function payerConnected(before: PayerStream, height: number, news: Stream
   return afterBlock(stream, height, steps);
 }
 
-/** What a block does not say about the costs of a channel. */
+/** The inputs to a channel's cost accounting that do not come from the block. */
 export interface Costs {
   readonly nowMs: () => number;
   /** Returns the fee of this node's latest transaction that spends an output. */
   readonly feeSatOf: (outpoint: Outpoint) => Sat | undefined;
 }
 
-/** Notes what a block has cost the payer, and when, for the budget of the token that locked the coins. */
+/**
+ * Records when the channel was spent and the fee of our refund or sweep, for the budget of the token that funded it.
+ */
 export function withCosts(before: PayerStream, after: PayerStream, { taken }: StreamNews, costs: Costs): PayerStream {
   if (after.tokenId === undefined || after.spend === undefined) return after;
   const stream = before.spend === undefined ? { ...after, spentAtMs: costs.nowMs() } : after;
   if (taken === undefined) return stream;
   const wholeSat = costs.feeSatOf(taken.outpoint);
   const shares = BigInt(taken.numInputs);
-  // A node with an old copy of its data does not know the transaction. It paid no more than its budget for it.
+  // With a stale database, we may not know the transaction. Assume that it used its whole fee budget.
   const feeSat =
     wholeSat === undefined
       ? (after.returnFee?.feeSat ?? budgetSat(after.spend.returnedSat, false))
@@ -64,7 +66,7 @@ export function withCosts(before: PayerStream, after: PayerStream, { taken }: St
   return { ...stream, returnFee: { feeSat, atMs: costs.nowMs() } };
 }
 
-/** Takes back all that the blocks above `height` have done. */
+/** Undoes the effects of all blocks above `height`. */
 export function payerReverted(before: PayerStream, height: number, steps: Steps): PayerStream {
   let stream = before;
   const step = (event: StreamPayerEvent): void => void (stream = stepPayer(stream, event, steps));
@@ -81,11 +83,11 @@ export function payerReverted(before: PayerStream, height: number, steps: Steps)
   return afterBlock(stream, height, steps);
 }
 
-/** Lets a channel expire, or end once no reorg can take its money away any more. */
+/** Expires the channel when due, and finalizes it once our funds are safe from reorgs. */
 function afterBlock(stream: PayerStream, height: number, steps: Steps): PayerStream {
   const { data, terms, sweptHeight } = stream;
   if (isLocked(stream) && height >= terms.expiryHeight) return stepPayer(stream, { type: 'expired' }, steps);
-  // What the payee has paid back is in the wallet only once it is swept. Perhaps nothing came back.
+  // If the close left us change, wait for our sweep to be buried. Otherwise wait for the channel's spend.
   const isClosed = data.returned !== undefined && data.returned.amountSat > 0n;
   const takenHeight = isClosed ? sweptHeight : data.spentHeight;
   const isBuried = takenHeight !== undefined && height - takenHeight + 1 >= steps.irrevocableDepth;

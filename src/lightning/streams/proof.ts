@@ -1,6 +1,6 @@
 /**
- * The proof of what a stream channel has paid. One signature of the payer covers the whole sum, so the file is short and
- * needs no journal.
+ * Exports a proof of the total paid over a stream channel. One payer signature covers the total, so no journal is
+ * needed.
  */
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { hexOf } from '../../../protocols/hex.ts';

@@ -1,11 +1,11 @@
 import type { StreamMargins } from './margins.ts';
 import type { Stream } from './stream.ts';
 
-/** What the steps of all stream channels have in common. */
+/** The context shared by the state transitions of all stream channels. */
 export interface Steps {
   readonly margins: StreamMargins;
-  /** The depth at which no reorg removes a block any more. */
+  /** The number of confirmations after which a transaction is considered safe from reorgs. */
   readonly irrevocableDepth: number;
-  /** Called for an event that a chart does not expect. Nothing was done then. */
+  /** Called when a statechart ignores an unexpected event. */
   readonly onUnexpected: (stream: Stream, event: string) => void;
 }

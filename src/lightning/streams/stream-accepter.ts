@@ -19,14 +19,14 @@ import type { PayeeStream } from './stream.ts';
 import type { Streams } from './streams.ts';
 import { isSigned } from './vouchers.ts';
 
-/** A payer offers a channel with these facts. The payee's key derives from the salt. */
+/** A payer's offer of a stream channel. The payee's key is derived from the salt. */
 export interface StreamOffer {
   readonly terms: Omit<StreamTerms, 'payeeKey'>;
   readonly payeeSalt: Uint8Array;
   readonly voucher: Voucher;
-  /** The shop that is paid for, or the id of the node that pays. */
+  /** The name of the shop that receives the payments, or the node id of the paying peer. */
   readonly shop: string;
-  /** Whether the channel is said to have paid already, which this node has forgotten since. */
+  /** Whether the sender claims that the channel has already carried payments, of which we have lost the record. */
   readonly isServed?: boolean;
 }
 
@@ -39,22 +39,22 @@ export interface StreamAccepterOptions {
   readonly clock: Clock;
   /** The last block that the node has processed. */
   readonly tip: () => BlockRef | undefined;
-  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  /** Returns the height on which a new channel's expiry is based. Throws `chain_old` if our chain tip is stale. */
   readonly currentHeight: () => number;
 }
 
 /**
- * Strangers pay for each channel that this node takes, since the output must exist. But while no block has it, they can
- * still spend its coins otherwise. So of those, only the latest are kept.
+ * We keep only the newest unconfirmed channels. A confirmed channel costs an attacker on-chain fees, but an unconfirmed
+ * funding transaction can still be double-spent.
  */
 const MAX_UNCONFIRMED = 100;
 const MAX_CHANNELS = 10_000;
 
-/** The chain's answer and the blocks that the node has processed must belong together. Mostly the first answer does. */
+/** The UTXO lookup is retried until the backend's tip matches ours. The first attempt usually succeeds. */
 const TRIES = 5;
 const RETRY_MS = 500;
 
-/** Takes the stream channels that peers and customers of paywalls open, once all that the payee relies on is checked. */
+/** Validates and accepts the stream channels that peers and paywall customers open to us. */
 export class StreamAccepter {
   readonly #options: StreamAccepterOptions;
 
@@ -62,7 +62,7 @@ export class StreamAccepter {
     this.#options = options;
   }
 
-  /** Says why this node takes no new channel at all, if that is so. A payer must hear it before it locks coins. */
+  /** The reason why we accept no stream channels at all, if any. A payer must learn this before it locks funds. */
   get refusal(): StreamError | undefined {
     if (this.#options.chain.light === undefined) return undefined;
     const why = 'a light node accepts no stream channels, since it cannot check that their funding is unspent';
@@ -73,14 +73,16 @@ export class StreamAccepter {
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
     if (stream.shop === offer.shop) return stream;
-    // Each shop counts for itself what was spent, so one total would pay twice. A paywall may have served for a peer's
-    // channel all the same, while this node had forgotten whose it is. It must stop, but what it has earned is kept.
+    // A channel cannot serve two shops: each tracks spending separately, so one total would pay twice.
+    // 
+    // After data loss, a paywall may still have served requests against a peer's channel. Reject the offer, but keep
+    // the total that the paywall earned.
     if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
       await this.recover(stream, offer.voucher);
     throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
   }
 
-  /** Keeps a signed total that a known channel has paid without this node's knowledge. Returns the channel as it is then. */
+  /** Stores a signed total that is missing from our record of a known channel. Returns the updated channel. */
   async recover(known: PayeeStream, voucher: Voucher): Promise<PayeeStream> {
     const { streams, dispatcher, tip } = this.#options;
     if (!lacksTotal(known, voucher) || !isSigned(known.terms, voucher)) return known;
@@ -97,7 +99,7 @@ export class StreamAccepter {
     const { streams, signer, chain, dispatcher, clock, tip } = this.#options;
     const terms = { ...offered, payeeKey: derivePublicKey(signer.payeePoint, payeeSalt) };
     const known = streams.payeeOf(outpointKey(terms.outpoint));
-    // With other keys, a payer could have the paywall believe signatures that are worth nothing on chain.
+    // The terms must match, or a payer could get the paywall to accept signatures from keys that are invalid on chain.
     if (known !== undefined && isSame(known.terms, terms)) return known;
     const { refusal } = this;
     if (refusal !== undefined) throw refusal;
@@ -106,7 +108,7 @@ export class StreamAccepter {
     for (let attempt = 1; attempt <= TRIES; attempt++) {
       const output = await chain.unspentOutput(displayTxid(txid), outputIndex);
       checkOutput(terms, output);
-      // No closing transaction could spend it, and any reorg of its block would undo it for good.
+      // An immature coinbase output cannot be spent, and a reorg of its block would destroy it permanently.
       if (output.isCoinbase === true && output.confirmations < COINBASE_MATURITY) {
         const problem = `a coinbase funds the stream channel: offer it once that has ${COINBASE_MATURITY} confirmations`;
         throw new StreamError('stream_unfunded', problem);
@@ -138,8 +140,9 @@ export class StreamAccepter {
   }
 
   /**
-   * Money that is earned already can be taken however little time is left. The paywall is believed that it has earned
-   * some. A peer is believed only if this node could have taken the channel earlier, and been paid through it.
+   * Validates a channel whose record we have lost. No minimum remaining lifetime applies, since the funds are already
+   * earned. We trust the paywall on this. We trust a peer only if the channel would have met our policy when it
+   * confirmed.
    */
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;

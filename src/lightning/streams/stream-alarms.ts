@@ -5,10 +5,10 @@ import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
-/** To take less than this would hardly be worth its fee. */
+/** Smaller amounts raise no alarm, since they are hardly worth the fee to claim. */
 const LEAST_ALARMING_SAT: Sat = 1_000n;
 
-/** Warns the owner when what stream channels have earned may be lost, or is. */
+/** Raises alarms when earnings in stream channels are at risk or lost. */
 export class StreamAlarms {
   readonly #alarms: RoundAlarms;
   readonly #streams: Pick<Streams, 'all' | 'steps'>;
@@ -20,7 +20,7 @@ export class StreamAlarms {
 
   /** Must be called when all blocks up to `height` are processed. */
   update(height: number): void {
-    // The payee has used three quarters of its time by then.
+    // Raise the alarm once three quarters of the closing margin have passed.
     const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
     for (const stream of this.#streams.all()) {
       if (stream.role !== 'payee' || paidMsat(stream) < LEAST_ALARMING_SAT * 1_000n) continue;

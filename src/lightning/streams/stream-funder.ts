@@ -28,7 +28,7 @@ export interface StreamRequest {
   readonly capacitySat: Sat;
   readonly feeratePerKw: number | undefined;
   readonly tokenId: number | undefined;
-  /** Hears the fee and feerate of the funding before anything is locked, and throws to prevent that. */
+  /** Called with the funding transaction's fee and feerate before any funds are locked. It may throw to cancel. */
   readonly onFee?: ((feeSat: Sat, feeratePerKw: number) => void) | undefined;
 }
 
@@ -42,20 +42,20 @@ export interface StreamFunderOptions {
   readonly clock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
-  /** Returns the height from which a new channel counts its blocks. Throws `chain_old` if there may be later blocks. */
+  /** Returns the height on which a new channel's expiry is based. Throws `chain_old` if our chain tip is stale. */
   readonly currentHeight: () => number;
   /** Broadcasts a transaction of the wallet. Rejects with the chain's error. */
   readonly broadcast: (transaction: Transaction) => Promise<void>;
-  /** Throws if a token may not lock so much now. */
+  /** Throws if locking `neededMsat` would exceed the token's budget. */
   readonly checkLock: (tokenId: number, neededMsat: Msat) => void;
 }
 
-/** A funding should be in a block within an hour. */
+/** The funding transaction should confirm within an hour. */
 const TARGET_BLOCKS = 6;
 
 /**
- * Locks coins for stream channels over which this node pays. All that a refund takes is on disk before the transaction
- * leaves, in the database transaction that also records it in the wallet.
+ * Funds outgoing stream channels. Everything needed for the refund is stored before the funding transaction is
+ * broadcast, atomically with the wallet's record of that transaction.
  */
 export class StreamFunder {
   readonly #options: StreamFunderOptions;
@@ -65,8 +65,8 @@ export class StreamFunder {
   }
 
   /**
-   * Opens a channel, or returns the one that has this payee's key already. Rejects with `StreamError`, `WalletError`,
-   * and `BroadcastRejectedError`; then nothing is locked.
+   * Opens a channel, or returns the existing channel with this payee key. Rejects with `StreamError`, `WalletError` or
+   * `BroadcastRejectedError`, in which case no funds are locked.
    */
   async fund(request: StreamRequest): Promise<PayerStream> {
     const { chain, dispatcher, wallet } = this.#options;
@@ -89,8 +89,8 @@ export class StreamFunder {
   }
 
   /**
-   * Gives up fundings that can never be in a block, and broadcasts those again that the chain has not taken yet. The
-   * wallet does the same for all others. Call this when all blocks are processed.
+   * Abandons channels whose funding transaction can never confirm, and retries broadcasts that have not succeeded yet.
+   * The wallet rebroadcasts the other funding transactions. Call this when all blocks are processed.
    */
   async resume(): Promise<void> {
     const { streams, logger } = this.#options;
@@ -119,10 +119,10 @@ export class StreamFunder {
     const { minCapacitySat, mostBlocks } = streams.steps.margins;
     if (capacitySat < minCapacitySat)
       throw new StreamError('stream_terms', `expected at least ${minCapacitySat} sat to lock, got ${capacitySat}`);
-    // A payee names the blocks, and one that lies or vanishes keeps the coins locked until then.
+    // The payee chooses the lifetime. Cap it, since a malicious or vanished payee keeps our funds locked until then.
     if (blocks > mostBlocks)
       throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
-    // Nobody could pay with the purse of another payee. This node itself pays other nodes.
+    // Only an HTTP server (paid by a client with the spending key) or a node (paid by us) can be a payee.
     if (!/^https?:\/\/[^/]/.test(payee) && !isNodeId(payee))
       throw new StreamError(
         'stream_terms',
@@ -169,7 +169,7 @@ export class StreamFunder {
     return stream;
   }
 
-  /** Broadcasts a new funding. If the chain refuses it, nobody else has it, so its coins are free again. */
+  /** Broadcasts a new funding transaction. If the backend rejects it, nobody else has seen it, so we free its UTXOs. */
   async #publish(stream: PayerStream): Promise<PayerStream> {
     try {
       return await this.#offer(stream);
@@ -189,7 +189,7 @@ export class StreamFunder {
     return this.#step(stream, { type: 'published' });
   }
 
-  /** Takes the channel as it is by now through an event, unless a block was faster. */
+  /** Applies an event to the channel's current state, unless its funding transaction has confirmed in the meantime. */
   #step(given: PayerStream, event: StreamPayerEvent): Promise<PayerStream> {
     const { streams, wallet, dispatcher } = this.#options;
     const { channelIndex } = given;
@@ -204,7 +204,7 @@ export class StreamFunder {
     });
   }
 
-  /** Whether a block has spent the coins of the funding otherwise, so deep that no reorg changes it. */
+  /** Whether a double spend of the funding inputs is irrevocably confirmed. */
   #isImpossible({ terms }: PayerStream): boolean {
     const { streams, wallet, blockHeight } = this.#options;
     const height = wallet.conflictHeight(displayTxid(terms.outpoint.txid));

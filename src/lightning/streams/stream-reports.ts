@@ -9,14 +9,14 @@ import type { PayeeStream, PayerStream } from './stream.ts';
 import type { Streams } from './streams.ts';
 import { isSigned } from './vouchers.ts';
 
-/** What a paywall says of a channel. */
+/** A paywall's report on one stream channel. */
 export interface StreamReport {
-  /** The outpoint, as people write it. */
+  /** The funding outpoint, as `txid:index`. */
   readonly channel: string;
   readonly voucher: Voucher;
-  /** What the paywall has served for. A paywall that gets an old folder back learns it again from the node. */
+  /** The total price of the requests served. A paywall that is restored from stale data recovers it from the node. */
   readonly spentMsat?: Msat | undefined;
-  /** Whether the payer asks for the end of the channel. The total is then what it has spent. */
+  /** Whether the payer requests a close. The voucher's total is then the amount actually spent. */
   readonly close: boolean;
 }
 
@@ -24,14 +24,14 @@ export interface StreamReportsOptions {
   readonly streams: Streams;
   readonly dispatcher: Pick<Dispatcher, 'inTurn'>;
   readonly blockHeight: () => number;
-  /** Calls back soon, but never at once. */
+  /** Runs the callback soon, but never synchronously. */
   readonly schedule: (run: () => void) => void;
 }
 
-/** Other work of the process waits while so many signatures are checked, some ten milliseconds. */
+/** We yield to the event loop after this many signature checks, which take roughly ten milliseconds. */
 const CHECKS_AT_ONCE = 64;
 
-/** Takes what paywalls report of the payments to this node, and what programs report of the servers that it pays. */
+/** Processes reports from paywalls about incoming stream channels, and from clients about outgoing stream channels. */
 export class StreamReports {
   readonly #options: StreamReportsOptions;
 
@@ -39,7 +39,7 @@ export class StreamReports {
     this.#options = options;
   }
 
-  /** Returns those of the channels that pay a shop of this node, as they are then. */
+  /** Applies the reports, and returns the updated channels. Channels that do not pay one of our shops are skipped. */
   async take(reports: readonly StreamReport[]): Promise<PayeeStream[]> {
     const { streams, dispatcher, schedule } = this.#options;
     const good: StreamReport[] = [];
@@ -59,7 +59,7 @@ export class StreamReports {
     });
   }
 
-  /** Closes a channel at the owner's wish. Rejects with `StreamError` `stream_unknown`. */
+  /** Closes a channel at the owner's request. Rejects with `StreamError` `stream_unknown`. */
   close(channel: string): Promise<PayeeStream> {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
@@ -69,7 +69,7 @@ export class StreamReports {
     });
   }
 
-  /** Notes that a server closes a channel that pays it, with this total. Rejects with `StreamError`. */
+  /** Records that the server is closing one of our outgoing channels at this total. Rejects with `StreamError`. */
   serverCloses({ channelIndex, terms }: PayerStream, totalMsat: Msat): Promise<PayerStream> {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
@@ -83,7 +83,7 @@ export class StreamReports {
     });
   }
 
-  /** What a peer pays the node is no business of a paywall. */
+  /** Finds a shop's channel. Paywalls have no access to channels from Lightning peers. */
   #ofShop(channel: string): PayeeStream | undefined {
     const stream = this.#options.streams.payeeOf(channel);
     return stream === undefined || isNodeId(stream.shop) ? undefined : stream;
@@ -94,7 +94,7 @@ export class StreamReports {
     const stream = this.#ofShop(report.channel);
     if (stream === undefined || !isNews(stream, report)) return;
     const { close } = report;
-    // A paywall with an old folder may agree to close with less than it has served for.
+    // A paywall with stale data may agree to close below the amount already spent. Keep our voucher in that case.
     const isLower = report.voucher.totalMsat < (close ? (stream.spentMsat ?? 0n) : stream.voucher.totalMsat);
     const voucher = isLower ? stream.voucher : report.voucher;
     const hasPaid = voucher.totalMsat > stream.voucher.totalMsat;
@@ -118,8 +118,8 @@ export class StreamReports {
 }
 
 /**
- * Whether a report changes anything. Only payer and paywall together can lower a total, when the payer has signed for
- * more than it then spent. That total stands.
+ * Whether a report changes anything. A total can decrease only when payer and paywall agree on a close, because the
+ * payer signed for more than it spent. The agreed total is final.
  */
 function isNews(stream: PayeeStream, report: StreamReport): boolean {
   const { voucher, spentMsat = 0n, isAgreed, state } = stream;
@@ -128,6 +128,6 @@ function isNews(stream: PayeeStream, report: StreamReport): boolean {
   return report.voucher.totalMsat > voucher.totalMsat || spentAfter(stream, report) > spentMsat;
 }
 
-/** What was spent only grows, and never above the total that the report proves. */
+/** The amount spent never decreases, and a report cannot raise it above its signed total. */
 const spentAfter = ({ spentMsat = 0n }: PayeeStream, report: StreamReport): Msat =>
   maxOf(spentMsat, minOf(report.spentMsat ?? 0n, report.voucher.totalMsat));

@@ -43,8 +43,8 @@ export const streamMigrations: readonly Migration[] = [
 type Role = Stream['role'];
 
 /**
- * Keeps a row for each stream channel, which is overwritten: a payment adds nothing to the disk. A node that pays itself
- * has two rows for one outpoint.
+ * Stores one row per stream channel. Payments overwrite the row, so they use no additional disk space. A node that pays
+ * itself has two rows for one outpoint.
  */
 export class StreamStore {
   readonly #database: Database;
@@ -64,7 +64,7 @@ export class StreamStore {
     return this.#read('SELECT row FROM streams WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?', limit);
   }
 
-  /** Returns the channels that have ended, and whose funding, spend or sweep is among these transactions. */
+  /** Returns the closed channels whose funding, closing, refund or sweep transaction is among `txids`. */
   endedWith(txids: readonly DisplayTxid[]): Stream[] {
     return this.#read(
       `WITH wanted AS (SELECT value FROM json_each(?))
@@ -77,7 +77,7 @@ export class StreamStore {
   /** Returns the channels whose outpoint begins with these characters. Those that have ended come last. */
   search(role: Role, beginning: string, limit: number): Stream[] {
     return this.#read(
-      // All characters of an outpoint sort before a `g`.
+      // A prefix search: every character of an outpoint sorts before `g`.
       `SELECT row FROM streams WHERE role = ? AND channel >= ? AND channel < ? ORDER BY ended, channel LIMIT ?`,
       role,
       beginning,

@@ -5,19 +5,19 @@ import type { StreamPayerData } from '../../../machines/stream/stream-payer.ts';
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import type { Msat, Sat, Txid } from '../../../protocols/units.ts';
 
-/** Payer and payee both keep these facts of a stream channel. */
+/** The fields that both payer and payee store for a stream channel, which is a unidirectional (Spilman) channel. */
 interface CommonStream {
-  /** Names the payer's keys. It is taken from the same row of numbers as the indexes of other channels. */
+  /** The index from which the payer's keys are derived. Lightning and stream channels share one index sequence. */
   readonly channelIndex: number;
   readonly terms: StreamTerms;
-  /** The payee finds its key by this salt. */
+  /** The salt from which the payee derives its key. */
   readonly payeeSalt: Uint8Array;
   readonly createdAtMs: number;
-  /** No block up to this height holds the funding transaction, unless `confirmedHeight` says so. */
+  /** The height at which we created this record. Any earlier confirmation is recorded in `confirmedHeight`. */
   readonly openedAtHeight: number;
-  /** The height of the block that holds the funding transaction. */
+  /** The height at which the funding transaction confirmed. */
   readonly confirmedHeight: number | undefined;
-  /** The transaction in a block that spends the channel, and what it gives back to the payer. */
+  /** The confirmed transaction that spends the funding output, and the amount that it returns to the payer. */
   readonly spend: { readonly txid: Txid; readonly returnedSat: Sat } | undefined;
 }
 
@@ -26,17 +26,17 @@ export interface PayerStream extends CommonStream {
   readonly role: 'payer';
   readonly state: StreamPayerState;
   readonly data: StreamPayerData;
-  /** The address of the server that is paid, or the id of the node. */
+  /** The payee's server URL or node id. */
   readonly payee: string;
-  /** The total that this node has signed for a node. Programs sign what servers get: that is known once they close. */
+  /** The total that we have signed. For a server, clients do the signing, so we learn the total only at the close. */
   readonly signedMsat?: Msat;
   /** Undefined if the channel comes from a backup. */
   readonly funding: { readonly transaction: Uint8Array; readonly feeSat: Sat } | undefined;
-  /** The token with limits that locked the coins. */
+  /** The restricted token that funded the channel, if any. */
   readonly tokenId: number | undefined;
-  /** The height of the block in which this node took what the payee's closing transaction has paid back. */
+  /** The confirmation height of the transaction that swept our change from the payee's closing transaction. */
   readonly sweptHeight: number | undefined;
-  /** The transaction that took it. Rows of earlier versions lack this. */
+  /** The txid of the sweep. Rows of earlier versions lack this. */
   readonly sweepTxid?: Txid | undefined;
   /** When this node saw the block that spends the channel. Rows of earlier versions lack this. */
   readonly spentAtMs?: number;
@@ -49,22 +49,22 @@ export interface PayeeStream extends CommonStream {
   readonly role: 'payee';
   readonly state: StreamPayeeState;
   readonly data: StreamPayeeData;
-  /** The shop that is paid for, or the id of the node that pays. */
+  /** The name of the shop that receives the payments, or the node id of the paying peer. */
   readonly shop: string;
-  /** The highest total that the payer has signed, as far as the paywall or the paying node has told it. */
+  /** The highest signed total that the paywall or the paying peer has reported to us. */
   readonly voucher: Voucher;
   /**
-   * The part of the total that a peer showed when the closing was already due. The node tries to take it, but the payer
-   * may be faster. So it counts as paid only once a block has the closing.
+   * The part of the total that a peer presented after the close was already due. We try to claim it, but the payer's
+   * refund may win the race. It therefore counts as paid only once the closing transaction is confirmed.
    */
   readonly lateMsat?: Msat;
-  /** What the paywall has served for, as far as it has reported. The payer may have signed for more. */
+  /** The total price of the requests that the paywall has reported as served. The payer may have signed for more. */
   readonly spentMsat?: Msat;
   /** The chain's height when the total last grew. */
   readonly paidAtHeight: number;
-  /** Whether the funding was ever deep enough for the channel to pay. */
+  /** Whether the funding transaction ever had enough confirmations for us to accept payments. */
   readonly wasOpen: boolean;
-  /** Whether payer and paywall have agreed on the total, at the payer's wish to close. */
+  /** Whether payer and paywall have agreed on a final total, after the payer requested a close. */
   readonly isAgreed: boolean;
 }
 
@@ -72,5 +72,5 @@ export type Stream = PayerStream | PayeeStream;
 
 const ENDED: ReadonlySet<Stream['state']> = new Set(['returned', 'refunded', 'abandoned', 'settled', 'void']);
 
-/** Whether nothing can happen to the channel any more. */
+/** Whether the channel is in a final state. */
 export const isEnded = ({ state }: Pick<Stream, 'state'>): boolean => ENDED.has(state);

@@ -18,16 +18,13 @@ export interface StreamsOptions extends Steps {
   readonly costs: Costs;
 }
 
-/**
- * Holds the stream channels that have not ended, and takes them through turns. All methods that change one must be
- * called within a turn.
- */
+/** Manages and persists the live stream channels. Methods that change a channel must be called within a turn. */
 export class Streams {
   readonly #options: StreamsOptions;
   readonly #live = new Map<number, Stream>();
   /** The indexes of the channels that pay this node, by their outpoints. */
   readonly #payees = new Map<string, number>();
-  /** The channels that this turn has changed, as they were before. */
+  /** The previous state of each channel that this turn has changed. */
   readonly #before = new Map<number, Stream | undefined>();
   readonly #writes: (() => void)[] = [];
   #listener: StreamListener = () => {};
@@ -51,7 +48,7 @@ export class Streams {
     return this.#live.get(channelIndex);
   }
 
-  /** Finds the channel of this outpoint in which this node is paid. */
+  /** Finds an incoming channel by its outpoint. */
   payeeOf(channel: string): PayeeStream | undefined {
     const stream = this.#live.get(this.#payees.get(channel) ?? -1);
     return stream?.role === 'payee' ? stream : undefined;
@@ -61,7 +58,7 @@ export class Streams {
     return this.#options;
   }
 
-  /** Adds a channel, or writes what has become of it. `write` belongs to the same transaction of the database. */
+  /** Adds or updates a channel. `write` runs in the same database transaction. */
   put(stream: Stream, write?: () => void): void {
     const { channelIndex } = stream;
     const known = this.#live.get(channelIndex);
@@ -84,7 +81,7 @@ export class Streams {
     }
   }
 
-  /** Takes back all that the blocks above `height` have done, whether they have left the chain or come again. */
+  /** Undoes the effects of all blocks above `height`, for a reorg or a rescan. */
   revertTo(height: number): void {
     for (const stream of this.all()) {
       const { steps } = this;
@@ -92,7 +89,7 @@ export class Streams {
     }
   }
 
-  /** Returns what this node may take on chain now. */
+  /** Returns the outputs that we can claim on chain now. */
   claims(): ChannelClaim[] {
     return this.all().flatMap((stream) => {
       const isApart = stream.role === 'payee' && stream.lateMsat !== undefined;
@@ -100,7 +97,7 @@ export class Streams {
     });
   }
 
-  /** Returns what the channels of a token take from its budget, in a period that began at `sinceMs`. */
+  /** Returns the amount that a token's channels charge to its budget in the period since `sinceMs`. */
   lockedSince(tokenId: number, sinceMs: number): Msat {
     let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
     for (const stream of this.#live.values())
@@ -155,5 +152,5 @@ export class Streams {
   }
 }
 
-/** A channel that never paid leaves nothing on disk, so that strangers cannot fill it. */
+/** A channel that never opened is deleted, so that attackers cannot fill the disk. */
 const isForgotten = (stream: Stream): boolean => stream.state === 'void' && !stream.wasOpen;

@@ -3,22 +3,22 @@ import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
 
-/** Signs the payments of one stream channel, and knows its own signatures again. */
+/** Signs the payments of one stream channel, and verifies its own signatures. */
 export class VoucherSigner {
   readonly #hashes: VoucherHashes;
   readonly payerKey: Uint8Array;
   readonly #secret: Uint8Array;
-  /** Payments of less than a satoshi often need no new signature. */
+  /** The last signature. It covers whole satoshis, so sub-satoshi payments can often reuse it. */
   #latest: { readonly totalSat: Sat; readonly signature: Uint8Array } | undefined;
 
-  /** `secret` is that of the payer's key. */
+  /** `secret` is the payer's private key. */
   constructor(terms: StreamTerms, secret: Uint8Array) {
     this.#hashes = new VoucherHashes(terms);
     this.payerKey = terms.payerKey;
     this.#secret = secret;
   }
 
-  /** Allows the payee to take this much in all. Throws `RangeError` if the channel has less. */
+  /** Signs a voucher that lets the payee claim `totalMsat`. Throws `RangeError` if that exceeds the channel's funds. */
   sign(totalMsat: Msat): Voucher {
     const totalSat = toSatCeil(totalMsat);
     if (this.#latest?.totalSat !== totalSat) {
@@ -27,13 +27,13 @@ export class VoucherSigner {
     return { totalMsat, signature: this.#latest.signature };
   }
 
-  /** Tells whether the payer has signed this total, in this program or in another one with the same key. */
+  /** Returns whether the payer has signed this total, in this program or in another one with the same key. */
   hasSigned({ totalMsat, signature }: Voucher): boolean {
     return isSignedBy(this.payerKey, this.#hashes, { totalMsat, signature });
   }
 }
 
-/** Tells whether a payment has the payer's signature. A total that the channel does not have was never signed. */
+/** Verifies the payer's signature on a voucher. A total that exceeds the channel's funds is always invalid. */
 export function isSignedBy(payerKey: Uint8Array, hashes: VoucherHashes, { totalMsat, signature }: Voucher): boolean {
   try {
     return secp256k1.verify(signature, hashes.of(totalMsat), payerKey);

@@ -5,7 +5,7 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 
 const hashes = new WeakMap<StreamTerms, VoucherHashes>();
 
-/** Whether the payer of the channel has signed for this total, so that its payee can take it. */
+/** Whether the payer of the channel has signed for this total, so that its payee can claim it. */
 export function isSigned(terms: StreamTerms, { totalMsat, signature }: Voucher): boolean {
   if (totalMsat > spendableMsat(terms)) return false;
   const known = hashes.get(terms) ?? new VoucherHashes(terms);

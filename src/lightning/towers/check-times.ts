@@ -1,11 +1,11 @@
 import type { TowerCheck } from './tower-store.ts';
 
-/** A tower is checked again a day after a check that passed, and this long after one that failed. */
+/** The delay before a tower is checked again after a failed check. After a successful check, the delay is a day. */
 export const CHECK_AGAIN_MS = 3_600_000;
 
 /** Returns the time until the next check of a tower. */
 export function checkDelayMs(last: TowerCheck, nowMs: number): number {
   const intervalMs = last.failure === undefined ? 24 * CHECK_AGAIN_MS : CHECK_AGAIN_MS;
-  // A clock that was wrong must not put the check off for longer than its interval.
+  // Cap the delay at one interval, in case the last check was recorded while the clock was ahead.
   return Math.min(Math.max(last.atMs + intervalMs - nowMs, 0), intervalMs);
 }

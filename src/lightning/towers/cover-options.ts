@@ -12,7 +12,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { TowerTransport } from '../network/tower-transport.ts';
 import type { TowerRecord, TowerStore } from './tower-store.ts';
 
-/** The links to a node's towers need these parts of the node. */
+/** The dependencies of the watchtower clients. */
 export interface CoverOptions {
   readonly database: Database;
   readonly transport: TowerTransport;
@@ -24,26 +24,28 @@ export interface CoverOptions {
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
   readonly logger: Logger;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  /** Between two turns the channels are as they are on disk. */
+  /** Read the channels only between turns, when they match what is on disk. */
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known'>;
   readonly dispatcher: Pick<Dispatcher, 'submit'>;
-  /** Here the wallet also owns the addresses of cold storage. */
+  /** This `owns` also returns true for cold storage addresses. */
   readonly wallet: Pick<Wallet, 'owns'>;
-  /** Returns the script to which a channel's penalties pay. `presignedSat` is the amount of one that is signed ahead. */
+  /**
+   * Returns the output script for a channel's penalty transactions. `presignedSat` is the amount, if we presign one.
+   */
   readonly penaltyScript: (channel: LiveChannel, presignedSat?: Sat) => Uint8Array;
   /**
-   * A tower of somebody else gets a revoked state once it would give the peer this much more than the peer has. With 0
-   * it gets every state at once.
+   * A revoked state is sent to third-party towers once broadcasting it would gain the peer at least this much over its
+   * current balance. With 0, every state is sent immediately.
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;
-  /** Called on each connection with the channels, if any, of which a tower of the owner knows the same state as the disk. */
+  /** Called on each connection to the owner's tower, with the channels whose state there matches our database. */
   readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }
 
 export interface LinkOptions extends CoverOptions {
   readonly tower: TowerRecord;
   readonly store: Pick<TowerStore, 'lastCheck' | 'saveCheck'>;
-  /** Called when the link's status or last check may have changed. */
+  /** Called when the tower's status or last check may have changed. */
   readonly onStatus: () => void;
 }

@@ -2,8 +2,8 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { TowerCheck } from './tower-store.ts';
 
 /**
- * Whether the node has lost the latest states of a channel. It can give a tower none of them, and cannot tell whether a
- * tower had them all.
+ * Whether the channel has suffered data loss. We can then neither send its latest states to a tower, nor verify that a
+ * tower has them.
  */
 export const hasLostState = ({ data }: LiveChannel): boolean =>
   data.isRecovered || data.failure?.code === 'fallen_behind';
@@ -11,40 +11,42 @@ export const hasLostState = ({ data }: LiveChannel): boolean =>
 export interface LinkStatus {
   /** `connecting` lasts only until the first attempt has an outcome. */
   readonly state: 'connecting' | 'covering' | 'away' | 'refused';
-  /** Says why the tower is away or refuses, in words that follow its name and a colon. */
+  /** Why the tower is offline or rejects us. It is printed after the tower's name and a colon. */
   readonly problem: string | undefined;
-  /** The tower last confirmed that it has everything at this time. Undefined if it has not since the node's start. */
+  /** When the tower last confirmed that it is up to date. Undefined if it has not done so since startup. */
   readonly coveredAtMs: number | undefined;
-  /** Says what a tower that is reached lacks: states or blocks. Undefined if it is only a moment behind. */
+  /** Describes the states or blocks that a connected tower lacks. Undefined if it is only briefly behind. */
   readonly lag: string | undefined;
 }
 
-/** A tower of somebody else will never have some states of the open channels, since the node cannot make them again. */
+/** The revoked states of open channels that a third-party tower will never have, since we cannot reconstruct them. */
 export interface TowerGaps {
-  /** The peers had revoked so many commitments, in so many channels, when the tower was added. */
+  /** The number of commitments that were revoked before the tower was added, and the number of channels affected. */
   readonly earlierStates: number;
   readonly earlierChannels: number;
-  /** The tower lacks later states of so many channels, as after a loss. */
+  /** The number of channels for which the tower lacks later states, for example after it lost data. */
   readonly lostChannels: number;
 }
 
-/** Keeps one tower supplied with what it needs to punish the node's peers, by the protocol that the tower speaks. */
+/** A watchtower client. It sends one tower the data needed to punish breaches, in that tower's protocol. */
 export interface TowerLink {
   readonly status: LinkStatus;
-  /** Undefined for a tower of the owner, which can be given every state at any time. */
+  /** Undefined for the owner's tower, which can catch up on all states at any time. */
   readonly gaps?: TowerGaps;
-  /** Whether the tower could punish every commitment that the peer has revoked, but for those of the last moment. */
+  /** Whether the tower could punish every revoked commitment of the peer, apart from those still being sent. */
   covers(channel: LiveChannel): boolean;
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void;
-  /** Must be called when revoked states of this feerate have been queued on disk. A tower of the owner needs none. */
+  /** Must be called when revoked states of this feerate have been queued on disk. Only third-party towers need this. */
   queued?(feeratePerKw: number): void;
-  /** Connects now if there is no connection. Resolves when the tower has taken this node, or the attempt has failed. */
+  /**
+   * Connects now if there is no connection. Resolves when the tower has accepted this node, or the attempt has failed.
+   */
   reach(): Promise<void>;
-  /** Checks the tower now. A check that reached the tower is stored too. Never rejects. */
+  /** Checks the tower now, and stores the result if the tower was reachable. Never rejects. */
   check(): Promise<TowerCheck>;
-  /** Sends what is left if the tower is reached, and hangs up. */
+  /** Sends the remaining updates if the tower is connected, and disconnects. */
   stop(): Promise<void>;
-  /** Asks the tower to delete all that it has of this node, and hangs up. Returns false if the tower was not reached. */
+  /** Asks the tower to delete all our data, and disconnects. Returns false if the tower was unreachable. */
   leave(): Promise<boolean>;
 }

@@ -29,10 +29,10 @@ export interface TowerRecord {
   readonly isOwn: boolean;
 }
 
-/** A check asks a tower to show that it would punish a cheater. */
+/** The result of testing whether a tower would punish a breach. */
 export interface TowerCheck {
   readonly atMs: number;
-  /** The check tried this many channels. Without a revoked commitment there is nothing to try. */
+  /** The number of channels tested. A channel without a revoked commitment cannot be tested. */
   readonly channels: number;
   /** Undefined if the tower passed. */
   readonly failure: string | undefined;
@@ -48,7 +48,7 @@ interface TowerRow {
   check_failure: string | null;
 }
 
-/** Holds the towers of a node. Rows of other tables that refer to one are deleted with it. */
+/** Stores the node's towers. Deleting a tower cascades to the rows that reference it. */
 export class TowerStore {
   readonly #database: Database;
 

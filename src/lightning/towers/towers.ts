@@ -2,11 +2,11 @@
  * Invariants of watchtowers and stream channels. Those marked [checked] are checked at run time.
  *
  * 1. No channel update waits for a tower.
- * 2. What another person's tower needs of a revoked commitment is stored in the turn that revokes it. If that fails, the
- *    channel is noted as not covered.
- * 3. Only a tower of the owner gets revocation keys. Any other gets encrypted justice data.
- * 4. [checked] A channel of which the owner's tower knows a later state stops broadcasting its commitment.
- * 5. [checked] The payee of a stream channel takes only a higher total, and only with the payer's signature.
+ * 2. The data that a third-party tower needs for a revoked commitment is stored in the turn that revokes it. If that
+ *    fails, the channel is marked as unprotected.
+ * 3. Only the owner's towers get revocation keys. Third-party towers get encrypted justice data.
+ * 4. [checked] If the owner's tower knows a later state of a channel, we stop broadcasting its commitment.
+ * 5. [checked] The payee of a stream channel accepts only a higher total, and only with the payer's signature.
  * 6. A stream channel's total is stored before the node sends or acknowledges it.
  */
 import { equals } from 'uint8arrays';
@@ -36,7 +36,7 @@ class CoverError extends RunnelError {
 
 export const MAX_TOWERS = 16;
 
-/** A tower of this node, as it stands now. */
+/** One of our towers, with its current status. */
 export interface TowerStanding extends TowerRecord, LinkStatus {
   readonly awaySinceMs: number | undefined;
   readonly lastCheck: TowerCheck | undefined;
@@ -50,14 +50,14 @@ interface Linked {
   readonly alarms: TowerAlarms;
 }
 
-/** Holds the towers that watch for this node while it is away. No channel ever waits for one of them. */
+/** Manages the watchtowers that protect this node while it is offline. Channel updates never wait for a tower. */
 export class Towers {
-  /** Must take part in every turn. */
+  /** Must be registered as a participant in the dispatcher's turns. */
   readonly revoked: RevokedStates;
   readonly #options: CoverOptions;
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
-  /** The ids of the towers of other people. Their states must be kept also before the links exist. */
+  /** The ids of the third-party towers. Revoked states must be stored for them even before their clients start. */
   readonly #guestAt: Set<number>;
 
   constructor(options: CoverOptions) {
@@ -79,8 +79,8 @@ export class Towers {
   }
 
   /**
-   * Resolves when each tower of the owner has said whether the disk is an old copy, or could not be reached. A channel
-   * of which one knows more gets `outdated` before any event that is queued after this.
+   * Resolves once each of the owner's towers has been compared with our database, or is unreachable. If a tower knows a
+   * later state of a channel, that channel receives `outdated` before any event queued afterwards.
    */
   async compare(): Promise<void> {
     await Promise.all([...this.#linked.values()].flatMap(({ tower, link }) => (tower.isOwn ? link.reach() : [])));
@@ -107,8 +107,8 @@ export class Towers {
   }
 
   /**
-   * Adds a tower, which is kept only if it takes this node now. A known one at another host or port has moved. Throws `CoverError` `tower_exists`, `too_many_towers`,
-   * `tower_unreachable` and `tower_refused`.
+   * Adds a tower, provided that it accepts us now. If its key is already known, its address is updated. Throws
+   * `CoverError` `tower_exists`, `too_many_towers`, `tower_unreachable` and `tower_refused`.
    */
   async add(wanted: Omit<TowerRecord, 'id' | 'name'> & { readonly name?: string | undefined }): Promise<TowerStanding> {
     const { address, isOwn, name = toHostPort(address) } = wanted;
@@ -124,13 +124,13 @@ export class Towers {
     await linked.link.reach();
     const { status } = linked.link;
     if (status.state === 'covering') return this.#standingOf(linked);
-    // A tower may refuse after it has taken the keys of some channels.
+    // The owner's tower may have rejected us after receiving some channel keys, so ask it to delete them.
     await (isOwn && status.state === 'refused' ? linked.link.leave() : linked.link.stop());
     this.#forget(linked);
     throw notTaken(status);
   }
 
-  /** Returns whether the tower was reached, and told to delete what it has of this node. */
+  /** Removes a tower. Returns whether it was reachable and was asked to delete our data. */
   async remove(id: number): Promise<boolean> {
     const linked = this.#get(id);
     const isTold = await linked.link.leave();
@@ -147,7 +147,10 @@ export class Towers {
     await Promise.all([...this.#linked.values()].map(({ link }) => link.stop()));
   }
 
-  /** Keeps all that the tower has, which somebody else's could not be given again. The old address stays if the new fails. */
+  /**
+   * Changes a tower's address and keeps its sessions, since we could not resend old states to a third-party tower. If
+   * the new address fails, the old address is restored.
+   */
   async #move(tower: TowerRecord, address: TowerAddress): Promise<TowerStanding> {
     const linked = await this.#relink({ ...tower, address });
     await linked.link.reach();
@@ -211,7 +214,7 @@ const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): Cove
     ? new CoverError('tower_refused', `the tower refuses this node: ${problem}`)
     : new CoverError('tower_unreachable', `the tower is not reached: ${problem}`);
 
-/** A tower may be away or behind for so long without an alarm, which is enough for a restart or an upgrade. */
+/** A tower may be offline or lagging for this long without an alarm, which is enough for a restart or an upgrade. */
 const TOWER_PATIENCE_MS = 5 * 60_000;
 
 const CODES = ['tower_away', 'tower_behind', 'tower_refused', 'tower_check_failed'] as const satisfies AlarmCode[];
@@ -231,7 +234,7 @@ class TowerAlarms {
     this.#clock = clock;
   }
 
-  /** The tower has not been reached since this time. Undefined while it is. */
+  /** When the tower became unreachable or began to reject us. Undefined while it works. */
   get awaySinceMs(): number | undefined {
     return this.#sinceMs.get('tower_away') ?? this.#sinceMs.get('tower_refused');
   }

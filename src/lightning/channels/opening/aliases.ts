@@ -7,15 +7,15 @@ import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
 /**
- * Aliases name blocks from this height on, which the chain reaches in 300 years, so no real id can be one. lnd counts
- * its own aliases up to this height.
+ * Our scid aliases start at a block height that is 300 years away, so they cannot collide with real short channel ids.
+ * lnd's range of aliases ends at this height.
  */
 const FIRST_ALIAS = scidFromParts({ blockHeight: 16_250_000, transactionIndex: 0, outputIndex: 0 });
 const NUM_ALIASES = 2n ** 64n - FIRST_ALIAS;
 
 /**
- * Returns a random alias, which says nothing about the funding and which no channel of this node has as an id (BOLT 2,
- * "The channel_ready Message").
+ * Returns a random scid alias that is unrelated to the funding output and not used by any of our channels
+ * (BOLT 2, "The channel_ready Message").
  */
 export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: RandomBytes): bigint {
   const taken = new Set([...channels.all()].flatMap(({ data }) => uniqueIdsOf(data)));
@@ -24,7 +24,7 @@ export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: Ran
   return FIRST_ALIAS + (offset % NUM_ALIASES);
 }
 
-/** Tells whether a channel that an earlier version opened can give its peer an alias now. */
+/** Returns whether a channel that an earlier version opened can give its peer an alias now. */
 export const lacksAlias = ({ data, lifecycle, value }: LiveChannel): boolean =>
   data.localAlias === undefined &&
   hasNegotiated(data, 'option_scid_alias') &&

@@ -1,4 +1,7 @@
-/** The wallet learns of a dual funding only from a block. Until then it has our whole coins as reserved, and no change. */
+/**
+ * Computes the pending change of dual-funded opens. The wallet sees their funding transactions only once they confirm.
+ * Until then, it shows our inputs as reserved and does not know the change output.
+ */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptWithTxid, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
 import type { Contribution } from '../../../../machines/channel/splice/splice-data.ts';
@@ -11,13 +14,13 @@ import type { LiveChannel } from '../live-channel.ts';
 
 type Coins = Pick<Wallet, 'listUnspent'>;
 
-/** Returns our part of a dual funding that no block holds. */
+/** Returns our contribution to an unconfirmed dual-funded open. */
 export function unconfirmedPart(data: ChannelData): Contribution | undefined {
   if (!isOpeningTogether(data) || data.confirmation !== undefined || data.funding === undefined) return undefined;
   return attemptWithTxid(data, data.funding.txid)?.contribution;
 }
 
-/** Returns that part while the channel is expected to open, and the wallet has all its coins as reserved. */
+/** Returns our unconfirmed contribution, if the channel is still opening and all its inputs are still reserved. */
 export function awaitedPart({ data, lifecycle }: LiveChannel, wallet: Coins): Contribution | undefined {
   const part = lifecycle === 'confirming' ? unconfirmedPart(data) : undefined;
   if (part === undefined) return undefined;
@@ -28,7 +31,7 @@ export function awaitedPart({ data, lifecycle }: LiveChannel, wallet: Coins): Co
   return isReserved ? part : undefined;
 }
 
-/** Returns the reserved coins in all dual fundings that wait for a block, and the change that these give back. */
+/** Sums our reserved inputs and our expected change over all unconfirmed dual-funded opens. */
 export function awaitedSums(channels: Pick<ChannelManager, 'all'>, wallet: Coins): { coinsSat: Sat; changeSat: Sat } {
   const parts = [...channels.all()].flatMap((channel) => awaitedPart(channel, wallet) ?? []);
   return {

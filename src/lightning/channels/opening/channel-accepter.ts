@@ -21,29 +21,29 @@ export interface ChannelAccepterOptions {
   readonly dispatcher: Dispatcher;
   readonly clock: Clock;
   readonly chainHash: Uint8Array;
-  /** Returns the features of channels that are negotiated with a connected peer. */
+  /** Returns the channel features negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly fundsTogether: (nodeId: NodeId) => boolean;
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
-  /** A new script of the wallet, to which the channel pays at its end. */
+  /** Returns a new wallet script, to which a mutual close pays our balance. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
-  /** The owner lets these peers use their channels before the funding confirms. */
+  /** The peers from which we accept zero-conf channels. */
   readonly zeroConfPeers: readonly NodeId[];
-  /** Tells whether a just-in-time invoice waits for this channel, which is then used before it confirms too. */
+  /** Returns whether a just-in-time invoice expects this channel. If so, it is accepted as zero-conf. */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
   /** Returns why this peer may not open a channel with zero-fee commitments now, or undefined if it may. */
   readonly zeroFeeRefusal: (nodeId: NodeId) => string | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
-  /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
+  /** Returns the feerate estimate that bounds commitment feerates, in sat/kw. */
   readonly feeEstimate: () => number;
 }
 
 /**
- * So many channels opened by peers may wait for their funding: of one peer, and of all peers without a funded channel
- * with us. Such a channel costs the peer nothing, since it may name a funding that does not exist, but the node
- * remembers it for two weeks.
+ * Limits on unconfirmed inbound channels, per peer and in total. Peers that already have a confirmed channel with us
+ * are exempt from the total. An unconfirmed channel costs the peer nothing, since its funding transaction need not
+ * exist, but we must remember it for two weeks.
  */
 const MAX_UNFUNDED_PER_PEER = 4;
 const MAX_UNFUNDED = 100;
@@ -54,7 +54,7 @@ const OVER_RISK =
 /** Accepts the channels that peers open, or refuses them. */
 export class ChannelAccepter {
   readonly #options: ChannelAccepterOptions;
-  /** Cancels the timers of the channels whose opening has begun, by their index. */
+  /** The cancel function of each opening timeout, by channel index. */
   readonly #timers = new Map<number, () => void>();
 
   constructor(options: ChannelAccepterOptions) {
@@ -71,13 +71,13 @@ export class ChannelAccepter {
     const namesake = channels.find(nodeId, temporaryChannelId);
     if (namesake !== undefined) {
       // BOLT 2, "The `open_channel` Message": the temporary id must differ from that of every other channel with this
-      // peer. The channel that has the id already answers.
+      // peer. Let the existing channel handle the duplicate.
       turn.dispatch({ to: 'channel', channelIndex: namesake.index, event, bytes });
       return;
     }
     const isJit = !isDualFunded && this.#options.isJit(nodeId, message);
     const isAllowed = isJit || (!isDualFunded && this.#options.zeroConfPeers.includes(nodeId));
-    // At a limit on the money at risk, a channel that need not be zero-conf waits for its confirmations.
+    // If a risk limit is reached, require confirmations, or reject the channel if it must be zero-conf.
     const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
     const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
     const refusal = isOverRisk
@@ -104,7 +104,7 @@ export class ChannelAccepter {
       announce: false,
       ...withEstimate(this.#options.feeEstimate()),
       feeratePerKw: message.feeratePerKw,
-      // A close begins with this feerate, and a zero-fee channel names none.
+      // The initial feerate for a mutual close. A zero-fee channel has a feerate of 0, so use our estimate.
       openingFeeratePerKw: message.feeratePerKw || this.#options.feeEstimate(),
       shutdownScript: newScript(),
     });
@@ -115,12 +115,12 @@ export class ChannelAccepter {
     turn.dispatch({ to: 'channel', channelIndex, event, bytes });
   }
 
-  /** Stops the timer of a channel whose opening has ended. Must be called when a turn changed it. */
+  /** Cancels the opening timeout once the channel has left `opening`. Must be called for each changed channel. */
   changed({ index, lifecycle }: LiveChannel): void {
     if (lifecycle !== 'opening') this.#forget(index);
   }
 
-  /** Forgets the openings of channels that were lost with a discarded turn. */
+  /** Cancels the timeouts of opening channels that were dropped by a discarded turn. */
   forgetLost(): void {
     for (const index of this.#timers.keys()) if (this.#options.channels.get(index) === undefined) this.#forget(index);
   }
@@ -135,7 +135,7 @@ export class ChannelAccepter {
     this.#timers.delete(channelIndex);
   }
 
-  /** BOLT 2 lets the accepter take an `open_channel` also where option_dual_fund is negotiated. */
+  /** BOLT 2 lets us accept an `open_channel` even if `option_dual_fund` is negotiated. */
   #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): string | undefined {
     if (message.type === 'open_channel') return undefined;
     if (!this.#options.fundsTogether(nodeId)) return 'expected open_channel, since option_dual_fund is not negotiated';
@@ -158,8 +158,8 @@ export class ChannelAccepter {
 }
 
 /**
- * Tells whether one more channel may wait for its funding. If there are too many, the oldest that failed is forgotten,
- * since its opener may have given it up without a funding transaction.
+ * Returns whether there is room for another unconfirmed channel. At the limit, it evicts the oldest failed channel,
+ * whose opener has probably never broadcast the funding transaction.
  */
 function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): boolean {
   const unfunded = channels.filter(isUnfunded);
@@ -170,6 +170,6 @@ function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): b
   return true;
 }
 
-/** Whether the peer opened the channel and no block has held its funding yet. */
+/** Whether the peer opened the channel and its funding transaction has never confirmed. */
 const isUnfunded = ({ data, isEnded }: LiveChannel): boolean =>
   !data.isOpener && data.shortChannelId === undefined && !isEnded;

@@ -29,15 +29,15 @@ export interface OpenRequest {
   readonly amountSat: Sat;
   readonly pushMsat: Msat;
   readonly announce: boolean;
-  /** The channel is to be used before its funding confirms. The peer must trust this node for that. */
+  /** Use the channel before its funding transaction confirms. The peer must trust us not to double-spend it. */
   readonly isZeroConf?: boolean;
-  /** The channel is opened by the second protocol, so the peer may add money. `open` decides this. */
+  /** Use the v2 (dual-funded) protocol, in which the peer may contribute funds. `open` sets this. */
   readonly isDualFunded?: boolean;
-  /** The peer has bought the channel. It may have no coins, so its commitments must pay a fee of their own. */
+  /** The peer bought the channel from us. It may have no UTXOs for CPFP, so zero-fee commitments are not used. */
   readonly isSold?: boolean;
-  /** The peer is told that a mutual close may pay us to this script only. */
+  /** Our upfront shutdown script. */
   readonly closeTo?: Uint8Array;
-  /** The feerate of the funding transaction. Channels that are opened together have the same. */
+  /** The feerate of the funding transaction. All channels of a batch have the same feerate. */
   readonly fundingFeeratePerKw: number;
   /** The feerate of the commitment transactions, if their format has one. */
   readonly feeratePerKw: number;
@@ -49,40 +49,40 @@ export interface ChannelOpenerOptions {
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   readonly chainHash: Uint8Array;
-  /** Returns the features of channels that are negotiated with a connected peer. */
+  /** Returns the channel features negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly peers: Pick<PeerManager, 'isUp' | 'canFundTogether' | 'fundsTogether' | 'renegotiate'>;
-  /** Tells whether the wallet can pay for the channel only with change that waits for a block. */
+  /** Returns whether funding the channel would require unconfirmed change. */
   readonly needsChange: (request: OpenRequest) => boolean;
-  /** Tells whether a new channel with this peer is to have zero-fee commitments (default: no). */
+  /** Returns whether a new channel with this peer is to have zero-fee commitments (default: no). */
   readonly isZeroFeeWith?: (nodeId: NodeId) => boolean;
-  /** Has the wallet make one transaction for these channels, by their index. Each gets the result in a later turn. */
+  /** Asks the wallet for one funding transaction for these channel indexes. Each gets the result in a later turn. */
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
-  /** A new script of the wallet, to which the channel pays at its end. */
+  /** Returns a new wallet script, to which a mutual close pays our balance. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
-  /** Returns the estimate that bounds the fees of commitments, in sat per 1,000 weight. */
+  /** Returns the feerate estimate that bounds commitment feerates, in sat/kw. */
   readonly feeEstimate: () => number;
   readonly logger: Pick<Logger, 'error'>;
 }
 
-/** The peers of the other channels see this reason, so it names nobody. */
+/** This reason is sent to the batch's other peers, so it does not say which peer failed. */
 export const GIVEN_UP = 'another channel that the same transaction was to fund could not be opened';
 
-/** Whoever asks for an opening hears of its end, and may set its pace. */
+/** The callbacks and options of the caller that requested an open. */
 export interface Asker {
   readonly resolve: (channels: readonly LiveChannel[]) => void;
   readonly reject: (error: Error) => void;
   /** The peers have this long to answer (default `OPENING_TIMEOUT_MS`). */
   readonly patienceMs?: number;
-  /** Called when all peers have accepted. The asker must call `fund` or end a channel. The peers' time then begins anew. */
+  /** Called when all peers have accepted. It must abort a channel or call `fund`, which restarts the peers' timeout. */
   readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
-  /** An outside wallet pays. This is called in place of the option `fund`, and nothing is broadcast. */
+  /** Replaces the `fund` option when an external wallet funds the channels. We then broadcast nothing. */
   readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
 }
 
-/** Channels that are opened together, and the user who waits for them. */
+/** Channels that share one funding transaction, and the caller that waits for them. */
 interface Batch extends Asker {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
@@ -91,12 +91,12 @@ interface Batch extends Asker {
   cancelTimer: () => void;
 }
 
-/** Opens channels: one, or several that one transaction funds. Of these, all are opened or none. */
+/** Opens a single channel, or a batch of channels with one funding transaction. A batch is all or nothing. */
 export class ChannelOpener {
   readonly #options: ChannelOpenerOptions;
-  /** Each batch, by the index of each of its channels. */
+  /** Maps each opening channel's index to its batch. */
   readonly #batches = new Map<number, Batch>();
-  /** This is the last opening that was asked for with each peer that offers both protocols, until it has ended. */
+  /** The latest pending open with each peer that supports both the v1 and the v2 protocol. */
   readonly #lastOpenings = new Map<NodeId, Promise<unknown>>();
 
   constructor(options: ChannelOpenerOptions) {
@@ -104,15 +104,15 @@ export class ChannelOpener {
   }
 
   /**
-   * Resolves when the funding transaction is broadcast, or may be signed by an outside wallet, with the channels in the
-   * order of the requests. Throws `OpenError` with each peer's reason if the opening fails.
+   * Resolves with the channels, in request order, once the funding transaction is broadcast or is safe for an external
+   * wallet to sign. Rejects with `OpenError`, which has each peer's reason.
    */
   async open(asked: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
     const nodeIds = asked
       .map(({ nodeId }) => nodeId)
       .filter((nodeId) => this.#lastOpenings.has(nodeId) || this.#options.peers.canFundTogether(nodeId));
     if (nodeIds.length === 0) return this.#open(asked, fundOutside);
-    // The choice of the protocol may end the connection, so it waits for the earlier openings with these peers.
+    // Switching between v1 and v2 needs a reconnect, so wait for earlier opens with these peers to finish.
     const opening = Promise.allSettled(nodeIds.flatMap((nodeId) => this.#lastOpenings.get(nodeId) ?? []))
       .then(() => this.#chooseProtocol(asked, fundOutside !== undefined))
       .then((requests) => this.#open(requests, fundOutside));
@@ -143,20 +143,20 @@ export class ChannelOpener {
     return channels;
   }
 
-  /** Takes a channel's request for its funding output, which follows the peer's `accept_channel`. */
+  /** Handles a channel's request for its funding output, which follows the peer's `accept_channel`. */
   fund(channelIndex: number, request: FundRequest): void {
     const batch = this.#batches.get(channelIndex);
     if (batch !== undefined) this.#send(batch, { type: 'accepted', channelIndex, request });
   }
 
   /**
-   * Takes a peer's `funding_signed`. The channel gets it when those of the whole batch are there, so that one turn
-   * opens all channels. Must be called within a turn.
+   * Handles a peer's `funding_signed`. It is held back until all peers of the batch have signed, so that one turn opens
+   * all channels. Must be called within a turn.
    */
   signed(channel: LiveChannel, message: MessageOf<'funding_signed'>, bytes: Uint8Array, turn: Turn): void {
     const { index: channelIndex } = channel;
     const batch = this.#batches.get(channelIndex);
-    // A channel that is alone checks the signature itself, since no other could broadcast meanwhile.
+    // Only a batch needs the signature checked in advance, since another of its channels could trigger the broadcast.
     if (!batch || !channel.awaitsFundingSigned || (batch.channels.length > 1 && !channel.isFundedBy(message))) {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
@@ -166,16 +166,16 @@ export class ChannelOpener {
     this.#send(batch, { type: 'signed', channelIndex, signed: { message, bytes } }, turn);
   }
 
-  /** Answers the user who waits for the channel, if its batch has ended. Must be called when a turn changed it. */
+  /** Reports the result to the caller once the batch has opened or failed. Must be called for each changed channel. */
   changed(channel: LiveChannel): void {
     const batch = this.#batches.get(channel.index);
     if (batch === undefined || channel.lifecycle === 'opening') return;
     if (channel.lifecycle === 'abandoned') this.#noteEnd(batch, channel);
-    // The signing of a dual funding goes on by itself when the peer is back.
+    // An interrupted dual-funded open counts as opened, since signing resumes when the peer reconnects.
     else if (!isSigningSplice(channel) || channel.value.connection === 'offline') this.#send(batch, { type: 'opened' });
   }
 
-  /** Ends the openings of channels that were lost with a discarded turn. */
+  /** Fails the pending opens whose channels were dropped by a discarded turn. */
   abortLost(reason: string): void {
     for (const [channelIndex, batch] of this.#batches) {
       if (this.#options.channels.get(channelIndex) !== undefined) continue;
@@ -183,7 +183,7 @@ export class ChannelOpener {
     }
   }
 
-  /** Ends all openings, since the node stops. */
+  /** Fails all pending opens at shutdown. */
   abortAll(reason: string): void {
     for (const batch of new Set(this.#batches.values())) {
       this.#forget(batch);
@@ -191,7 +191,7 @@ export class ChannelOpener {
     }
   }
 
-  /** Only the first protocol has pushes, batches, outside wallets, and coins or channels that are not confirmed. */
+  /** Selects v1 or v2. Pushes, batches, external wallets, unconfirmed inputs and zero-conf channels all need v1. */
   async #chooseProtocol(requests: readonly OpenRequest[], isOutside: boolean): Promise<readonly OpenRequest[]> {
     const { peers, needsChange } = this.#options;
     const isPlain = (each: OpenRequest): boolean =>
@@ -200,7 +200,7 @@ export class ChannelOpener {
     const others = requests.filter(
       ({ nodeId }) => peers.canFundTogether(nodeId) && peers.fundsTogether(nodeId) !== isDualFunded,
     );
-    // `begin` names the peers that are not back.
+    // Ignore errors here: `begin` reports the peers that failed to reconnect.
     await Promise.allSettled(others.map(({ nodeId }) => peers.renegotiate(nodeId, isDualFunded)));
     return requests.map((each) => ({ ...each, isDualFunded: isDualFunded && peers.fundsTogether(each.nodeId) }));
   }
@@ -222,7 +222,7 @@ export class ChannelOpener {
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,
-      // The peer may not have seen a spike that began after the last block. The feerate follows with the next ones.
+      // Cap the feerate, since the peer may not have seen a fee spike yet. Later blocks trigger `update_fee`.
       feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
@@ -254,12 +254,12 @@ export class ChannelOpener {
     this.#send(batch, { type: 'ended', channelIndex, failure });
   }
 
-  /** Gives the event to the chart and does what follows. Only `signed` needs the turn. */
+  /** Sends an event to the batch's statechart and performs its effects. Only `signed` needs `turn`. */
   #send(batch: Batch, event: BatchEvent, turn?: Turn): void {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    // `OutsideFundings` takes a batch on from `awaitingOwner`.
+    // In `awaitingOwner`, `OutsideFundings` takes over the batch.
     if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
     if (value !== 'failed') batch.resolve(batch.channels);
@@ -308,7 +308,7 @@ function offlineError(nodeIds: readonly NodeId[]): OpenError {
   });
 }
 
-/** Says for each channel why it was not opened. The message names only those that are the cause. */
+/** Builds the error for a failed open. The details list every channel, and the message only those that caused it. */
 function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<number, ChannelFailure>): OpenError {
   const outcomes = channels.map(({ index, nodeId }) => {
     const failure = failures.get(index);
@@ -317,7 +317,7 @@ function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<num
   const causes = outcomes.filter(({ reason }) => reason !== GIVEN_UP);
   const [first] = causes;
   if (channels.length === 1) return new OpenError('open_failed', first?.reason ?? '', { peer: first?.peer });
-  // The wallet tells all channels the same.
+  // A wallet error gives all channels the same reason, so print it once.
   const isCommon = causes.length === channels.length && causes.every(({ reason }) => reason === first?.reason);
   const why = isCommon ? first?.reason : causes.map(({ peer, reason }) => `${peer}: ${reason}`).join('; ');
   return new OpenError('open_failed', `none of the ${channels.length} channels was opened: ${why}`, {

@@ -24,13 +24,13 @@ export class ContributionStore {
     const database = this.#database;
     atomically(database, () => {
       database.run('DELETE FROM contributions WHERE time_ms <= ?', nowMs - DAY_MS);
-      // The index of an aborted opening goes to the next channel, whose confirmation must not count for both.
+      // An aborted open's index is reused. Detach its row, so that the new channel's confirmation does not count twice.
       database.run('UPDATE contributions SET channel_index = NULL WHERE channel_index = ?', channelIndex);
       database.run('INSERT INTO contributions VALUES (?, ?, ?)', entry, channelIndex, nowMs);
     });
   }
 
-  /** Returns the channel index of each contribution of the last day, or undefined if a later one has that index. */
+  /** Returns the channel index of each contribution in the last day, or undefined where the index has been reused. */
   ofLastDay(entry: NodeId | 'any', nowMs: number): (number | undefined)[] {
     const sql = 'SELECT channel_index AS at FROM contributions WHERE entry = ? AND time_ms > ?';
     return this.#database.all<{ at: number | null }>(sql, entry, nowMs - DAY_MS).map(({ at }) => at ?? undefined);

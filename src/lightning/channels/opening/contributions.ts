@@ -22,11 +22,11 @@ import { dustLimitOf, holdsCoins, refused, spliceReference, takeCoins, withParen
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
 import { ContributionStore } from './contribution-store.ts';
 
-/** The owner says how much this node adds to the channels that peers open. */
+/** The owner's settings for our contributions to dual-funded channels that peers open. */
 export interface ContributionRule {
-  /** All channels of one peer get so much together. The entry `any` holds for each peer that has none of its own. */
+  /** The maximum total contribution per peer. The entry `any` applies to each peer that is not listed. */
   readonly amountsSat: ReadonlyMap<NodeId | 'any', Sat>;
-  /** All open channels get so much together (default: the sum of the amounts). */
+  /** The maximum total contribution to all open channels (default: the sum of `amountsSat`). */
   readonly totalSat?: Sat | undefined;
 }
 
@@ -45,21 +45,25 @@ export interface ContributionsOptions {
 }
 
 /**
- * A peer learns our coins before it has paid anything. So this many contributions a day may stay unconfirmed: of each
- * named peer, and of all others together.
+ * Limits UTXO probing, since a peer learns our inputs at no cost. This many contributions per day may stay unconfirmed
+ * for each listed peer, and as many for all unlisted peers together.
  */
 export const UNCONFIRMED_A_DAY = 3;
-/** The peer chooses the feerate that this node pays for its own part. It may be this many times our estimate. */
+/**
+ * The peer chooses the feerate that we pay for our inputs and outputs. We accept up to this multiple of our estimate.
+ */
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
-/** The opener has to keep 1% of the capacity. With this factor, that is at most half of what it brings. */
+/** We add at most this multiple of the opener's amount, so that the 1 % reserve takes at most half of its balance. */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
-/** Decides what this node brings into a dual funding: as its opener, as its accepter, or when the peer replaces it. */
+/** Decides our contribution to a dual-funded channel: as opener, as accepter, or in the peer's RBF attempt. */
 export class Contributions {
   readonly #options: ContributionsOptions;
   readonly #store: ContributionStore;
-  /** This node has offered these amounts. A channel's row has its amount only once the funding transaction is built. */
+  /**
+   * The amounts that we have offered. A channel's row records the amount only once the funding transaction is built.
+   */
   readonly #offeredSat = new WeakMap<LiveChannel, Sat>();
 
   constructor(options: ContributionsOptions) {
@@ -67,7 +71,9 @@ export class Contributions {
     this.#store = new ContributionStore(options.database);
   }
 
-  /** Reserves our coins and returns our part. Rejects with a `RunnelError` whose message the peer may read. */
+  /**
+   * Reserves UTXOs and returns our contribution. Rejects with a `RunnelError` whose message may be sent to the peer.
+   */
   async partOf(channel: LiveChannel, check: SpliceCheck, view: ChainView): Promise<OwnPart> {
     const { wallet, chain, peerLog } = this.#options;
     const { data } = channel;
@@ -79,7 +85,7 @@ export class Contributions {
       if (fault !== undefined || !holdsCoins(channel)) throw refused(fault ?? 'the funding can no longer confirm');
       return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
     }
-    // BOLT 2, "The open_channel2 Message", recommends to let the channel open without our coins.
+    // If we cannot contribute, accept the channel anyway, as BOLT 2, "The open_channel2 Message", recommends.
     return this.#offer(channel, check, fault).catch((error: unknown) => {
       if (!(error instanceof RunnelError)) throw error;
       const { nodeId: peer } = channel;
@@ -94,7 +100,7 @@ export class Contributions {
     return feeratePerKw > most ? `expected a feerate of at most ${most} sat/kw, got ${feeratePerKw}` : undefined;
   }
 
-  /** The peer that replaces the funding pays for the common fields (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+  /** The RBF initiator pays for the common fields (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
   #repriced(channel: LiveChannel, before: Contribution, { feeratePerKw }: SpliceCheck): Contribution {
     return replacementOf(before, feeratePerKw, dustLimitOf(channel), openingWeight(false));
   }
@@ -112,12 +118,13 @@ export class Contributions {
       allowedSat - this.#givenSat(({ nodeId }) => nodeId === channel.nodeId),
       totalOf(rule) - this.#givenSat(() => true),
       this.#mostCapacitySat(channel) - openerSat,
-      // A stranger ties up as much of its own money as of ours.
+      // An unlisted peer must lock up at least as much as we do.
       entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,
     ].reduce(minOf);
     if (amountSat <= 0n) throw refused('channel.contribute, its total, or channel.max_funding_sat leaves nothing');
     return this.#take(channel, amountSat, check, () => {
-      // The peer can keep our change out of the blocks for a day, and without the reserve this node refuses HTLCs.
+      // Keep the fee reserve without our change, which the peer can keep unconfirmed for a day. We would otherwise have
+      // to reject HTLCs.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${neededSat} sat in confirmed coins`);
@@ -129,7 +136,7 @@ export class Contributions {
   #numUnconfirmed(entry: NodeId | 'any'): number {
     const { channelStore, clock } = this.#options;
     const hasConfirmed = (index: number | undefined): boolean => {
-      // The store also has the channels that have closed since.
+      // Read from the store, which also has the channels that are closed by now.
       const data = index === undefined ? undefined : channelStore.load(index)?.data;
       // A channel without our contribution may have taken the index of an aborted opening.
       return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);
@@ -137,7 +144,7 @@ export class Contributions {
     return this.#store.ofLastDay(entry, clock.now()).filter((index) => !hasConfirmed(index)).length;
   }
 
-  /** Returns what this node has added to those channels of peers that have not ended, or is about to add. */
+  /** Sums our actual and offered contributions to the live channels that peers opened. */
   #givenSat(isCounted: (channel: LiveChannel) => boolean): Sat {
     const givenSat = (channel: LiveChannel): Sat => {
       const { funding, dualFunding } = channel.data;
@@ -163,7 +170,7 @@ export class Contributions {
     taken?: () => void,
   ): Promise<OwnPart> {
     const { wallet, chain, channels } = this.#options;
-    // The end of a channel frees its coins, and another channel may have its index by now.
+    // If the open was aborted, its UTXOs are already released, and another channel may be reusing its index.
     const isLive = (): boolean => channels.get(channel.index) === channel;
     if (!isLive()) throw refused('the opening has ended');
     try {

@@ -1,4 +1,4 @@
-/** Decides which type a new channel has, and whether this node uses it before its funding confirms. */
+/** Selects the `channel_type` of a new channel, and decides whether it is zero-conf. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import {
@@ -16,7 +16,7 @@ import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 type Terms = Pick<ChannelData, 'features' | 'channelType' | 'isZeroConf'>;
 type OpenChannel = MessageOf<'open_channel'>;
 
-/** Returns the terms of a channel that this node opens. A private one hides its real id if the peer can do so. */
+/** Returns the terms of a channel that we open. A private channel uses `option_scid_alias` if the peer supports it. */
 export function offeredTerms(
   features: ChannelData['features'],
   { announce, isZeroConf = false }: { readonly announce: boolean; readonly isZeroConf?: boolean },
@@ -43,7 +43,7 @@ export function typeRefusal(
   zeroFeeRefusal: () => string | undefined,
 ): string | undefined {
   const { channelType = new Uint8Array(), nextLocalNonce } = message;
-  // Taproot channels had other bits before they were specified, but always the nonce.
+  // Early taproot channels used different feature bits, so also recognize them by their nonce.
   if (nextLocalNonce !== undefined || hasFeature(channelType, 'option_simple_taproot'))
     return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
@@ -57,8 +57,8 @@ export function typeRefusal(
 }
 
 /**
- * Returns the terms of a channel that a peer opens. A trusted peer need not ask for zero-conf by the channel's type,
- * since LDK cannot: it takes a `minimum_depth` of 0 as the offer.
+ * Returns the terms of a channel that a peer opens. A trusted peer gets zero-conf even without requesting it in
+ * `channel_type`, because LDK cannot request it and relies on a `minimum_depth` of 0.
  */
 export function acceptedTerms(features: ChannelData['features'], message: OpenChannel, isTrusted: boolean): Terms {
   const isZeroConf =

@@ -1,8 +1,8 @@
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 
 /**
- * Gives all attempts to open a channel the same script until one attempt succeeds. Otherwise strangers could use up the
- * wallet's addresses.
+ * Gives all attempts to open a channel the same script until one attempt succeeds. Otherwise an attacker could use up
+ * the wallet's addresses.
  */
 export class SpareScript {
   readonly #wallet: Pick<Wallet, 'newAddress'>;

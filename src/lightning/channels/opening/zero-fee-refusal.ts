@@ -11,7 +11,7 @@ type Settings = RelayOptions &
   Pick<LightningOptions, 'refusesZeroFee' | 'zeroConfPeers' | 'splicePeers' | 'contributions'>;
 
 interface Parts {
-  /** Tells whether the owner has named this LSP, or the node is buying a channel from it. */
+  /** Returns whether the owner has configured this LSP, or the node is buying a channel from it. */
   readonly isOwnLsp: (nodeId: NodeId) => boolean;
   readonly couldCloseAnother: () => boolean;
   readonly peerLog: PeerLog;
@@ -49,6 +49,6 @@ function causeOf(settings: Settings, parts: Parts, nodeId: NodeId): keyof typeof
   return isNamed(settings, nodeId) || parts.isOwnLsp(nodeId) || parts.couldCloseAnother() ? undefined : 'funds';
 }
 
-/** Neither a connection nor an earlier channel makes a peer known, since anybody can have those. */
+/** Only the settings make a peer known. A connection or an earlier channel does not, since anybody can create those. */
 const isNamed = ({ zeroConfPeers = [], splicePeers = [], contributions }: Settings, nodeId: NodeId): boolean =>
   zeroConfPeers.includes(nodeId) || splicePeers.includes(nodeId) || contributions?.amountsSat.has(nodeId) === true;

@@ -1,4 +1,4 @@
-/** Takes coins of the wallet for a transaction that this node builds with a peer, and says how long they stay reserved. */
+/** Selects and reserves wallet UTXOs for splices and dual-funded opens. */
 import { matchesState } from 'xstate';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { Contribution, OwnPart } from '../../../../machines/channel/splice/splice-data.ts';
@@ -12,14 +12,16 @@ import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import { FUNDING_WEIGHT, spliceIn } from './splice-plans.ts';
 
-/** `splice_refused` means that nothing was sent, and `splice_failed` that the attempt ended. No money has moved. */
+/**
+ * `splice_refused`: nothing was sent to the peer. `splice_failed`: the negotiation failed. No funds moved either way.
+ */
 export class SpliceError extends RunnelError {
   declare readonly code: 'splice_refused' | 'splice_failed';
 }
 
 export const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
 
-/** The coins of a channel's splice, or of its dual funding, are reserved under this name. */
+/** The wallet reservation name for the UTXOs of a channel's splice or dual-funded open. */
 export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
 
 export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
@@ -29,8 +31,9 @@ export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =
   matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
 
 /**
- * The wallet records a splice once it is signed. It learns of a dual funding only from a block, since the peer can void
- * or replace that, and whatever spent its change. So those coins stay reserved for as long as it can confirm.
+ * Returns whether the channel's UTXOs must stay reserved. For a splice, that lasts until it is signed and recorded in
+ * the wallet. For a dual-funded open, it lasts as long as the transaction can confirm. The wallet records that
+ * transaction only once confirmed, since the peer can double-spend or replace it, invalidating any spend of our change.
  */
 export function holdsCoins(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
   const { openingAttempts: attempts } = channel.data;
@@ -38,18 +41,18 @@ export function holdsCoins(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnde
   return !channel.isEnded && (attempts.length === 0 || attempts.some(({ rival }) => rival?.isDeep !== true));
 }
 
-/** The peer may refuse an output below either side's limit (BOLT 2, "The tx_add_output Message"). */
+/** The peer may refuse an output below either side's dust limit (BOLT 2, "The tx_add_output Message"). */
 export const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
   maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
 
 export interface CoinsRequest {
   readonly amountSat: Sat;
   readonly feeratePerKw: number;
-  /** This node pays for so much weight beside its own inputs and outputs. */
+  /** The weight that we pay for in addition to our own inputs and outputs. */
   readonly commonWeight: number;
 }
 
-/** Reserves coins and chooses change as for a new channel. Throws `SpliceError` or `WalletError`. */
+/** Reserves UTXOs and chooses change as for a new channel. Throws `SpliceError` or `WalletError`. */
 export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRequest): Contribution {
   const { amountSat, feeratePerKw, commonWeight } = request;
   const { local, remote } = negotiated(channel.data);
@@ -66,7 +69,8 @@ export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRe
   const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
     const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
     if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
-    // The peer may demand this (BOLT 2, "The splice_ack Message"). A replaced parent would also void the splice.
+    // The peer may require confirmed inputs (BOLT 2, "The splice_ack Message"). Replacing an unconfirmed parent would
+    // also invalidate the splice.
     if (waiting.some((each) => each.txid === displayTxid(txid)))
       throw refused(`a ${name} takes only confirmed coins, and this amount needs change that waits for a block`);
     const path = { chain: coin.chain, index: coin.index };
@@ -82,7 +86,7 @@ export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRe
   return spliceIn(amountSat, inputs, change, dustLimitOf(channel));
 }
 
-/** Finds the transactions that made the contribution's inputs. Rejects with `WalletError`, or as the chain does. */
+/** Fetches the previous transactions of our inputs. Rejects with `WalletError` or a chain backend error. */
 export async function withParents(contribution: Contribution, wallet: Wallet, chain: Chain): Promise<OwnPart> {
   const previousTransactions: Uint8Array[] = [];
   for (const { txid } of contribution.inputs) previousTransactions.push(await wallet.parents.find(txid, chain));

@@ -1,4 +1,4 @@
-/** Lists what the splices of a channel mean for this node's money. */
+/** Lists how a channel's splices changed our balance. */
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
 import { feeOf, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -11,11 +11,11 @@ export interface OwnSplice {
   /** The splice changes our balance by this amount. */
   readonly contributionSat: Sat;
   readonly feeSat: Sat;
-  /** Undefined while no block holds the splice. */
+  /** Undefined while the splice is unconfirmed. */
   readonly blockHeight: number | undefined;
 }
 
-/** Returns the splices, locked or not, to which this node has contributed. Those of the peer move none of its money. */
+/** Returns the locked and pending splices to which we contributed. Other splices do not change our balance. */
 export function ownSplicesOf(data: ChannelData): OwnSplice[] {
   const { formerFundings = [] } = data;
   const locked = formerFundings.flatMap(({ localContributionSat, localFeeSat }, place) => {
@@ -30,8 +30,9 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
 }
 
 /**
- * The current funding keeps its short channel id when a reorg removes it. A channel that a reorg has taken back to an
- * earlier funding has no confirmation of that one, but the block that spends it shows that it is in the chain.
+ * Returns the confirmation height of the current funding transaction. The short channel id alone does not prove a
+ * confirmation, since it survives a reorg. If a reorg reverted the channel to an earlier funding output, `confirmation`
+ * is unset, but a confirmed spend of that output proves that it is in the chain.
  */
 const fundedHeight = ({ confirmation, fundingSpend, shortChannelId }: ChannelData): number | undefined =>
   confirmation?.blockHeight ?? (fundingSpend && heightOf(shortChannelId));
@@ -51,6 +52,6 @@ function ownSplice(
 export const heightOf = (shortChannelId: bigint | undefined): number | undefined =>
   shortChannelId === undefined ? undefined : scidToParts(shortChannelId).blockHeight;
 
-/** Returns how much of our balance in the row comes from splices. It is negative if they took more out than in. */
+/** Returns the net amount that locked splices added to our balance. It is negative if we spliced out more than in. */
 export const splicedMsat = ({ formerFundings = [] }: ChannelData): Msat =>
   toMsat(sumOf(formerFundings.map(({ localContributionSat }) => localContributionSat)));

@@ -5,11 +5,11 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
-/** This is enough for four attempts with the largest earlier transactions, or for about a thousand usual splices. */
+/** Enough for four attempts with maximum-size `prevtx` fields, or for about a thousand typical splices. */
 const BYTES_A_DAY = 4_000_000;
-/** A short message takes a whole entry of the journal too. */
+/** The minimum charge per message, since even a short message needs a full journal entry. */
 const LEAST_BYTES = 500;
-/** Strangers can begin many dual fundings at no cost, so their messages count several times. */
+/** Messages of inbound dual-funded opens are charged this many times, since anybody can start such opens for free. */
 const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;
 
@@ -23,12 +23,12 @@ const COUNTED: ReadonlySet<Message['type']> = new Set([
   'tx_abort',
 ] as const);
 
-/** These states of the region `funding` end by the peer's `tx_abort`, and a new connection does not end all of them. */
+/** In these `funding` states, `tx_abort` is accepted even over the limit. A reconnect does not exit all of them. */
 const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures', 'signing.withoutCoins'];
 
 /**
- * Limits what a peer can write into a channel's journal by negotiating splices, which costs it nothing. The chart cannot
- * do that, since it has no clock.
+ * Rate-limits splice negotiation messages, with which a peer could fill the journal at no cost. The limit lives outside
+ * the statechart, which has no clock.
  */
 export class SpliceAllowance {
   readonly #bytes: RateLimiter;
@@ -37,7 +37,7 @@ export class SpliceAllowance {
     this.#bytes = new RateLimiter(clock, { burst: BYTES_A_DAY, perSecond: BYTES_A_DAY / 86_400 }, MAX_CHANNELS);
   }
 
-  /** Counts a message of so many bytes. Returns why the channel must not get it, or undefined. */
+  /** Charges a message of `size` bytes to the limit. Returns the reason for rejecting it, or undefined. */
   refusal(
     channel: Pick<LiveChannel, 'index' | 'nodeId' | 'value' | 'data'>,
     { type }: Message,
@@ -46,7 +46,7 @@ export class SpliceAllowance {
     if (!COUNTED.has(type)) return undefined;
     const { index, nodeId, value, data } = channel;
     const factor = isOpeningTogether(data) && !data.isOpener ? OPENING_FACTOR : 1;
-    // The index of an opening that came to nothing goes to the next one, which may be another peer's.
+    // The key includes the peer, since the index of a failed open may be reused for another peer.
     if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, LEAST_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))
       return undefined;

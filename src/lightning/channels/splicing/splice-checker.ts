@@ -42,9 +42,8 @@ export interface SpliceCheckerOptions {
 }
 
 /**
- * Approves or declines the terms of a peer's splice or of a dual funding, and each coin that the peer brings, while the
- * channel waits in the state `checking`.
- * The rules are in machines/channel/splice/confirmable.ts.
+ * Validates the terms and the peer's inputs of a splice or dual-funded open, while the channel waits in the state
+ * `checking`. The rules are in machines/channel/splice/confirmable.ts.
  */
 export class SpliceChecker {
   readonly #options: SpliceCheckerOptions;
@@ -61,7 +60,7 @@ export class SpliceChecker {
     const check = dueCheck(channel.data);
     if (check === undefined || !matchesState({ negotiating: 'checking' }, channel.value.funding ?? 'single')) return;
     this.#asked.add(construction);
-    // Without an answer the pause ends after its minute, and the attempt with it.
+    // If the check fails without a result, the quiescence timeout aborts the attempt after a minute.
     this.#answer(channel, construction, check).catch((error: unknown) =>
       this.#options.logger.debug({ err: error }, "the peer's splice got no answer"),
     );
@@ -82,7 +81,7 @@ export class SpliceChecker {
       const isOpening = isOpeningTogether(present.data);
       const exposure = isTerms && !isOpening ? risk.spliceFault(present) : undefined;
       const result = typeof outcome === 'string' ? outcome : (exposure ?? outcome);
-      // Before the construction has begun, a peer expects an `error` and no `tx_abort`.
+      // Before interactive transaction construction has begun, the peer expects `error` rather than `tx_abort`.
       const type = isTerms && isOpening && attemptsOf(present.data).length === 0 ? 'fundingUnavailable' : 'abortSplice';
       turn.dispatch({
         to: 'channel',
@@ -92,7 +91,7 @@ export class SpliceChecker {
     });
   }
 
-  /** Rejects with `SpliceError` or `WalletError` if something speaks against it. */
+  /** Returns the approval event. Rejects with `SpliceError` or `WalletError` if a check fails. */
   async #approve(channel: LiveChannel, check: SpliceCheck): Promise<ExternalChannelEvent> {
     const approval = { type: 'spliceApproved', ...check } as const;
     const { coin } = check;
@@ -112,9 +111,9 @@ export class SpliceChecker {
   }
 
   /**
-   * Our signatures for two fundings must not complete one transaction. The wallet may give both the same change address,
-   * and the peer could then pay the change once and keep the other. Only the coins of dual fundings are refused, since
-   * a peer could otherwise ask of any coin whether it is ours.
+   * Stops a peer from merging two of our dual-funded opens into one transaction. Both may use the same change address,
+   * so the peer could pay our change once and keep the other amount. We reject only UTXOs that we contributed to a
+   * dual-funded open, since the peer could otherwise probe whether any UTXO is ours.
    */
   #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
     if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
@@ -137,12 +136,12 @@ export class SpliceChecker {
 
   async #coinFault(channel: LiveChannel, coin: Funding): Promise<Fault> {
     const { chain } = this.#options;
-    // A light node knows no unspent outputs.
+    // A light node has no UTXO set to check against.
     if (chain.light !== undefined) return undefined;
     const { outputIndex } = coin;
     const txid = displayTxid(coin.txid);
     const output = await chain.unspentOutput(txid, outputIndex);
-    // The backend takes a coin for spent while its mempool holds the attempt that is to be replaced.
+    // In an RBF attempt, the backend reports the UTXO as spent by the previous attempt in its mempool.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
     return coinFault(`${txid}:${outputIndex}`, output);

@@ -1,7 +1,9 @@
 /**
- * A peer can pin a splice in the mempools, and no commitment of the channel then gets into a block. No feerate rules
- * that out, since the peer can lower it by a large witness or a cheap parent of its input. So a channel carries only a
- * limited amount in HTLCs until its splice is deep. Dust is never claimed on chain, and has a limit of its own.
+ * Limits the value of a channel's HTLCs until its splice has enough confirmations. A peer can pin the splice in the
+ * mempool, which keeps every commitment from confirming. No minimum feerate prevents this, since the peer can lower the
+ * effective feerate with a large witness or a low-fee parent.
+ *
+ * Dust HTLCs are exempt: they are never claimed on chain, and have their own limit.
  */
 import { htlcSums } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
@@ -13,20 +15,20 @@ import type { LiveChannel } from '../live-channel.ts';
 
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
 
-/** Tells whether a splice has been asked for or can still confirm, unless this node has locked it and a block holds it. */
+/** Returns whether a splice is pending: from its request until it is confirmed and locked by us, or cannot confirm. */
 export const awaitsSplice = (data: ChannelData): boolean =>
   hasViableSplice(data)
     ? !splicesOf(data).some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined)
     : data.spliceRequest !== undefined || data.spliceConstruction !== undefined;
 
-/** Returns the part of an HTLC's amount that counts. */
+/** Returns the amount that counts towards the limit, which is 0 for a dust HTLC. */
 export const exposedMsat = ({ data }: Channel, amountMsat: Msat): Msat =>
   amountMsat < toMsat(data.local.dustLimitSatoshis) ? 0n : amountMsat;
 
 export const exposureMsat = ({ data, htlcs }: Channel): Msat =>
   sumOf(Array.from(htlcSums(data, htlcs, 'local'), ({ amountMsat, dustMsat }) => amountMsat - dustMsat));
 
-/** Returns why no splice of the channel may begin now. */
+/** Returns an error text if the channel's HTLCs exceed the limit for starting a splice. */
 export function exposureFault(channel: Channel, limitSat: Sat): string | undefined {
   const gotMsat = exposureMsat(channel);
   return gotMsat > toMsat(limitSat)
@@ -34,7 +36,7 @@ export function exposureFault(channel: Channel, limitSat: Sat): string | undefin
     : undefined;
 }
 
-/** Tells whether a received HTLC must be failed. Of many that come together, the first ones fit. */
+/** Returns whether an incoming HTLC exceeds the limit. Later HTLCs are ignored, so the first of a batch can pass. */
 export function exceedsSpliceExposure(channel: Channel, htlc: HtlcDetails, limitSat: Sat): boolean {
   if (!awaitsSplice(channel.data) || exposedMsat(channel, htlc.amountMsat) === 0n) return false;
   let restMsat = exposureMsat(channel);

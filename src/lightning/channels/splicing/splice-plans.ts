@@ -1,4 +1,4 @@
-/** These functions work out our part of a splice: what it adds to the channel, and how it pays its fee. */
+/** Computes our contribution to a splice: the change in our balance, and how the fee is paid. */
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
@@ -18,28 +18,31 @@ const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
  */
 const SPARE_WEIGHT = 1;
 
-/** The transaction of a new channel has this weight beside its inputs and its change. */
+/** The weight of a funding transaction without its inputs and change. */
 export const FUNDING_WEIGHT = COMMON_WEIGHT + FUNDING_OUTPUT_WEIGHT;
 const SPLICE_WEIGHT = FUNDING_WEIGHT + SHARED_INPUT_WEIGHT + SPARE_WEIGHT;
-/** Implementations round the fee of each part of a dual funding in their own ways. */
+/** A margin for dual-funded opens, since implementations round each side's fee differently. */
 const ROUNDING_WEIGHT = 8;
 
-/** A side of a dual funding pays for this weight beside its own inputs and outputs (BOLT 2, "Fee Responsibility"). */
+/**
+ * The weight that one side of a dual-funded open pays for in addition to its own inputs and outputs
+ * (BOLT 2, "Fee Responsibility").
+ */
 export const openingWeight = (isInitiator: boolean): number => (isInitiator ? FUNDING_WEIGHT : 0) + ROUNDING_WEIGHT;
 
-/** Returns the largest weight for which this node pays, by default as the initiator of a splice. */
+/** Returns an upper bound on the weight that we pay for. The default `commonWeight` is that of a splice's initiator. */
 export const weightOf = (
   { inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>,
   commonWeight = SPLICE_WEIGHT,
 ): number => outputs.reduce((sum, output) => sum + outputWeight(output), commonWeight + inputs.length * INPUT_WEIGHT);
 
-/** Pays an output from the channel's balance, which also pays the fee. */
+/** Builds a splice-out. Our channel balance pays for both the output and the fee. */
 export function spliceOut(output: Output, feeratePerKw: number): Contribution {
   const parts = { inputs: [], outputs: [output] };
   return { ...parts, amountSat: -output.amountSat - feeFor(weightOf(parts), feeratePerKw) };
 }
 
-/** Adds the amount from these coins. Change that the peer would refuse as dust goes to the fee. */
+/** Builds a splice-in from these UTXOs. Change below the dust limit is added to the fee. */
 export const spliceIn = (
   amountSat: Sat,
   inputs: readonly OwnInput[],
@@ -47,14 +50,17 @@ export const spliceIn = (
   dustLimitSat: Sat,
 ): Contribution => ({ amountSat, inputs, outputs: change.filter((output) => output.amountSat >= dustLimitSat) });
 
-/** A replacement must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools (BIP 125, rule 4). */
+/**
+ * The minimum feerate of an RBF attempt. It must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools
+ * (BIP 125, rule 4).
+ */
 export const leastFeerateAfter = ({ feeratePerKw }: Splice): number =>
   Math.max(leastReplacementFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
 
 /**
- * Tells whether the peer looks like LDK 0.2, which answers `tx_init_rbf` with an `error` that fails the channel. No
- * feature bit says so. But it takes a new funding key, unlike Core Lightning, and lacks dual funding, unlike eclair.
- * A peer has no features until its first `init` since this node's start, and nothing can be said of it then.
+ * Returns whether the peer looks like LDK 0.2, which fails the channel when it receives `tx_init_rbf`. No feature bit
+ * indicates this. We recognize LDK because it rotates its funding key, unlike Core Lightning, and lacks dual funding,
+ * unlike eclair. Returns false if we have not received the peer's `init` since startup.
  */
 export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
   data.remote !== undefined &&
@@ -63,8 +69,8 @@ export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeat
   !hasFeature(peerFeatures, 'option_dual_fund');
 
 /**
- * Returns a splice out of `all` at a higher feerate. The channel has nothing to spare, so the output pays the
- * difference. It also pays if the channel can now give less than before.
+ * Fee-bumps a splice-out of our whole balance. The output is reduced by the additional fee, since no balance is left to
+ * pay it. The output is also reduced if the withdrawable amount has fallen since the last attempt.
  */
 export function replacementOfAll(before: Contribution, feeratePerKw: number, mostSat: Sat): Contribution {
   const amountSat = maxOf(before.amountSat, -mostSat);
@@ -73,8 +79,8 @@ export function replacementOfAll(before: Contribution, feeratePerKw: number, mos
 }
 
 /**
- * Returns the same contribution at a higher feerate. The change of a splice in pays the difference. Without enough
- * change, and in a splice out, the channel's balance pays it, so a replacement needs no further coins.
+ * Returns the same contribution at a higher feerate, without adding inputs. The additional fee comes from the change of
+ * a splice-in if that is large enough, and otherwise from our channel balance.
  */
 export function replacementOf(
   before: Contribution,
@@ -83,7 +89,7 @@ export function replacementOf(
   commonWeight = SPLICE_WEIGHT,
 ): Contribution {
   const weight = weightOf(before, commonWeight);
-  // The initiator sees to it that the mempools take the replacement.
+  // Only the initiator must pay the incremental relay fee of BIP 125.
   const leastSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
   const moreSat = dueSat > leastSat ? dueSat : leastSat;

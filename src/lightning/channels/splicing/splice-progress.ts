@@ -25,13 +25,13 @@ export interface SpliceProgress {
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 
 /**
- * Returns the attempt that a block holds, or else the last one. There is none once a block has spent the funding
- * otherwise, although the row keeps the attempts for the case of a reorg.
+ * Returns the confirmed splice attempt, or else the latest. Returns undefined once a close has spent the funding
+ * output, although the attempts stay stored in case of a reorg.
  */
 export const leadingSplice = (data: ChannelData): Splice | undefined =>
   data.fundingSpend === undefined ? (confirmedSplice(data) ?? data.splices?.at(-1)) : undefined;
 
-/** Says how far a channel's pending splice has come, if it has one. */
+/** Returns the status of a channel's pending splice, if any. */
 export function spliceProgress(channel: Channel): SpliceProgress | undefined {
   const splice = leadingSplice(channel.data);
   if (splice === undefined) return undefined;
@@ -52,7 +52,7 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
   return matchesState('signing', value.funding ?? 'single') ? 'signing' : 'unconfirmed';
 }
 
-/** Returns why this node cannot replace the pending splice or dual funding, even with the peer online. */
+/** Returns why we cannot fee-bump the pending splice or dual-funded open by RBF, even if the peer is online. */
 export function whyNotReplaceable(
   channel: Channel,
   splice: Splice,

@@ -6,7 +6,7 @@ import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 import type { ChannelSigner, OnchainSigner } from '../../../bitcoin/keys/signer-api.ts';
 import { signInputs } from '../../../bitcoin/wallet/transaction-builder.ts';
 
-/** A splice needs the channel's funding key, and the keys of the coins that this node brings. */
+/** The signers for a splice: the channel's funding key, and the keys of our wallet inputs. */
 export interface SpliceKeys {
   readonly channel: Pick<ChannelSigner, 'signSplice'>;
   readonly onchain: Pick<OnchainSigner, 'signInput'>;

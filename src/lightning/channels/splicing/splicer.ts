@@ -44,7 +44,7 @@ import {
 } from './splice-plans.ts';
 import { whyNotReplaceable } from './splice-progress.ts';
 
-/** The owner wants to add coins of the wallet, to pay an output from the channel, or to replace the pending splice. */
+/** The owner's request for a splice-in, a splice-out, or an RBF attempt for the pending splice. */
 export type SpliceOrder = { readonly feeratePerKw: number } & (
   | { readonly kind: 'in'; readonly amountSat: Sat }
   | { readonly kind: 'out'; readonly output: Output; readonly isAll?: boolean }
@@ -56,7 +56,7 @@ export interface SplicePlan {
   readonly feeSat: Sat;
 }
 
-/** The splice is signed by both and broadcast, unless the connection ended while they signed. That goes on by itself. */
+/** `isBroadcast` is false if the peer disconnected during signing. Signing then resumes after the reconnect. */
 export interface SpliceOutcome {
   readonly splice: Splice;
   readonly isBroadcast: boolean;
@@ -79,12 +79,12 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** A peer that has not signed after this time ties up our coins no longer. */
+/** If the peer has not signed a splice after this time, we release our UTXOs. */
 export const SIGNING_MINUTES = 30;
 
 const UNDER_WAY = 'the funding is being negotiated: try again in a minute';
 
-/** Tells whether the wallet still has all coins of the channel's last attempt, and no other use for them. */
+/** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent and unreserved. */
 export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
   const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
   return coinsOf(data).every(({ txid, outputIndex }) =>
@@ -98,12 +98,15 @@ const coinsOf = ({ splices }: ChannelData): Outpoint[] =>
     outputIndex,
   }));
 
-/** Begins the splices and replacements that the owner asks for. It reserves their coins until the wallet knows the transaction. */
+/**
+ * Starts the splices and RBF attempts that the owner requests. Their UTXOs stay reserved until the wallet has recorded
+ * the transaction.
+ */
 export class Splicer {
   readonly #options: SplicerOptions;
-  /** A call for each of these channels is under way. It has a waiter once the channel has its request. */
+  /** The `splice` calls in progress, by channel index. The value is undefined until the channel has the request. */
   readonly #calls = new Map<number, Waiter | undefined>();
-  /** Each channel that signs a splice with coins of the wallet has a timer, by its index. */
+  /** The cancel functions of the `SIGNING_MINUTES` timers, by channel index. */
   readonly #cancelTimers = new Map<number, () => void>();
 
   constructor(options: SplicerOptions) {
@@ -116,15 +119,15 @@ export class Splicer {
     return { contribution, feeSat: feeOf(contribution) };
   }
 
-  /** Returns the most that a splice can pay to the script now, after its fee. */
+  /** Returns the maximum amount that a splice can pay to the script now, after its fee. */
   mostOutSat({ data, htlcs }: LiveChannel, script: Uint8Array, feeratePerKw: number): Sat {
     const freeSat = withdrawableSat({ data, htlcs, environment: this.#options });
     return maxOf(freeSat + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat, 0n);
   }
 
   /**
-   * Splices the channel. It ends within the minute that a pause may last. Rejects with `SpliceError`, `WalletError`, or
-   * as the chain does.
+   * Splices the channel, within the quiescence timeout of one minute. Rejects with `SpliceError`, `WalletError` or a
+   * chain backend error.
    */
   async splice(channel: LiveChannel, order: SpliceOrder): Promise<SpliceOutcome> {
     const { wallet, chain, dispatcher, channels } = this.#options;
@@ -150,16 +153,17 @@ export class Splicer {
     }
   }
 
-  /** Must be called just before the channel gets the peer's `tx_signatures`. Takes freed coins back if it can. */
+  /** Must be called just before the channel receives `tx_signatures`. Reserves released UTXOs again if possible. */
   signed(channel: LiveChannel, turn: Turn): void {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
     if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
-    // The peer repeats its signatures on each connection, so the splice is finished when these HTLCs have ended.
+    // If the fee reserve needs these UTXOs for pending HTLCs, do not sign yet. The peer retransmits `tx_signatures` on
+    // every reconnect, so the splice can complete later.
     if (!wallet.reserve.sparesHtlcs(coinsOf(channel.data), channelIndex)) return;
     wallet.reserveCoins(coinsOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
-    // The channel ignores signatures that come before the peer's commitment_signed.
+    // Release the UTXOs again if the channel ignored `tx_signatures` because it came before `commitment_signed`.
     turn.afterCommit(() => {
       if (isWithoutCoins(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
     });
@@ -179,7 +183,7 @@ export class Splicer {
     this.#limitSigning(channel);
     const splice = attemptsOf(data).at(-1);
     if (channel.isEnded) waiter?.reject(new SpliceError('splice_failed', 'the channel has ended'));
-    // A replacement that fails leaves the attempt before it, which has a lower feerate.
+    // Identify our attempt by its feerate. After a failed RBF attempt, the latest attempt has a lower feerate.
     if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
     if (!isSigningSplice(channel) || value.connection !== 'online')
       waiter.resolve({ splice, isBroadcast: splice.remoteSignatures !== undefined });
@@ -195,7 +199,7 @@ export class Splicer {
     const { clock, dispatcher } = this.#options;
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
-    // A replacement ties up nothing, since the attempt before it has spent its coins.
+    // An RBF attempt needs no timer, since the previous attempt already spends the same UTXOs.
     if (data.splices?.length !== 1 || coinsOf(data).length === 0 || !holdsCoins(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);

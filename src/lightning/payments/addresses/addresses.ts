@@ -2,29 +2,29 @@ import type { Bip353Name } from '../../../../protocols/offer/fields.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { AddressError } from './errors.ts';
 
-/** The payer chooses this. */
+/** The payer's choices for a payment to a Lightning address. */
 export interface Wish {
-  /** Without an amount the look-up fails and says what the payee takes: nobody pays a price that they have not seen. */
+  /** If omitted, the lookup fails and reports the accepted amounts, so that nobody pays a price without seeing it. */
   readonly amountMsat?: Msat | undefined;
   readonly payerNote?: string | undefined;
 }
 
 export interface FetchedInvoice {
   readonly invoice: string;
-  /** The JSON of what the server wants shown after the payment (LUD-09). */
+  /** The LUD-09 success action as JSON, to be shown after the payment. */
   readonly successAction?: string | undefined;
 }
 
-/** An address leads to an offer, or to an invoice that was made for this payment. */
+/** An address resolves to an offer, or to an invoice that was made for this payment. */
 export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name } | FetchedInvoice;
 
-/** A node finds what to pay for a Lightning address or an LNURL through this. */
+/** Resolves a Lightning address or an LNURL to an offer or an invoice. */
 export interface Addresses {
-  /** The code is one that `codeIn` has cleaned. Rejects with `AddressError`. */
+  /** `code` must have been normalized by `codeIn`. Rejects with `AddressError`. */
   resolve(code: string, wish: Wish): Promise<Resolved>;
 }
 
-/** A node without a resolver looks up nothing. */
+/** Rejects every lookup. Used when no DNS resolver is configured. */
 export const noAddresses: Addresses = { resolve: noResolver };
 
 export function noResolver(): Promise<never> {

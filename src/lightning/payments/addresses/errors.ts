@@ -1,22 +1,22 @@
 import { RunnelError } from '../../../../protocols/errors.ts';
 
 export type AddressErrorCode =
-  /** The node has no resolver, so it looks up nothing. */
+  /** No DNS resolver is configured. */
   | 'address_no_resolver'
-  /** The text is no LNURL, or leads to something that this node does not pay. */
+  /** The text is not an LNURL, or resolves to a payment method that we do not support. */
   | 'address_unusable'
   | 'address_unknown'
-  /** The resolver or the payee's server does not answer, or too many look-ups are under way. */
+  /** The resolver or the payee's server does not respond, or too many lookups are in progress. */
   | 'address_unreachable'
-  /** DNSSEC does not prove the record. */
+  /** The DNS record failed DNSSEC validation. */
   | 'address_unproven'
-  /** The payee's server is in a network that a stranger must not reach through this node. */
+  /** The payee's server is in a network that outsiders must not be able to reach through this node (SSRF). */
   | 'address_forbidden'
   | 'address_bad_answer'
-  /** The payee does not take this amount or this note, or says no for a reason of its own. */
+  /** The payee rejected the amount or the note, or returned an error. */
   | 'address_refused';
 
-/** A Lightning address or an LNURL gives nothing to pay. Nothing was sent. */
+/** A Lightning address or an LNURL could not be resolved to an invoice or offer. No payment was sent. */
 export class AddressError extends RunnelError {
   declare readonly code: AddressErrorCode;
 

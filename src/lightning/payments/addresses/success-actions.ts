@@ -3,15 +3,15 @@ import { base64 } from '@scure/base';
 import { z } from 'zod';
 import type { Database } from '../../../common/storage/database.ts';
 
-/** An LNURL server wants the payer to see this after the payment. A stranger wrote all of it. */
+/** A message that an LNURL server wants the payer to see after the payment. All fields are untrusted. */
 export interface SuccessAction {
   readonly message: string;
   readonly url?: string;
-  /** The text that the preimage has decrypted. */
+  /** The plaintext of an `aes` action, decrypted with the preimage. */
   readonly secret?: string;
 }
 
-/** The action of an invoice that nobody has tried to pay is deleted after so many later ones. */
+/** If we never tried to pay an invoice, its success action is deleted once this many newer actions are stored. */
 export const UNPAID_KEPT = 1_000;
 
 /** LUD-09 has `message` and `url`, and LUD-10 has `aes`. */
@@ -21,7 +21,7 @@ const knownAction = z.discriminatedUnion('tag', [
   z.object({ tag: z.literal('aes'), description: z.string().catch(''), ciphertext: z.string(), iv: z.string() }),
 ]);
 
-/** An action that cannot be read is shown as the JSON that came, since the payer has paid for it. */
+/** An action that cannot be parsed is shown as raw JSON, since the payer has paid for its content. */
 function readAction(json: string, preimage: Uint8Array): SuccessAction {
   const bytesOf = (text: string): Uint8Array => base64.decode(text.replace(/\s/g, ''));
   try {
@@ -36,12 +36,12 @@ function readAction(json: string, preimage: Uint8Array): SuccessAction {
 }
 
 /**
- * Keeps the `successAction` of each invoice that an LNURL server has given. It is stored when the invoice comes, since a
- * later call may pay that invoice: after an estimate, or after a failure.
+ * Stores the `successAction` of each invoice fetched from an LNURL server. It is stored as soon as the invoice arrives,
+ * since a later call may pay that invoice, for example after a fee estimate or a failed attempt.
  */
 export class SuccessActions {
   readonly #database: Database;
-  /** Most nodes have no action at all, and each payment would ask for one several times. */
+  /** Most nodes have no success actions. This flag saves them several queries per payment. */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -49,7 +49,10 @@ export class SuccessActions {
     this.#hasAny = database.get('SELECT number FROM success_actions LIMIT 1') !== undefined;
   }
 
-  /** The first action stays, and a payment that has left gets none: a server may answer with another's invoice. */
+  /**
+   * Stores an action, unless the payment hash already has an action or a pending or successful payment. A malicious
+   * server could otherwise attach its text to somebody else's invoice.
+   */
   add(paymentHash: Uint8Array, json: string): void {
     this.#hasAny = true;
     this.#database.run(

@@ -1,12 +1,12 @@
-/** These functions choose the channels of the blinded paths that lead to this node. docs/payments/blinded-paths.md says what they hide. */
+/** Selects the channels for blinded paths to this node. See docs/payments/blinded-paths.md for their privacy. */
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../directory.ts';
 
-/** A payment comes to this node over these channels. The first one begins at the introduction node. */
+/** The channels of one blinded path, from the introduction node to this node. */
 export interface Approach {
   /** Empty for the path that begins at this node. */
   readonly channels: readonly InboundChannel[];
-  /** The last channel can bring this much now. Undefined where that is not to limit the path. */
+  /** The current inbound liquidity of the last channel. Undefined if it should not limit the path. */
   readonly receivableMsat: Msat | undefined;
 }
 
@@ -18,8 +18,11 @@ export interface PathWish {
 }
 
 /**
- * With `required`, no path may begin at this node, even if the others hide it badly or few payers can reach them. With
- * `useless`, the payer knows the node, and a path through a peer would only cost a fee.
+ * How important it is to hide this node.
+ *
+ * - `required`: we are never the introduction node, even if the alternatives are less private or hard to reach.
+ * - `wanted`: we prefer other introduction nodes, as long as payers can reach them.
+ * - `useless`: the payer already knows this node, so a path through a peer would only add a fee.
  */
 export type Hiding = 'required' | 'wanted' | 'useless';
 
@@ -30,15 +33,17 @@ interface Entrance {
   readonly own: OwnChannel;
 }
 
-/** So many paths give a payer a choice and still fit a QR code. An amount that needs more channels gets more. */
+/** This many paths give the payer a choice and still fit a QR code. We add more if the amount needs more channels. */
 const USUAL_PATHS = 3;
 const MAX_PATHS = 6;
-/** A peer that asks for more than this could not be paid through, and its terms would overflow those of a path. */
+/** We skip peers whose policy exceeds these limits. Payments would fail, and the aggregated policy could overflow. */
 const PEER_LIMITS = { feeBaseMsat: 1e9, feeProportionalMillionths: 1e9, cltvExpiryDelta: 1_008 };
-/** A stranger's channel is put before a peer's only if it is this cheap, since the payer cannot go around it. */
+/**
+ * A path is extended by a third party's channel only within these limits, since the payer cannot avoid that channel.
+ */
 const STRANGER_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
 
-/** Returns the ways to this node. There is none only if it must be hidden and has no peer that could do that. */
+/** Selects the routes to this node. The result is empty only if hiding is required and no peer is suitable. */
 export function chooseApproaches(directory: Directory, wish: PathWish): Approach[] {
   const { self, amountMsat, hiding } = wish;
   const all = entrances(directory, amountMsat);
@@ -46,28 +51,29 @@ export function chooseApproaches(directory: Directory, wish: PathWish): Approach
   const open = isDirect ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
   if (open.length > 0) return approachesOver(directory, open, wish);
   if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
-  // No payer could find an unannounced channel on its way to this node, so those get paths as they would get hints.
+  // Payers cannot find unannounced channels in gossip, so these channels get paths, which act as route hints.
   const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
-  // lnd would keep only the path that begins at this node, which no stranger can reach without an announced channel.
+  // If we offer a path that starts at this node, lnd ignores all others. Without an announced channel, only our direct
+  // peers could then pay.
   const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
   return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];
 }
 
-/** Tells whether a payer who goes by gossip would use the channel. */
+/** Returns whether gossip shows the channel as usable for payments to us. */
 const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
 /**
- * Returns how much a stranger can bring over the path that begins at this node. That path must do for the whole amount:
- * lnd drops all others beside it, and Core Lightning's `pay` takes the first.
+ * Returns the inbound liquidity of our announced channels, which limits a path that starts at this node. That path must
+ * be able to carry the whole amount: lnd ignores all other paths, and Core Lightning's `pay` uses only the first.
  */
 const announcedRoomMsat = (entrances: readonly Entrance[]): Msat =>
   sumOf(entrances.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
- * Gives paths that begin at the peer to as many channels as the amount needs, since only their liquidity is known. The
- * other paths begin one node further away where they can.
+ * First adds paths that start at our peers until they cover the amount, since we know the liquidity of only our own
+ * channels. Any further paths start one hop before a peer where possible.
  */
 function approachesOver(directory: Directory, entrances: readonly Entrance[], wish: PathWish): Approach[] {
   let missingMsat = wish.amountMsat ?? 1n;
@@ -76,7 +82,7 @@ function approachesOver(directory: Directory, entrances: readonly Entrance[], wi
     missingMsat -= roundedDown(minOf(own.receivableMsat, channel.htlcMaximumMsat));
     return isNeeded;
   });
-  // Liquidity may come before the payment does. Until then, limits by it would only make the invoice unpayable.
+  // If we lack inbound liquidity, do not limit the paths by it, since more may arrive before the payment.
   const over = ({ own }: Entrance, channels: readonly InboundChannel[]): Approach => ({
     channels,
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
@@ -91,7 +97,7 @@ function approachesOver(directory: Directory, entrances: readonly Entrance[], wi
   return approaches;
 }
 
-/** Returns our channels that a path may end with: first those whose peer is online, and those that can receive most. */
+/** Returns our channels that can be the last hop of a path: usable channels first, then by inbound liquidity. */
 function entrances(directory: Directory, amountMsat: Msat | undefined): Entrance[] {
   const all = [...directory.channels()].flatMap((own): Entrance[] => {
     const { peer, inbound, inboundLimits, isDisabled } = own;
@@ -106,8 +112,8 @@ function entrances(directory: Directory, amountMsat: Msat | undefined): Entrance
 }
 
 /**
- * Finds the largest channel to a peer that can begin a path. The choice is not random: each further introduction node
- * that a payer sees would narrow down where this node is.
+ * Finds the largest channel into a peer that can be the first hop of a path. The choice is deterministic, since every
+ * additional introduction node that a payer sees helps to locate this node.
  */
 function channelBefore(directory: Directory, peer: NodeId, { self, amountMsat }: PathWish): InboundChannel | undefined {
   return directory
@@ -118,7 +124,7 @@ function channelBefore(directory: Directory, peer: NodeId, { self, amountMsat }:
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));
 }
 
-/** Tells whether payers can come to a node other than through the path that begins there. */
+/** Returns whether a node has an inbound channel from any node that is not in `behind`. */
 const isReachable = (directory: Directory, nodeId: NodeId, behind: readonly NodeId[]): boolean =>
   directory.channelsInto(nodeId).some(({ from }) => !behind.includes(from));
 
@@ -128,13 +134,15 @@ const isFit = (channel: InboundChannel, limits: typeof PEER_LIMITS, amountMsat: 
   channel.cltvExpiryDelta <= limits.cltvExpiryDelta &&
   channel.htlcMinimumMsat <= minOf(channel.htlcMaximumMsat, amountMsat ?? channel.htlcMaximumMsat);
 
-/** Keeps the first digit of an amount, so that a path's limit shows neither a balance nor a channel's own limit. */
+/** Rounds down to one significant digit, so that a path's maximum reveals neither a balance nor a channel's limit. */
 export function roundedDown(amountMsat: Msat): Msat {
   const unit = 10n ** BigInt(amountMsat.toString().length - 1);
   return amountMsat - (amountMsat % unit);
 }
 
-/** Returns the first items that pass a test. The test is costly, so it is spared the others. */
+/**
+ * Returns the first `count` items that pass a test. The test is expensive, so it is skipped for the remaining items.
+ */
 function firstOf<T>(items: readonly T[], count: number, passes: (item: T) => boolean): T[] {
   const found: T[] = [];
   for (const item of items) if (found.length < count && passes(item)) found.push(item);

@@ -1,4 +1,4 @@
-/** These functions make the blinded paths over which an invoice is paid (BOLT 4, "`payload` format"). */
+/** Builds the blinded paths over which an invoice is paid (BOLT 4, "`payload` format"). */
 import { relayedMsat, totalRelay } from '../../../../machines/forwarding/blinded-relay.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { BlindedPayInfo, PayablePath } from '../../../../protocols/onion/blinded-path.ts';
@@ -11,7 +11,7 @@ import { roundedDown, type Approach } from './path-choice.ts';
 
 export interface PathTerms {
   readonly self: NodeId;
-  /** Only this node can read the secret, and knows by it that a payment came over one of the invoice's paths. */
+  /** A secret that only we can decrypt. It proves that a payment arrived over one of the invoice's paths. */
   readonly pathId: Uint8Array;
   readonly amountMsat: Msat | undefined;
   readonly minFinalCltvExpiryDelta: number;
@@ -24,15 +24,15 @@ interface PlannedPath {
   readonly payInfo: BlindedPayInfo;
 }
 
-/** Payers of a blinded path may add no blocks for those that are mined while their HTLC travels, so the path does. */
+/** A CLTV margin for blocks mined while the HTLC is in flight. The path includes it, since some payers add none. */
 const TRAVEL_BLOCKS = 3;
 /** A payer may add up to this many blocks to an expiry, to hide how far away the payee is. */
 const SHADOW_BLOCKS = 1_008;
-/** A path outlasts its invoice even if blocks come twice as fast as they should. */
+/** Half the target block time, so that a path outlasts its invoice even if blocks are mined twice as fast. */
 const SECONDS_PER_FAST_BLOCK = 300;
 const FREE: PaymentRelay = { cltvExpiryDelta: 0, feeProportionalMillionths: 0, feeBaseMsat: 0n };
 
-/** Makes a path of each approach. The data of all hops of all paths has one length. */
+/** Builds a blinded path for each route. The encrypted data of all hops is padded to the same length. */
 export function paymentPaths(approaches: readonly Approach[], terms: PathTerms, random: RandomBytes): PayablePath[] {
   const planned = approaches.map((approach) => planPath(approach, terms));
   const padded = encodePadded(planned.flatMap(({ hops }) => hops.map(({ data }) => data)));
@@ -42,7 +42,7 @@ export function paymentPaths(approaches: readonly Approach[], terms: PathTerms, 
   });
 }
 
-/** A path that begins at a peer gets a dummy hop at this node. So it is as long as one that begins further away. */
+/** A path that starts at a peer gets a dummy hop at this node, so that it looks like a path over two channels. */
 function planPath(approach: Approach, terms: PathTerms): PlannedPath {
   const { self, pathId, blockHeight, expirySeconds } = terms;
   const { channels } = approach;
@@ -82,8 +82,8 @@ function planPath(approach: Approach, terms: PathTerms): PlannedPath {
 }
 
 /**
- * Returns a tenth more than a channel asks. The path then survives a small rise, so that a payer learns little from
- * watching whose new fee breaks it (BOLT 4, "Route Blinding").
+ * Returns a channel's fees and CLTV delta plus 10 %. The path then survives small policy changes, so a payer cannot
+ * easily identify the channel by watching which update breaks the path (BOLT 4, "Route Blinding").
  */
 function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: InboundChannel): PaymentRelay {
   const raised = (value: number): number => value + Math.ceil(value / 10);
@@ -94,9 +94,9 @@ function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: In
   };
 }
 
-/** Returns the most that one HTLC can bring to this node. No invoice takes more than twice its amount. */
+/** Returns the largest HTLC that the path can deliver. An invoice accepts at most twice its amount. */
 function maximumMsat({ channels, receivableMsat }: Approach, amountMsat: Msat | undefined): Msat {
-  // Each node takes its fee from what the channel before it has brought.
+  // Each node deducts its fee from the amount that it receives.
   const carriedMsat = channels.reduce(
     (before, channel) => minOf(relayedMsat(before, relayOf(channel)), channel.htlcMaximumMsat),
     MAX_MSAT,

@@ -1,13 +1,13 @@
-/** What a payer and its node both know of allowances. A page that pays loads this too. */
+/** Allowance definitions shared by the node and by paying clients, including those that run in a browser. */
 import type { Msat } from '../../../../protocols/units.ts';
 
-/** How far a program has come in a stream channel. */
+/** A client's running totals in a stream channel. */
 export interface Standing {
   readonly totalMsat: Msat;
   readonly spentMsat: Msat;
-  /** What the server has taken without serving anything for it. */
+  /** The amount that the server charged without serving a request. */
   readonly unservedMsat: Msat;
 }
 
-/** A program may sign from an allowance for this long after it has first asked for it. */
+/** An allowance is valid for this long after the client first requested it. */
 export const ALLOWANCE_MS = 600_000;

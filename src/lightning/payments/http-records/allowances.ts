@@ -3,7 +3,7 @@ import type { Database } from '../../../common/storage/database.ts';
 import { ALLOWANCE_MS, type Standing } from './allowance-terms.ts';
 import type { Buyer } from './purchases.ts';
 
-/** A part of a day's budget that a program may sign in a stream channel, or that the fees of a channel take. */
+/** A part of the daily budget that is reserved for a client's stream channel payments, or for a channel's fees. */
 export interface AllowanceRecord extends Buyer {
   readonly id: string;
   readonly amountMsat: Msat;
@@ -12,8 +12,8 @@ export interface AllowanceRecord extends Buyer {
 }
 
 /**
- * Keeps what programs may pay through stream channels. The node sees none of these payments, so an allowance counts as
- * spent, from the last moment at which it can be used.
+ * Stores the amounts that clients may spend through stream channels. The node does not see these payments, so it treats
+ * each allowance as fully spent at the moment when it expires.
  */
 export class Allowances {
   readonly #database: Database;
@@ -40,7 +40,7 @@ export class Allowances {
     return row?.amount_msat ?? 0n;
   }
 
-  /** Returns how far the programs with this token have come in a channel, if one has said so. */
+  /** Returns the highest running totals that clients with this token have reported for a channel, if any. */
   standingOf(tokenId: number | undefined, channel: string): Standing | undefined {
     const row = this.#database.get<{ total_msat: Msat; spent_msat: Msat; unserved_msat: Msat }>(
       `SELECT total_msat, spent_msat, unserved_msat FROM allowances
@@ -51,7 +51,7 @@ export class Allowances {
     return row && { totalMsat: row.total_msat, spentMsat: row.spent_msat, unservedMsat: row.unserved_msat };
   }
 
-  /** Writes an allowance. One that is known keeps its host, channel and time. */
+  /** Inserts or updates an allowance. An update does not change its host, channel or expiry. */
   set({ tokenId, id, host, amountMsat, channel, standing }: AllowanceRecord, nowMs: number): void {
     this.#database.run(
       `INSERT INTO allowances (token_id, id, host, channel, amount_msat, until_ms, total_msat, spent_msat, unserved_msat)
@@ -71,11 +71,11 @@ export class Allowances {
     );
   }
 
-  /** Deletes the allowances that could not be used after this time. */
+  /** Deletes the allowances that expired at or before `sinceMs`. */
   forget(sinceMs: number): void {
     this.#database.run('DELETE FROM allowances WHERE until_ms <= ?', sinceMs);
   }
 }
 
-/** SQLite takes no two NULLs for equal, so the token that may do all has a number here. */
+/** The admin token is stored as -1, since a UNIQUE constraint in SQLite treats all NULLs as distinct. */
 const keyOf = (tokenId: number | undefined): number => tokenId ?? -1;

@@ -1,4 +1,4 @@
-/** A path may have any length. The beginning of a longer one says enough. */
+/** Longer URL paths are truncated to this length. */
 const MAX_PATH = 1_000;
 
 /** Returns the host, and the origin with the path. Query, fragment and password may be secrets, so they are dropped. */

@@ -11,25 +11,25 @@ import { placeOf } from './place.ts';
 import { tradeMigrations } from './schema.ts';
 import { readDays, readSums, type PageOfSums } from './sums.ts';
 
-/** A program says this when it buys something by HTTP with a payment. */
+/** The details that a client provides when it pays for an HTTP resource. */
 export interface PurchaseTerms {
   readonly url: string;
-  /** The payer needs this, with the preimage, to use what it pays for. */
+  /** The server's challenge. The payer presents it together with the preimage to access the resource. */
   readonly challenge: string;
-  /** The most that all purchases of the payer may cost in any 24 hours, fees included. */
+  /** The limit on the payer's total purchases in any 24 hours, including fees. */
   readonly perDayMsat?: Msat;
-  /** The same for its purchases from this host. */
+  /** Like `perDayMsat`, but only for purchases from this host. */
   readonly perHostDayMsat?: Msat;
 }
 
-/** A purchase counts against the budgets of this token, for this host. */
+/** The token and host whose daily limits a purchase is charged to. */
 export interface Buyer {
-  /** The token with limits that pays, or undefined for the one that may do all. */
+  /** The restricted token that pays, or undefined for the admin token. */
   readonly tokenId: number | undefined;
   readonly host: string;
 }
 
-/** A payer reports this about the credit that a purchase gave it. */
+/** The payer's report of how much of a purchase's prepaid credit it has used. */
 export interface Usage {
   readonly requests: number;
   readonly spentMsat: Msat;
@@ -48,7 +48,7 @@ export interface PurchaseRecord extends Buyer, Usage {
   readonly finishedAtMs: number | undefined;
 }
 
-/** The secrets by which a purchase is used. */
+/** The secrets that prove a purchase to the server. */
 export interface Credential {
   readonly challenge: string;
   /** Undefined until the payment has succeeded. */
@@ -93,7 +93,7 @@ type SumRow = Pick<PurchaseRow, 'amount_msat' | 'charged_msat' | 'requests' | 's
   readonly day?: string;
 };
 
-/** Purchases can be added up by one of these. */
+/** The ways to group purchases for totals. */
 export type PurchaseGroup = 'host' | 'route' | 'day';
 
 const COLUMNS = { host: 'host', route: 'url' } as const;
@@ -101,8 +101,8 @@ const SUMS = `COUNT(*) AS purchases, SUM(amount_msat) AS amount_msat, SUM(charge
   SUM(requests) AS requests, SUM(spent_msat) AS spent_msat, SUM(left_msat) AS left_msat`;
 
 /**
- * Keeps what was bought by HTTP. A purchase begins in the turn of its payment, and is written and updated with it. So a
- * payer that starts again finds all that it paid for.
+ * Stores purchases of HTTP resources. A purchase is always written in the same transaction as its payment, so a payer
+ * that restarts can find everything that it paid for.
  */
 export class Purchases {
   readonly allowances: Allowances;
@@ -118,14 +118,14 @@ export class Purchases {
     this.allowances = new Allowances(database);
   }
 
-  /** Notes what a payment that begins is for. */
+  /** Associates a new payment with a purchase. */
   begin(payment: LivePayment, terms: PurchaseTerms): void {
     const buyer = { tokenId: payment.tokenId, ...placeOf(terms.url) };
     this.#buyers.set(payment, buyer);
     this.#begun.set(payment.key, { ...buyer, challenge: terms.challenge });
   }
 
-  /** Finds the buyer of a payment that continues after a restart, or that failed and is tried again without terms. */
+  /** Restores the buyer of a payment that resumes after a restart, or is retried without `PurchaseTerms`. */
   resume(payment: LivePayment): void {
     const buyer = this.#begun.get(payment.key) ?? this.get(payment.actor.data.paymentHash);
     if (buyer !== undefined) this.#buyers.set(payment, buyer);
@@ -150,7 +150,7 @@ export class Purchases {
     return row?.charged_msat ?? 0n;
   }
 
-  /** Writes what a turn has changed of a payment, if that is for a purchase. The caller has opened the transaction. */
+  /** Writes the purchase that belongs to a payment, if any. Must be called within a database transaction. */
   save(payment: StoredPayment): void {
     const { state, data, createdAtMs, finishedAtMs } = payment;
     const { paymentHash, amountMsat } = data;
@@ -197,7 +197,7 @@ export class Purchases {
     this.#database.run(sql, purchases, requests, chargedMsat);
   }
 
-  /** Forgets what is not on disk. */
+  /** Discards uncommitted changes. */
   reset(): void {
     this.#begun.clear();
   }
@@ -244,8 +244,8 @@ export class Purchases {
   }
 
   /**
-   * Notes what the payer knows of its credit. A payer that asks in parallel may report an earlier state last: the one
-   * with more requests is the later. No payment bought more than its amount, so no more is counted.
+   * Stores the payer's usage report. Concurrent reports may arrive out of order, so a report with fewer requests than
+   * the stored one is ignored. Amounts are capped at the amount of the purchase.
    */
   update(paymentHash: Uint8Array, { requests, spentMsat, leftMsat }: Usage, isClosed: boolean | undefined): void {
     this.#database.run(

@@ -6,18 +6,18 @@ import type { Page } from '../records.ts';
 import { tradeMigrations } from './schema.ts';
 import { readDays, readSums, type PageOfSums } from './sums.ts';
 
-/** A number of requests that were sold, and their price together. */
+/** A number of requests sold, and their total price. */
 export interface Sold {
   readonly requests: number;
   readonly amountMsat: Msat;
 }
 
-/** A shop reports its sales since its last report. */
+/** A shop's sales since its previous report. */
 export interface SalesReport {
   readonly shop: string;
   /** Distinguishes the programs that report for one shop. */
   readonly source: string;
-  /** The number is larger than that of the source's last report. */
+  /** Increases with each report from the same source. */
   readonly sequence: number;
   readonly rows: readonly (Sold & { readonly route: string; readonly timeMs: number })[];
 }
@@ -25,7 +25,7 @@ export interface SalesReport {
 export interface SaleRecord extends Sold {
   readonly shop: string;
   readonly route: string;
-  /** The start of the quarter of an hour in which it was sold. */
+  /** The start of the 15-minute interval in which the sales were made. */
   readonly timeMs: number;
 }
 
@@ -53,27 +53,24 @@ interface GoodRow {
 
 type SumRow = Omit<SaleSum, 'amountMsat'> & Pick<SaleRow, 'amount_msat'>;
 
-/** Sales can be added up by one of these. */
+/** The ways to group sales for totals. */
 export type SalesGroup = 'route' | 'shop' | 'day';
 
 const KEYS = { route: ['shop', 'route'], shop: ['shop'] } as const;
 const SUMS = 'SUM(requests) AS requests, SUM(amount_msat) AS amount_msat';
 
-/** A shop may put text of strangers into the names of its routes. Beyond this number, routes are counted as one. */
+/** Route names may contain untrusted input, so a shop's routes beyond this number are merged into one entry. */
 const MAX_ROUTES = 1_000;
 const OTHER_ROUTES = 'other routes';
 
-/**
- * Sales are kept by the quarter of an hour. The offset of every time zone is a number of whole quarters, so no quarter
- * lies in two days.
- */
+/** Sales are aggregated per 15 minutes. All time zone offsets are multiples of that, so no interval spans two days. */
 const QUARTER_MS = 900_000;
 
 const MAX_SOLD_MSAT = toMsat(MAX_SATOSHIS);
 
 /**
- * Keeps what the owner's paywalls have sold, by route and quarter of an hour. So a busy route has some 35,000 rows a
- * year, instead of one for each minute.
+ * Stores the sales of the owner's paywalls, by route and 15-minute interval. A busy route adds about 35,000 rows a
+ * year.
  */
 export class Sales {
   readonly #database: Database;
@@ -85,7 +82,7 @@ export class Sales {
 
   /**
    * Adds a report. Returns false if it, or a later one of the same source, was added before. Throws `PaymentError`
-   * `amount_invalid` if more were sold than there is.
+   * `amount_invalid` if total sales would exceed the bitcoin supply.
    */
   add({ shop, source, sequence, rows }: SalesReport): boolean {
     return this.#database.transaction(() => {
@@ -120,7 +117,7 @@ export class Sales {
     });
   }
 
-  /** Returns what was sold in all. */
+  /** Returns the all-time sales totals. */
   total(): Sold {
     const row = this.#database.get<Pick<SaleRow, 'requests' | 'amount_msat'>>(
       'SELECT COALESCE(SUM(requests), 0) AS requests, COALESCE(SUM(amount_msat), 0) AS amount_msat FROM sale_sources',

@@ -29,7 +29,7 @@ export function readSums<Row extends object>(
   const { source, conditions, keys, sums } = query;
   const filters = [...conditions, ...within(page)];
   const [start, limit] = rangeOf(page);
-  // With the plus, SQLite reads the rows by time and not by an index on a key, which takes several times as long.
+  // The unary `+` makes SQLite use the time index. An index on a grouping key is several times slower.
   const groups = keys.map((key) => `+${key}`).join(', ');
   const rows = database.all<Row & { total: number }>(
     `SELECT ${keys.join(', ')}, ${sums}, COUNT(*) OVER () AS total FROM ${source} WHERE ${all(filters)}
@@ -38,7 +38,7 @@ export function readSums<Row extends object>(
     limit,
     start,
   );
-  // A page behind the last one has no row that says how many there are.
+  // A page past the end has no row that carries the total count, so read the count from the first page.
   if (rows.length === 0 && start > 0) {
     const { cursor: _cursor, ...rest } = page;
     return { ...readSums<Row>(database, query, { ...rest, offset: 0, limit: 1 }), rows: [], next: undefined };
@@ -48,8 +48,8 @@ export function readSums<Row extends object>(
 }
 
 /**
- * Adds up the rows of a table by the day on which they were made, in the zone of this process. Returns one page of the
- * sums, the newest day first. SQLite takes long to find the day of each row, so each day is a query of its own.
+ * Sums a table's rows by day of creation, in the local time zone, and returns one page, newest day first. Each day is a
+ * separate query, since SQLite is slow at computing the day of every row.
  */
 export function readDays<Row extends object>(
   database: Database,
@@ -68,7 +68,7 @@ export function readDays<Row extends object>(
   return pageOf(rows, start, days.length);
 }
 
-/** Returns the days on which rows were made, the newest first: the midnight of each, and the time of its last row. */
+/** Returns the days that have rows, newest first, each with its start time and the time of its last row. */
 function daysOf(
   database: Database,
   table: string,

@@ -14,16 +14,16 @@ export interface TipSubject {
 
 export interface TipAmounts {
   readonly amountMsat: Msat;
-  /** All payees together get this much. */
+  /** The total for all payees. */
   readonly totalMsat: Msat;
   /** The position in the episode, in seconds. */
   readonly ts: number | undefined;
 }
 
-/** bLIP 10, "Specification": podcasting's record has this type. */
+/** bLIP 10, "Specification": the TLV type of podcast metadata. */
 export const PODCAST_TYPE = 7_629_169n;
 
-/** Makes the record by which a payee sees what a tip is for (bLIP 10, "Fields"). */
+/** Creates the TLV record that tells the payee what a tip is for (bLIP 10, "Fields"). */
 export function podcastRecord(
   { podcast, url, episode, message, sender }: TipSubject,
   { amountMsat, totalMsat, ts }: TipAmounts,

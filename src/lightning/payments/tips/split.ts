@@ -12,8 +12,8 @@ export interface Share {
 /**
  * Splits an amount to the msat. Returns one amount for each share, in their order, and the sum is the whole amount.
  *
- * A fee is rounded down. Each of the others gets what lies between two rounded points of the rest: where the shares
- * before it end, and where its own ends. So each amount differs from the exact one by less than 1 msat.
+ * Fee shares are rounded down. The other shares divide the remainder by cumulative rounding, so each amount differs
+ * from the exact one by less than 1 msat.
  */
 export function splitAmount(amountMsat: Msat, shares: readonly Share[]): Msat[] {
   const feeOf = ({ split }: Share): Msat => (amountMsat * BigInt(split)) / 100n;

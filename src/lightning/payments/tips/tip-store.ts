@@ -29,7 +29,7 @@ export const tipMigrations: readonly Migration[] = [
   },
 ];
 
-/** The amount that one payee is to get for one subject, and how far the node has come with it. */
+/** The amount owed to one payee for one subject, and the state of its payment. */
 export interface Tip extends TipData {
   readonly id: number;
   readonly nodeId: NodeId;
@@ -56,8 +56,7 @@ interface TipRow {
 }
 
 /**
- * Keeps what is to be tipped. Every change adds to or takes from the amounts that are on disk, so changes of one turn
- * need not know of each other.
+ * Stores pending tips. Amounts are updated by increments, so several changes in one turn do not overwrite each other.
  */
 export class TipStore {
   readonly #database: Database;
@@ -92,7 +91,7 @@ export class TipStore {
     return row?.next ?? undefined;
   }
 
-  /** Adds to what a payee is to get. */
+  /** Increases the amount owed to a payee. */
   add(tip: Pick<Tip, 'nodeId' | 'subject' | 'ts' | 'owedMsat' | 'owedTotalMsat' | 'dueMs'>): void {
     this.#database.run(
       `INSERT INTO tips (payee, subject, ts, owed_msat, owed_total_msat, due_ms) VALUES (?, ?, ?, ?, ?, ?)
@@ -109,8 +108,8 @@ export class TipStore {
   }
 
   /**
-   * Writes a tip after an event. The sums change by the difference to `before`, since this turn may have added to them.
-   * A tip that then owes nothing is deleted.
+   * Writes a tip after an event, and deletes it if nothing is owed. Amounts are updated by their difference from
+   * `before`, since the same turn may also have added new tips.
    */
   update(before: Tip, after: Tip): void {
     this.#database.run(
@@ -135,10 +134,10 @@ export class TipStore {
   }
 }
 
-/** No tip waits for longer: one with a later time was written while the clock was ahead, and is due. */
+/** The latest valid due time. A later time was stored while the clock was ahead, so such a tip counts as due now. */
 const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
 
-/** A row with a payment is in flight, and any other waits: the third state of the chart is never on disk. */
+/** The state is derived from `sent_hash`. Only `waiting` and `inFlight` are ever stored. */
 const fromRow = (row: TipRow): Tip => ({
   id: row.tip,
   nodeId: row.payee,

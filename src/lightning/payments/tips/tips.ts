@@ -32,7 +32,7 @@ export interface TipsOptions {
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
   readonly presentTurn: PresentTurn;
-  /** Runs `work` soon, in a turn of its own. */
+  /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
   readonly plan: (request: KeysendRequest) => PaymentPlan;
   readonly pay: (plan: PaymentPlan) => void;
@@ -47,24 +47,21 @@ interface PlannedTip {
 }
 
 const MINUTE_MS = 60_000;
-/**
- * One turn looks at no more tips than this, since each may take a search for a route. The next turn looks at the
- * others.
- */
+/** The maximum number of tips processed per turn, since each may need a route search. */
 const TIPS_PER_TURN = 20;
-/** A payee's sum of such tips stays far below the largest number that the database can hold. */
+/** Caps a single tip, so that the sum owed to a payee stays far below the database's integer limit. */
 const MAX_TIP_MSAT = 1_000_000_000_000n;
 
 /**
- * Sends tips. Each payee gets one payment a minute for one subject. The turn that begins the payment also notes it
- * beside the tip, so a crash neither loses a tip nor pays it twice: the payment's own row says how it ended.
+ * Sends tips, batched into one payment per minute for each payee and subject. The payment hash is stored with the tip
+ * in the turn that starts the payment, so a crash neither loses a tip nor pays it twice.
  */
 export class Tips {
   readonly #options: TipsOptions;
   readonly #timers: Tasks;
   /** The changes of this turn, in their order. */
   readonly #changes: (() => void)[] = [];
-  /** The tips that this turn has changed already. On disk they are as before. */
+  /** The ids of the tips that have uncommitted changes in this turn. */
   readonly #handled = new Set<number>();
 
   constructor(options: TipsOptions) {
@@ -73,7 +70,7 @@ export class Tips {
     this.#watch();
   }
 
-  /** Adds a tip to what its payees get at the end of the minute. Throws `PaymentError`. */
+  /** Queues a tip, to be paid at the end of the current minute. Throws `PaymentError`. */
   add({ amountMsat, shares, subject, ts }: TipRequest): void {
     const { store, clock, presentTurn } = this.#options;
     checkAmount(amountMsat);
@@ -83,8 +80,7 @@ export class Tips {
     }
     const problem = sharesProblem(shares);
     if (problem !== undefined) throw new PaymentError('split_invalid', problem);
-    // The record must fit into the onion even if the amounts grow while the tip waits, so it is checked with the
-    // longest ones.
+    // Check the record's size with the largest possible amounts, since the amounts can grow while the tip is queued.
     const longest = { amountMsat: BigInt(Number.MAX_SAFE_INTEGER), totalMsat: BigInt(Number.MAX_SAFE_INTEGER), ts };
     checkCustomRecords([podcastRecord(subject, longest)]);
     const dueMs = this.#minutesFrom(clock.now(), 1);
@@ -146,7 +142,7 @@ export class Tips {
     presentTurn.afterCommit(() => this.#watch());
   }
 
-  /** Takes a tip through an event of its chart, and through the answers to what the chart then wants done. */
+  /** Sends an event to a tip's statechart, performs the effects, and feeds their results back as events. */
   #step(tip: Tip, event: TipEvent): Tip {
     const { state, data, effects } = stepTip(tip.state, tip, event);
     return effects.reduce((next, effect) => this.#perform(next, effect), { ...tip, ...data, state });
@@ -166,7 +162,7 @@ export class Tips {
     }
   }
 
-  /** Finds out how the payment of a tip ended, if it has. */
+  /** Returns the status of a tip's payment as a statechart event. */
   #outcomeOf({ sent }: Tip): TipEvent {
     const payment = sent && this.#options.payments.get(sent.paymentHash);
     if (payment?.state === 'succeeded') return { type: 'paid' };
@@ -174,7 +170,7 @@ export class Tips {
     return { type: 'failed', problem: payment.data.failure?.message ?? 'the payment failed' };
   }
 
-  /** Pays what a payee is to get, unless the fee would be out of proportion. Then the tip waits and grows. */
+  /** Pays the amount owed. If the routing fee would be disproportionate, the tip stays queued and accumulates. */
   #pay(tip: Tip): TipEvent {
     try {
       const part = this.#payable(tip);
@@ -188,13 +184,13 @@ export class Tips {
     }
   }
 
-  /** Plans to pay all of a tip or, if that is more than one payment can carry, a part. Or returns why it cannot. */
+  /** Plans a payment of the whole tip, or of as much as one route can carry. Returns `NoRoute` if neither works. */
   #payable(tip: Tip): PlannedTip | NoRoute {
     const { router } = this.#options;
     const whole = this.#plan(tip, tip.owedMsat);
     const route = router.findParts(whole.plan.search.request, 1);
     if (route.found) return whole;
-    // The fee comes on top, and is a tenth at most.
+    // Leave room for the routing fee, which is at most 10 % of the amount.
     const mostMsat = ((route.sendable?.onePartMsat ?? 0n) * 10n) / 11n;
     if (route.reason !== 'constrained' || mostMsat < 1n || mostMsat >= tip.owedMsat) return route;
     const part = this.#plan(tip, mostMsat);
@@ -214,7 +210,7 @@ export class Tips {
     return { plan, amountMsat, totalMsat };
   }
 
-  /** Returns the end of a minute: with 1 the present one, with 2 the next one. */
+  /** Returns the end of the current minute if `minutes` is 1, of the next minute if it is 2, and so on. */
   #minutesFrom(nowMs: number, minutes: number): number {
     return (Math.floor(nowMs / MINUTE_MS) + minutes) * MINUTE_MS;
   }

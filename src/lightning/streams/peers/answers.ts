@@ -5,7 +5,7 @@ interface Question<T> {
   readonly reject: (error: Error) => void;
 }
 
-/** Callers that wait for answers of one peer. Answers come in the order of the questions. */
+/** The pending requests to one peer. Responses arrive in the order of the requests. */
 export class Answers<T> {
   readonly #clock: Clock;
   readonly #questions = new Set<Question<T>>();
@@ -14,7 +14,7 @@ export class Answers<T> {
     this.#clock = clock;
   }
 
-  /** Resolves with the answer, or rejects with the error of `onTimeout`. */
+  /** Resolves with the response, or rejects with the error of `onTimeout`. */
   next(timeoutMs: number, onTimeout: () => Error): Promise<T> {
     return new Promise((resolve, reject) => {
       const cancel = this.#clock.setTimer(timeoutMs, () => question.reject(onTimeout()));

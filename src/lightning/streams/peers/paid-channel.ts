@@ -28,14 +28,14 @@ export interface PaidChannelOptions {
 const MAX_UNANSWERED = 1_000;
 const TIMEOUT_MS = 30_000;
 
-/** The talk with a peer about one stream channel over which this node pays it. All of it ends with the process. */
+/** The payer's protocol session for one stream channel to a peer. This state is not persisted. */
 export class PaidChannel {
   readonly channelIndex: number;
   readonly nodeId: NodeId;
   readonly #options: PaidChannelOptions;
   readonly #signer: VoucherSigner;
   readonly #closings: Answers<void>;
-  /** Payments that the peer may not have on disk, oldest first. They are sent again after the next connection. */
+  /** Unacknowledged payments, oldest first. They are retransmitted after a reconnect. */
   #unanswered: Unanswered[] = [];
   #status: 'silent' | 'waiting' | 'open' | 'closing' = 'silent';
   #refusal: StreamError | undefined;
@@ -53,8 +53,8 @@ export class PaidChannel {
   }
 
   /**
-   * Offers the channel, unless the peer has said that it takes payments. Its answer says what it has on disk.
-   * `signedMsat` is what this node has signed.
+   * Sends `offer_stream`, unless the peer has already accepted the channel. The response reports the peer's stored
+   * total. `signedMsat` is the total that we have signed.
    */
   offer(signedMsat: Msat): void {
     if (this.#status === 'open' || this.#status === 'closing') return;
@@ -64,7 +64,7 @@ export class PaidChannel {
     link.send(this.nodeId, { type: 'offer_stream', outpoint, capacitySatoshis, expiryHeight, ...rest });
   }
 
-  /** Throws `StreamError` if the peer takes no payment now. */
+  /** Throws `StreamError` if the peer does not accept payments now. */
   requireOpen(): void {
     if (this.#status === 'closing') throw closing(this.nodeId);
     if (this.#refusal !== undefined) throw this.#refusal;
@@ -79,7 +79,7 @@ export class PaidChannel {
       throw new StreamError('stream_busy', `${MAX_UNANSWERED} payments wait for the answer of ${this.nodeId}`);
   }
 
-  /** Sends a total that is on disk. Resolves when the peer has it on disk too. */
+  /** Sends a total that we have already stored. Resolves when the peer confirms that it has stored the total too. */
   pay(totalMsat: Msat, text: Uint8Array | undefined): Promise<void> {
     const { clock, link, terms } = this.#options;
     if (this.#status === 'closing') return Promise.reject(closing(this.nodeId));
@@ -108,7 +108,7 @@ export class PaidChannel {
     );
   }
 
-  /** Takes the peer's word for what it has on disk. `signedMsat` is what this node has signed. */
+  /** Handles the peer's report of its status and stored total. `signedMsat` is the total that we have signed. */
   answered(status: number, totalMsat: Msat, signedMsat: Msat): void {
     const isTaken = ({ message }: Unanswered): boolean => message.totalMsat <= totalMsat;
     for (const payment of this.#unanswered) if (isTaken(payment)) payment.taken();
@@ -129,8 +129,8 @@ export class PaidChannel {
   }
 
   /**
-   * Makes no more payments until the peer takes the channel again. Those that it has not answered are signed, so they
-   * wait: to call them failed would invite the caller to pay twice.
+   * Blocks new payments until the peer accepts the channel again. Unacknowledged payments stay pending, since they are
+   * already signed. Reporting them as failed could make the caller pay twice.
    */
   refused(reason: string): void {
     this.#refusal = new StreamError('stream_refused', `${this.nodeId} refuses the stream channel: ${reason}`);
@@ -142,13 +142,13 @@ export class PaidChannel {
     if (this.#status !== 'closing') this.#status = 'silent';
   }
 
-  /** Lets nobody wait any longer. */
+  /** Rejects all pending payments and close requests. */
   stop(error: Error): void {
     this.#failAll(error);
     this.#closings.refuseAll(error);
   }
 
-  /** Sends what the peer has missed. What was signed before a restart goes as one payment. */
+  /** Retransmits the payments that the peer missed. Payments signed before a restart are combined into one. */
   #sendAgain(signedMsat: Msat): void {
     const { link, terms } = this.#options;
     for (const { message } of this.#unanswered) link.send(this.nodeId, message);

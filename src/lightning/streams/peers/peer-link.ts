@@ -4,7 +4,7 @@ import type { NodeId } from '../../../../protocols/units.ts';
 import { encodeMessage, type StreamMessage } from '../../../../protocols/wire/messages.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
 
-/** Sends messages about stream channels to peers, over whatever link there is. */
+/** Sends stream channel messages to peers, over any transport. */
 export class PeerLink {
   readonly #peers: Pick<PeerManager, 'isUp' | 'send'>;
 
@@ -28,7 +28,7 @@ export class PeerLink {
 
 const MAX_REASON_CHARACTERS = 500;
 
-/** This outpoint of zeros stands for the question on which terms a peer takes channels. */
+/** In `stream_refused`, the all-zero outpoint refers to `ask_stream_terms` rather than to a channel. */
 export const NO_CHANNEL: Outpoint = { txid: new Uint8Array(32), outputIndex: 0 };
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;

@@ -23,7 +23,7 @@ export interface PeerPayment {
   readonly channel: string;
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
-  /** All that the peer has paid through the channel, this payment included. */
+  /** The total that the peer has paid through the channel, this payment included. */
   readonly totalMsat: Msat;
   readonly text: Uint8Array | undefined;
 }
@@ -38,25 +38,27 @@ export interface PeerPayeeOptions {
   readonly peerLog: PeerLog;
   readonly randomBytes: RandomBytes;
   readonly blockHeight: () => number;
-  /** Whether blocks are missing, in which any channel may have expired. */
+  /** Whether our chain tip is stale, so that any channel may already have expired. */
   readonly isChainOld: () => boolean;
-  /** Called once a payment is on disk. After a crash in between it is not called: the total in the row counts. */
+  /** Called after a payment is committed. A crash can skip the call, so the stored total is authoritative. */
   readonly onPayment: (payment: PeerPayment) => void;
 }
 
-/** A peer may have so many channels that have not ended. */
+/** The maximum number of live stream channels from one peer. */
 export const MAX_CHANNELS_OF_PEER = 20;
 const SALT_BYTES = 16;
-/** Questions and new channels cost this node a key and a call of the chain, so a peer has few of them. */
+/** Rate-limits requests for terms and channel offers, which cost us a key derivation or a chain query. */
 const QUESTIONS = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
 const MAX_ASKING_PEERS = 1_000;
 
-/** Is paid by peers through stream channels. Each answer says what is on disk, so it leaves after the commit. */
+/**
+ * Receives stream channel payments from peers. Responses report the stored total, so they are sent after the commit.
+ */
 export class PeerPayee {
   readonly #options: PeerPayeeOptions;
   readonly #questions: RateLimiter;
   readonly #inboxes = new Map<string, PaymentInbox>();
-  /** The channels that are being checked, by their payers. */
+  /** The offered channels that are being verified, as a map from outpoint to payer. */
   readonly #offered = new Map<string, NodeId>();
 
   constructor(options: PeerPayeeOptions) {
@@ -75,7 +77,7 @@ export class PeerPayee {
     link.send(nodeId, { type: 'stream_terms', payeeKey, payeeSalt, minCapacitySatoshis, leastBlocks, mostBlocks });
   }
 
-  /** Takes a channel, or says what this node has on disk of one that it knows. */
+  /** Handles `offer_stream`: accepts a new channel, or reports the stored total of a known channel. */
   async takeOffer(nodeId: NodeId, { outpoint, payeeSalt, ...offer }: MessageOf<'offer_stream'>) {
     const { streams, accepter, link, peerLog } = this.#options;
     const channel = outpointKey(outpoint);
@@ -83,9 +85,9 @@ export class PeerPayee {
     const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
     const voucher = { totalMsat, signature };
     if (known?.shop === nodeId) {
-      // While the channel takes payments, the payer sends those again that this node lacks, with their texts.
+      // Recover a total only for a closing channel. Otherwise the payer retransmits the payments, with their texts.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
-      // Each late total can cost the fee of a new closing transaction, so a peer may show only one.
+      // Accept only one late total, since each can cost us the fee of a new closing transaction.
       if (!isBehind || known.lateMsat !== undefined) return this.tellTotal(known);
       if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
       return this.tellTotal(await accepter.recover(known, voucher));
@@ -97,7 +99,7 @@ export class PeerPayee {
     this.#offered.set(channel, nodeId);
     try {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
-      // Only a channel that this node has forgotten was paid through before its offer.
+      // A non-zero total in a new offer means that we accepted this channel before and have lost its record.
       const isServed = totalMsat > 0n;
       this.tellTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
@@ -122,7 +124,7 @@ export class PeerPayee {
     void inbox.add({ totalMsat, signature, text, close: message.type === 'close_stream' });
   }
 
-  /** Tells the payer what this node has on disk, and whether it takes more. */
+  /** Sends the payer our stored total, and whether we accept further payments. */
   tellTotal(stream: PayeeStream): void {
     const { terms, voucher, shop } = stream;
     const status = STREAM_STATUS[this.#statusOf(stream)];
@@ -130,8 +132,8 @@ export class PeerPayee {
   }
 
   /**
-   * Tells the payer that the channel has opened or closes. While payments are being written, the answer to them says it:
-   * the payer must not take them for refused.
+   * Notifies the payer that the channel has opened or is closing. If payments are being written, their acknowledgment
+   * carries the new status instead. An earlier message would make the payer think that they were rejected.
    */
   stateChanged(stream: PayeeStream): void {
     if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.tellTotal(stream);
@@ -141,7 +143,7 @@ export class PeerPayee {
     this.#inboxes.delete(outpointKey(terms.outpoint));
   }
 
-  /** Takes payments that came together. Only the highest total counts, and its signature stands for all of them. */
+  /** Processes a batch of payments. Totals are cumulative, so only the highest one is verified and stored. */
   async #take(channel: string, nodeId: NodeId, batch: readonly Arrived[]): Promise<void> {
     const { streams, dispatcher, link, peerLog, blockHeight } = this.#options;
     const before = streams.payeeOf(channel);
@@ -149,7 +151,7 @@ export class PeerPayee {
     const close = batch.some((payment) => payment.close);
     const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
     const voucher = { totalMsat, signature };
-    // The wish to close is a payment like any other: it lowers no total, and raises only one that this node can collect.
+    // `close_stream` is treated like a payment: it can only raise the total, and only while we accept payments.
     const pays = (stream: PayeeStream): boolean =>
       this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
     const isPayment = pays(before);
@@ -172,7 +174,7 @@ export class PeerPayee {
       // Another part of the node may have closed the channel in the same turn.
       this.tellTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
-      // Nothing of it is on disk. The payer sends it again after the next connection, or more with the next payment.
+      // Nothing was stored. The payer retransmits after a reconnect, and its next total includes these payments too.
       peerLog(nodeId)?.warn(
         { peer: nodeId, channel, err: error },
         'payments over a stream channel could not be written',
@@ -205,18 +207,18 @@ export class PeerPayee {
 
 const TOO_MANY_QUESTIONS = 'too many questions: ask again in a minute';
 
-/** A payment, or the wish to close, as it came from the payer. */
+/** A payment or close request received from the payer. */
 export interface Arrived extends Voucher {
   readonly text: Uint8Array | undefined;
   readonly close: boolean;
 }
 
-/** A payer that keeps to the protocol never has more payments under way. */
+/** A conforming payer never has more unacknowledged payments than this. */
 const MAX_WAITING = 1_000;
 
 /**
- * Takes the payments of one channel in batches: while one is written to disk, the next one gathers. So a payer may send
- * as fast as it likes, and costs one signature check and one commit at a time.
+ * Batches the payments of one channel: while one batch is being written, the next accumulates. However fast the payer
+ * sends, we do only one signature check and one commit at a time.
  */
 class PaymentInbox {
   readonly #take: (batch: readonly Arrived[]) => Promise<void>;
@@ -234,7 +236,7 @@ class PaymentInbox {
   }
 
   async add(payment: Arrived): Promise<void> {
-    // A later total includes the one that it replaces.
+    // Totals are cumulative, so the new payment can replace the last queued one.
     if (this.#waiting.length >= MAX_WAITING) this.#waiting.pop();
     this.#waiting.push(payment);
     if (this.#isBusy) return;

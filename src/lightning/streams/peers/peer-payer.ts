@@ -41,8 +41,8 @@ export interface PeerStreamRequest {
 const TERMS_TIMEOUT_MS = 15_000;
 
 /**
- * Pays peers through stream channels. The total that this node has signed is on disk before it leaves, so a payment that
- * a crash or a lost connection has kept from the peer gets there later, and none is made twice.
+ * Pays peers through stream channels. Each signed total is stored before it is sent. A payment that is interrupted by a
+ * crash or disconnect is therefore delivered later, and never made twice.
  */
 export class PeerPayer {
   readonly #options: PeerPayerOptions;
@@ -53,7 +53,7 @@ export class PeerPayer {
     this.#options = options;
   }
 
-  /** Locks coins for a peer on its terms. Rejects with `PeerError`, and as `StreamFunder.fund` does. */
+  /** Opens a stream channel on the peer's terms. Rejects with `PeerError` or any error of `StreamFunder.fund`. */
   async open({ nodeId, ...request }: PeerStreamRequest): Promise<PayerStream> {
     this.#requireUp(nodeId);
     const { payeeKey, payeeSalt, minCapacitySatoshis, leastBlocks, mostBlocks } = await this.#askTerms(nodeId);
@@ -95,13 +95,15 @@ export class PeerPayer {
     return this.#lockedStream(channelIndex);
   }
 
-  /** An answer of an earlier connection may have come after its end, so all channels are offered anew. */
+  /**
+   * Resets and offers all channels again, since a late response from the old connection may have marked one as open.
+   */
   connected(nodeId: NodeId): void {
     for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
     this.offer(nodeId);
   }
 
-  /** Offers the peer its channels that a block has, unless it has taken them. */
+  /** Offers the peer every confirmed channel that it has not accepted yet. */
   offer(nodeId: NodeId): void {
     const { streams, link } = this.#options;
     if (!link.isUp(nodeId)) return;
@@ -110,7 +112,7 @@ export class PeerPayer {
         this.#channel(stream).offer(paidMsat(stream));
   }
 
-  /** Returns the nodes to which this node has channels. */
+  /** Returns the nodes to which we have outgoing stream channels. */
   payees(): Set<NodeId> {
     const paying = this.#options.streams.all().filter(({ role }) => role === 'payer') as PayerStream[];
     return new Set(paying.map(({ payee }) => payee).filter(isNodeId));
@@ -142,9 +144,8 @@ export class PeerPayer {
   }
 
   /**
-   * Hears what the peer has on disk. A higher total than this node remembers is true only if this node has signed it,
-   * which happens after the database was replaced by an old one. One signature stands for all totals that need the same
-   * number of satoshis, so a difference of less than one proves nothing.
+   * Handles the peer's `stream_total`. If our database is stale, the peer's total may exceed ours. We accept it only
+   * with our own valid signature. Signatures cover whole satoshis, so differences within one satoshi are ignored.
    */
   async takeTotal(nodeId: NodeId, message: MessageOf<'stream_total'>): Promise<void> {
     const { outpoint, status, totalMsat } = message;
@@ -163,7 +164,7 @@ export class PeerPayer {
       const stream = streams.get(channel.channelIndex);
       if (stream?.role !== 'payer') return 0n;
       const isMissed = isHigher && totalMsat > paidMsat(stream);
-      // The peer takes no more, so payments that it has not taken were not made.
+      // The peer is closing, so payments that it has not accepted are void.
       const isUntaken = isLast && totalMsat < paidMsat(stream);
       const agreed = isMissed || isUntaken ? { ...stream, signedMsat: totalMsat } : stream;
       streams.put(isLast ? payerAnnounced(agreed, paidMsat(agreed), streams.steps) : agreed);

@@ -12,7 +12,7 @@ export interface PeerStreamsOptions {
   readonly logger: Logger;
   /** Keeps a connection to a peer that this node pays. */
   readonly want: (nodeId: NodeId) => void;
-  /** Called when this node pays a peer no more. */
+  /** Called when our last stream channel to a peer has closed. */
   readonly unwant: (nodeId: NodeId) => void;
 }
 
@@ -44,7 +44,7 @@ export class PeerStreams {
     else payer.disconnected(nodeId);
   }
 
-  /** Offers again what peers have refused: they may know the latest block by now. */
+  /** Offers rejected channels again, since the peer may have caught up with the chain. */
   blockConnected(): void {
     const { payer } = this.#options;
     for (const nodeId of payer.payees()) payer.offer(nodeId);

@@ -4,23 +4,23 @@ import type { LndOptions } from './lnd-options.ts';
 import { appliedOf, createSession, outOfTurn, SessionConnection, type Failure } from './session-connection.ts';
 import type { Session } from './session-store.ts';
 
-/** Each request needs a connection of its own, and a tower limits how many a host may make in a second. */
+/** The delay between requests. Each needs a new connection, and towers rate-limit connections per host. */
 const PAUSE_MS = 200;
-/** A check asks for so many closed sessions. The next check goes on with others. */
+/** The number of closed sessions that one check queries. The next check continues with other sessions. */
 const CHECKED_SESSIONS = 16;
-/** The node reads so many sessions at once to delete them. */
+/** The batch size for deleting sessions. */
 const DELETED_AT_ONCE = 100;
 
-/** The tower has answered for these sessions. */
+/** The result of querying a batch of sessions. */
 interface Answers {
   readonly sessions: readonly Session[];
-  /** Says that the tower has lost one of them and would not grant it again, if so. */
+  /** Set if the tower has lost one of the sessions and refused to create it again. */
   readonly refusal: string | undefined;
 }
 
 /**
- * Checks and deletes the sessions that take no more updates. One task runs at a time, since a tower lets a session have
- * only one connection.
+ * Checks and deletes the sessions that accept no more updates. One task runs at a time, since a tower lets a session
+ * have only one connection.
  */
 export class ClosedSessions {
   readonly #options: LndOptions;
@@ -34,49 +34,49 @@ export class ClosedSessions {
     this.#options = options;
   }
 
-  /** Asks for the sessions whose turn it is. Returns the answers, or why the tower could not be asked. */
+  /** Queries the least recently checked sessions. Returns the result, or the reason why the query failed. */
   check(): Promise<Answers | Failure> {
     return this.#inOrder(() => this.#ask(this.#options.sessions.toCheck(CHECKED_SESSIONS)));
   }
 
-  /** Asks for all sessions that a loss has put in doubt, until the tower fails to answer. */
+  /** After the tower has lost a session, queries all other closed sessions. Stops if the tower fails to respond. */
   checkDoubted(): void {
     if (this.#isAskingDoubted) return;
     this.#isAskingDoubted = true;
     void this.#askDoubted().finally(() => (this.#isAskingDoubted = false));
   }
 
-  /** Deletes the sessions whose channels have all ended. Returns why it could not, if so. */
+  /** Deletes the sessions whose channels are all closed. Returns the failure, if any. */
   deleteEnded(): Promise<Failure | undefined> {
     const { sessions, channels } = this.#options;
     const live = (): number[] => [...channels.all()].map(({ index }) => index);
     return this.#inOrder(() => this.#delete(() => sessions.without(live(), DELETED_AT_ONCE)));
   }
 
-  /** Deletes every session. None may be in use. Returns why it could not, if so. */
+  /** Deletes all sessions, which must not be in use. Returns the failure, if any. */
   deleteAll(): Promise<Failure | undefined> {
     const { sessions, channels, database } = this.#options;
     return this.#inOrder(() => {
-      // A node that crashes from here on still has the tower, and must not rely on it.
+      // Mark the channels as unprotected first. After a crash, the tower would still be configured but lack sessions.
       const exposed = [...channels.all()].filter(({ data }) => data.remoteRevocations > 0);
       database.transaction(() => sessions.noteGaps(exposed.map(({ index }) => index)));
       return this.#delete(() => sessions.all(DELETED_AT_ONCE));
     });
   }
 
-  /** Resolves once nothing more will be written. The tasks that are cut short give `problem` as the reason. */
+  /** Resolves once no task can write any more. Aborted tasks fail with `problem` as their reason. */
   async stop(problem: string): Promise<void> {
     this.#stopped ??= { type: 'lost', problem };
     this.#abort?.(this.#stopped);
     await this.#tasks;
   }
 
-  /** Each portion is a task of its own, so that a check or a removal does not wait for all of them. */
+  /** Each batch is a separate task, so that a check or a removal does not wait for all of them. */
   async #askDoubted(): Promise<void> {
     for (;;) {
       const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.doubted(CHECKED_SESSIONS)));
       if ('problem' in answers || answers.sessions.length === 0) return;
-      // The question for a lost session makes an empty one, which counts against the quota.
+      // Querying a lost session creates an empty session, which counts against our quota, so delete it.
       await this.deleteEnded();
     }
   }
@@ -85,13 +85,13 @@ export class ClosedSessions {
     const { sessions, clock, onLoss } = this.#options;
     let refusal: string | undefined;
     for (const session of asked) {
-      // A session that gets no answer must not be the first again, and keep the others from their turn.
+      // Record the attempt first, so that a session that never gets a response cannot starve the others.
       sessions.noteAsked(session, clock.now());
       const reply = await this.#request(session, createSession(session), (message) =>
         message.type === 'create_session_reply' ? message : outOfTurn(message),
       );
       if ('problem' in reply) return reply;
-      // A tower answers for a used session before it looks at quota or terms. So it refuses only one that it has lost.
+      // A tower checks quota and terms only for new sessions, so a refusal means that it has lost this session.
       const answer = appliedOf(reply);
       const applied = typeof answer === 'number' ? answer : 0;
       if (applied < session.applied) sessions.noteLoss(session, applied);
@@ -151,7 +151,7 @@ export class ClosedSessions {
   }
 }
 
-/** Only a temporary failure is worth another try. A session that the tower does not know is gone too. */
+/** Only a temporary failure is worth a retry. A session that the tower does not know counts as deleted. */
 function deletionFailure(reply: LndMessage): Failure | undefined {
   if (reply.type !== 'delete_session_reply') return outOfTurn(reply);
   if (reply.code !== LND_CODES.temporaryFailure) return undefined;

@@ -12,16 +12,16 @@ import type { RevokedStates } from './revoked-states.ts';
 import { PORTION, SessionRunner } from './session-runner.ts';
 import { SessionStore } from './session-store.ts';
 
-/** A tower that has lacked a state for this long is more than a moment behind. */
+/** A tower counts as lagging once a state has been unacknowledged for this long. */
 const LAG_MS = 10_000;
-/** A node that stops sends its last states for at most this long. */
+/** The time limit for sending the remaining states at shutdown. */
 const STOP_MS = 5_000;
-/** A removal deletes sessions for at most this long, since the owner waits for it. */
+/** The time limit for deleting sessions when a tower is removed, since the owner is waiting. */
 const LEAVE_MS = 25_000;
 
 /**
- * Links a node to a tower of somebody else, by lnd's protocol. The tower gets a signed and encrypted penalty for each
- * revoked state, and no key.
+ * The client for a third-party tower, using lnd's watchtower protocol. The tower receives a signed and encrypted
+ * penalty for each revoked state, but no keys.
  */
 export class LndLink implements TowerLink {
   readonly #options: LndOptions;
@@ -76,7 +76,7 @@ export class LndLink implements TowerLink {
   }
 
   changed({ isEnded, data }: LiveChannel): void {
-    // The tower's answer closes an open session whose channels have all ended.
+    // Contact the tower first: its response makes us close any open session whose channels are all closed.
     if (isEnded && data.remoteRevocations > 0) void this.reach().then(() => this.#closed.deleteEnded());
   }
 
@@ -88,14 +88,14 @@ export class LndLink implements TowerLink {
     await Promise.all(this.#runners.map((runner) => runner.reach()));
   }
 
-  /** The protocol cannot read a penalty back. So a check shows only that the tower counts the sessions as the node does. */
+  /** The protocol cannot read penalties back, so this verifies only that the tower's update counts match ours. */
   async check(): Promise<TowerCheck> {
     const { clock, sessions, channels } = this.#options;
     await this.reach();
     await this.#closed.deleteEnded();
     const failed = (why: string): TowerCheck => ({ atMs: clock.now(), channels: 0, failure: this.#lossText() ?? why });
     const { state, problem } = this.status;
-    // A tower that grants no new session still answers for the old ones.
+    // A tower that refuses new sessions still responds to queries for existing sessions.
     const asked = state === 'away' && problem !== undefined ? { problem } : await this.#closed.check();
     if ('problem' in asked) return failed(asked.problem);
     this.#closed.checkDoubted();
@@ -106,7 +106,7 @@ export class LndLink implements TowerLink {
   }
 
   async stop(): Promise<void> {
-    // The node may stop right after a payment, and from then on it relies on the tower.
+    // Send the remaining states first, since we rely on the tower while offline and may have just made a payment.
     await answerWithin(this.#options.clock, STOP_MS, Promise.all(this.#runners.map((runner) => runner.drain())));
     this.#stopSending();
     await this.#closed.stop('the node is stopping');
@@ -125,7 +125,7 @@ export class LndLink implements TowerLink {
     this.#tasks.stop();
   }
 
-  /** A state that was held counts as due only since its release. So its age alone does not show a tower that is behind. */
+  /** Describes the tower's lag. Age alone is not enough, since a deferred state starts aging only when it is queued. */
   #lagText(behindMs: number): string | undefined {
     if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;
     if (this.#runners.some(({ isBehind }) => isBehind)) return `it lacks more than ${PORTION} states`;
@@ -160,14 +160,14 @@ export class LndLink implements TowerLink {
     return check;
   }
 
-  /** A check without a used session has shown nothing, so the next one comes soon. */
+  /** A check that covered no channel proved nothing, so it is repeated sooner. */
   #checkDelayMs(last: TowerCheck | undefined): number {
     return last === undefined || last.channels === 0 ? CHECK_AGAIN_MS : checkDelayMs(last, this.#options.clock.now());
   }
 
   #planCheck(delayMs: number): void {
     const check = (): void => {
-      // This plan holds if the check does not reach the tower.
+      // Schedule a retry in case the tower is unreachable. A completed check replaces this timer.
       this.#planCheck(CHECK_AGAIN_MS);
       void this.check();
     };

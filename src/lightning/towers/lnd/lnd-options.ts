@@ -2,10 +2,10 @@ import type { LinkOptions } from '../cover-options.ts';
 import type { SessionStore } from './session-store.ts';
 import type { StateStore } from './state-store.ts';
 
-/** The parts of the link to a tower of somebody else share these. */
+/** The options shared by the components of the client for a third-party tower. */
 export interface LndOptions extends LinkOptions {
   readonly states: StateStore;
   readonly sessions: SessionStore;
-  /** Called when the tower has turned out to lack updates that it had confirmed. */
+  /** Called when we find that the tower has lost updates that it had acknowledged. */
   readonly onLoss: () => void;
 }

@@ -9,27 +9,27 @@ import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { CoverOptions } from '../cover-options.ts';
 import { StateStore } from './state-store.ts';
 
-/** The node does other work for this long between two portions of tidying, and for this long after one that failed. */
+/** The delay between two cleanup batches, and the delay after a failed batch. */
 const PAUSE_MS = 10;
 const RETRY_MS = 60_000;
 
 interface RevokedStatesOptions extends Pick<CoverOptions, 'database' | 'channels' | 'clock' | 'logger' | 'minGainSat'> {
   /** Whether the node has a tower that needs revoked states. */
   readonly isWanted: () => boolean;
-  /** Called when the queue of a feerate has grown on disk. */
+  /** Called after new states for this feerate have been queued on disk. */
   readonly onQueued: (feeratePerKw: number) => void;
 }
 
 /**
- * Keeps what towers of other people need of each revoked commitment. It takes part in turns, since a channel forgets a
- * commitment in the very step that revokes it.
+ * Stores the data that third-party towers need for each revoked commitment. This must happen within the turn, since a
+ * channel forgets a commitment as soon as it is revoked.
  */
 export class RevokedStates {
   readonly store: StateStore;
   readonly #options: RevokedStatesOptions;
   /** These states may have been revoked in this turn, by channel and commitment number. */
   readonly #noted = new Map<LiveChannel, Map<number, StateAtStake[]>>();
-  /** The states of these commitment numbers could not be noted in this turn. Each is the first of its channel. */
+  /** For each channel, the first commitment number whose state could not be captured in this turn. */
   readonly #missed = new Map<LiveChannel, number>();
   /** The rows of these channels may have to be queued or deleted. */
   readonly #untidy = new Set<number>();
@@ -41,8 +41,8 @@ export class RevokedStates {
   }
 
   /**
-   * Must be called before the channel gets a `revoke_and_ack`, which it may yet refuse. A fault in here would freeze
-   * the channel, so it only costs the channel its cover.
+   * Must be called before the channel receives a `revoke_and_ack`, which may still turn out to be invalid. Throwing
+   * would freeze the channel, so an error only marks the channel as unprotected.
    */
   revoking(channel: LiveChannel): void {
     if (!this.#options.isWanted()) return;
@@ -84,19 +84,21 @@ export class RevokedStates {
     this.#noted.clear();
   }
 
-  /** Soon deletes the rows of these channels that no tower needs, and queues those that must not be held any longer. */
+  /**
+   * Schedules a cleanup of these channels: deletes states that no tower needs, and queues deferred states that are due.
+   */
   tidy(channelIndexes: Iterable<number> = this.store.channels()): void {
     for (const index of channelIndexes) this.#untidy.add(index);
     if (this.#untidy.size > 0) this.#tidyAfter(PAUSE_MS);
   }
 
-  /** Whether a state is still held that must be sent. Its channel stays untidy until the last of them is queued. */
+  /** Whether any deferred state is due but not queued yet. Only channels that await cleanup can have such states. */
   get hasOverdue(): boolean {
     const channels = [...this.#untidy].flatMap((index) => this.#options.channels.get(index) ?? []);
     return channels.some((channel) => this.#isOverdue(channel));
   }
 
-  /** Queues a last portion, which the links may still send. */
+  /** Queues a final batch, which the tower clients can still send before shutdown. */
   stop(): void {
     if (this.#untidy.size > 0) this.#tidyPortion();
     this.#cancelTidying?.();
@@ -111,7 +113,7 @@ export class RevokedStates {
     );
   }
 
-  /** A held state must be sent once it is worth this much. The setting may have been switched off since it was held. */
+  /** Returns the value to the peer at which a deferred state must be sent. If `minGainSat` is now 0, all are due. */
   #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
     const { minGainSat } = this.#options;
     return minGainSat === 0n ? -MAX_SATOSHIS : honestSat(data, htlcs) + minGainSat;

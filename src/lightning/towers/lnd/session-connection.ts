@@ -16,13 +16,13 @@ import type { TowerConnection } from '../../network/tower-transport.ts';
 import type { LinkOptions } from '../cover-options.ts';
 import { SESSION_UPDATES, type Session } from './session-store.ts';
 
-/** An exchange with a tower has failed. `problem` says why, in words that follow the tower's name and a colon. */
+/** A failed exchange with a tower. `problem` is printed after the tower's name and a colon. */
 export interface Failure {
   readonly type: 'lost' | 'refused';
   readonly problem: string;
 }
 
-/** Neither is called from within a call to the connection, nor after its end. */
+/** These handlers are never called synchronously from a method of the connection, or after it is closed. */
 interface SessionHandlers {
   readonly onReply: (reply: LndMessage) => void;
   readonly onFailure: (failure: Failure) => void;
@@ -93,7 +93,10 @@ export class SessionConnection {
 
 export const outOfTurn = ({ type }: LndMessage): Failure => ({ type: 'lost', problem: `it sent ${type} out of turn` });
 
-/** Makes a session, or asks how far it is. lnd's tower replaces an unused session, so the terms never change. */
+/**
+ * Builds the message that creates a session, or queries an existing session's update count. The terms are always the
+ * same, since lnd's tower overwrites a session that has no updates yet.
+ */
 export const createSession = ({ feeratePerKw }: Session): LndMessage => ({
   type: 'create_session',
   blobType: BLOB_TYPES.anchors,
@@ -103,7 +106,7 @@ export const createSession = ({ feeratePerKw }: Session): LndMessage => ({
   feeratePerKw,
 });
 
-/** Returns how many updates of the session the tower has, by its answer to `createSession`. */
+/** Returns the session's update count from the tower's reply to `createSession`. */
 export function appliedOf(reply: LndMessage): number | Failure {
   if (reply.type !== 'create_session_reply') return outOfTurn(reply);
   if (reply.code === LND_CODES.ok) return 0;

@@ -16,22 +16,24 @@ import { appliedOf, createSession, outOfTurn, refusalText, SessionConnection } f
 import { SESSION_UPDATES, type Session } from './session-store.ts';
 import type { QueuedState } from './state-store.ts';
 
-/** The node signs at most so many penalties at once. The next portion waits for the tower's answers. */
+/** The maximum number of penalties signed in one batch. The next batch waits for the tower's acknowledgments. */
 export const PORTION = 32;
 
-/** Runs the chart of the sessions of one feerate at one tower, and does what the chart wants. */
+/** Runs the statechart for one tower's sessions at one feerate, and performs its effects. */
 export class SessionRunner {
   readonly feeratePerKw: number;
-  /** The tower last answered as it should at this time. */
+  /** The time of the tower's last valid response. */
   heardAtMs: number | undefined;
   readonly #options: LndOptions;
   readonly #actor: Actor<typeof clientSessionMachine>;
   readonly #effects: ClientSessionEffect[] = [];
   #session: Session | undefined;
-  /** An earlier life of the node may have used this session further than the disk says. */
+  /**
+   * The session that was open at startup. If our database is stale, the tower may have more updates than we recorded.
+   */
   readonly #inheritedId: number | undefined;
   #connection: SessionConnection | undefined;
-  /** The tower has answered so many of the pending updates. */
+  /** The number of pending updates that the tower has acknowledged. */
   #answered = 0;
   #cancelTimer: () => void = () => {};
 
@@ -49,7 +51,7 @@ export class SessionRunner {
     return problem === undefined ? undefined : { problem, isRefused };
   }
 
-  /** The session that takes the next updates. */
+  /** The session that receives the next updates. */
   get session(): Session | undefined {
     return this.#session;
   }
@@ -60,7 +62,7 @@ export class SessionRunner {
     return states.next(this.feeratePerKw, sessions.cursor(this.feeratePerKw), limit);
   }
 
-  /** Whether more states wait than the next portion takes. */
+  /** Whether the backlog exceeds one batch. */
   get isBehind(): boolean {
     const { states, sessions } = this.#options;
     return states.exceeds(this.feeratePerKw, sessions.cursor(this.feeratePerKw), PORTION);
@@ -78,7 +80,7 @@ export class SessionRunner {
     else this.#noteIfEmptied();
   }
 
-  /** Resolves when the tower has next answered as it should, or has failed to. Makes no session that is not needed. */
+  /** Resolves after the tower's next valid response or failure. It creates a session only if one is needed. */
   async reach(): Promise<void> {
     const { context } = this.#actor.getSnapshot();
     if (!context.isStanding && this.#session === undefined && this.waiting(1).length === 0) return;
@@ -86,7 +88,7 @@ export class SessionRunner {
     await waitFor(this.#actor, (now) => now.context.successes > context.successes || !now.hasTag('waiting'));
   }
 
-  /** Resolves when the tower has all states, or has failed to take them. */
+  /** Resolves when the tower has acknowledged all states, or sending has failed. */
   async drain(): Promise<void> {
     if (this.waiting(1).length > 0) await waitFor(this.#actor, (snapshot) => !snapshot.hasTag('waiting'));
   }
@@ -118,7 +120,7 @@ export class SessionRunner {
     if (event.type !== 'changed') this.#options.onStatus();
   }
 
-  /** A failed write must not end the node from a timer. The session goes on later from what is on disk. */
+  /** Catches errors, so that a failed write in a timer cannot crash the node. The session later resumes from disk. */
   #guarded(work: () => void): void {
     try {
       work();
@@ -170,7 +172,7 @@ export class SessionRunner {
 
   #compare(session: Session, reply: LndMessage): void {
     const { sessions, clock, onLoss } = this.#options;
-    // The tower hangs up after this answer.
+    // The tower disconnects after this reply.
     this.#hangUp();
     const applied = appliedOf(reply);
     if (typeof applied !== 'number') return this.#send(applied);
@@ -192,7 +194,7 @@ export class SessionRunner {
   #sendPortion(session: Session): void {
     const { sessions, channels } = this.#options;
     const states = this.waiting(Math.min(PORTION, SESSION_UPDATES - session.applied));
-    // The rows of a channel that has ended are being deleted.
+    // Stop at the first state of a closed channel, since its rows are about to be deleted.
     const ended = states.findIndex(({ channelIndex }) => channels.get(channelIndex) === undefined);
     const portion = ended === -1 ? states : states.slice(0, ended);
     if (portion.length === 0)

@@ -3,26 +3,26 @@ import { lastRowId, type Database } from '../../../common/storage/database.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { QueuedState, StateStore } from './state-store.ts';
 
-/** A session takes this many updates. lnd's client asks for as many. */
+/** The maximum number of updates per session, as in lnd's client. */
 export const SESSION_UPDATES = 1_024;
 
 export interface Session {
   readonly id: number;
   readonly feeratePerKw: number;
-  /** The tower knows the session by the public key of this secret, which serves nothing else. */
+  /** The session's private key, used for nothing else. The tower identifies the session by its public key. */
   readonly secretKey: Uint8Array;
-  /** The tower has confirmed so many updates. */
+  /** The number of updates that the tower has acknowledged. */
   readonly applied: number;
-  /** The updates after those may have been sent, with the states of these ids. */
+  /** The ids of the states in the unacknowledged updates, which may or may not have been sent. */
   readonly pendingIds: readonly number[];
 }
 
-/** A tower will never have some states of this channel. */
+/** Records that a tower permanently lacks some revoked states of a channel. */
 export interface Gap {
   readonly channelIndex: number;
-  /** The peer had revoked so many commitments when the tower was added. */
+  /** The number of commitments that the peer had already revoked when the tower was added. */
   readonly earlierStates: number;
-  /** The tower lacks later states, which the node does not have either. */
+  /** Whether the tower also lacks later states that we can no longer send. */
   readonly hasLost: boolean;
 }
 
@@ -34,13 +34,13 @@ interface SessionRow {
   pending_ids: string;
 }
 
-/** Holds the sessions at one tower, and how far that tower has the queues of revoked states. */
+/** Stores one tower's sessions, and its position in each queue of revoked states. */
 export class SessionStore {
   readonly #database: Database;
   readonly #states: StateStore;
   readonly #towerId: number;
 
-  /** For a new tower this notes which states of the channels it comes too late for. */
+  /** For a new tower, records how many states of each channel were revoked before the tower was added. */
   constructor(database: Database, states: StateStore, towerId: number, channels: Iterable<LiveChannel>) {
     this.#database = database;
     this.#states = states;
@@ -55,7 +55,7 @@ export class SessionStore {
     });
   }
 
-  /** Returns the id up to which the tower has confirmed the states of a feerate. */
+  /** Returns the id of the last state that the tower has acknowledged in this feerate's queue. */
   cursor(feeratePerKw: number): number {
     const sql = 'SELECT state_id FROM tower_cursors WHERE tower_id = ? AND feerate_per_kw = ?';
     return this.#database.get<{ state_id: number }>(sql, this.#towerId, feeratePerKw)?.state_id ?? 0;
@@ -83,12 +83,12 @@ export class SessionStore {
     return this.#sessions('1 LIMIT ?', limit);
   }
 
-  /** Returns closed sessions that still matter, first those that have not been asked for the longest time. */
+  /** Returns closed, non-empty sessions, the least recently checked first. */
   toCheck(limit: number): Session[] {
     return this.#sessions('is_open = 0 AND applied > 0 ORDER BY asked_at_ms, id DESC LIMIT ?', limit);
   }
 
-  /** Returns closed sessions that the tower has not answered for since it lost another. */
+  /** Returns closed sessions that have not been verified since the tower lost another session. */
   doubted(limit: number): Session[] {
     return this.#sessions(
       'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',
@@ -96,7 +96,7 @@ export class SessionStore {
     );
   }
 
-  /** Returns closed sessions in which the tower has confirmed no state of these channels. */
+  /** Returns closed sessions that contain no acknowledged state of any of these channels. */
   without(channelIndexes: readonly number[], limit: number): Session[] {
     const where = `is_open = 0 AND is_ahead = 0 AND (applied = 0 OR NOT EXISTS (
       SELECT 1 FROM tower_session_channels
@@ -115,7 +115,7 @@ export class SessionStore {
     return { id: lastRowId(this.#database), feeratePerKw, secretKey, applied: 0, pendingIds: [] };
   }
 
-  /** Gives the session's next numbers to these states. They may be sent once this has returned. */
+  /** Assigns the session's next sequence numbers to these states. Must be called before they are sent. */
   number(session: Session, states: readonly QueuedState[]): Session {
     const pendingIds = states.map(({ id }) => id);
     this.#database.transaction(() => {
@@ -128,14 +128,14 @@ export class SessionStore {
     return { ...session, pendingIds };
   }
 
-  /** Notes that the tower has the updates up to `applied`, and none of the pending ones after them. */
+  /** Records that the tower has the updates up to `applied`, and none of the pending ones after them. */
   confirm(session: Session, applied: number): Session {
     const { id, feeratePerKw, pendingIds } = session;
     if (pendingIds.length === 0) return session;
     this.#database.transaction(() => {
       this.#database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]' WHERE id = ?", applied, id);
       const lastId = pendingIds[applied - session.applied - 1];
-      // A cursor that was moved back meanwhile has states before it that must be sent again.
+      // Do not advance a cursor that was rewound in the meantime, since the earlier states must be sent again.
       const [first] = this.#states.next(feeratePerKw, this.cursor(feeratePerKw), 1);
       if (lastId === undefined || first === undefined || first.id < (pendingIds[0] ?? 0)) return;
       this.#moveCursor(feeratePerKw, lastId);
@@ -145,8 +145,9 @@ export class SessionStore {
   }
 
   /**
-   * Notes that the tower has only `applied` updates, although it has confirmed more. The session's states are queued
-   * again if the node still has them. If not, its channels have a gap. All closed sessions are in doubt from then on.
+   * Records that the tower has only `applied` updates, although it acknowledged more. The session's states are queued
+   * again if we still have them. Otherwise its channels are marked as unprotected. All closed sessions must then be
+   * verified again.
    */
   noteLoss(session: Session, applied: number): void {
     const { id, feeratePerKw } = session;
@@ -155,17 +156,19 @@ export class SessionStore {
       const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
       const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
       const firstId = row?.first ?? 0;
-      // A loss that was suspected is part of the one before, so nothing is asked for a second time.
+      // If this session was already suspect, it belongs to the same data loss, so do not recheck the others.
       if (row?.is_doubted === 0)
         database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
-      // States are deleted in the order of their ids, so all are there if the first is.
+      // States are deleted in id order, so if the first state still exists, all later states do too.
       if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
       database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_open = 0 WHERE id = ?", applied, id);
     });
   }
 
-  /** Notes that the tower has updates which the disk has not sent. The session then stays until the tower is removed. */
+  /**
+   * Records that the tower has more updates than our database knows. The session is kept until the tower is removed.
+   */
   noteAhead({ id }: Session, applied: number): void {
     const sql = "UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_ahead = 1, is_open = 0 WHERE id = ?";
     this.#database.run(sql, applied, id);
@@ -187,7 +190,7 @@ export class SessionStore {
     this.#database.run('DELETE FROM tower_sessions WHERE id = ?', id);
   }
 
-  /** Notes that the tower lacks states of these channels for good. Call this in a transaction. */
+  /** Records that the tower permanently lacks states of these channels. Call this in a transaction. */
   noteGaps(channelIndexes: readonly number[]): void {
     const sql =
       'INSERT INTO tower_gaps (tower_id, channel_index, has_lost) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET has_lost = 1';

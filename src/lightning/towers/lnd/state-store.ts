@@ -3,13 +3,13 @@ import type { Sat, Txid } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { lndTowerMigrations } from './schema.ts';
 
-/** No call changes more rows than this, so that no backlog stalls the node. */
+/** The maximum number of rows changed per call, so that a large backlog cannot stall the node. */
 const MAX_ROWS = 256;
 
 export interface QueuedState extends RevokedState {
   readonly id: number;
   readonly channelIndex: number;
-  /** The towers have lacked the state since this time. */
+  /** When the state was queued for the towers. */
   readonly dueAtMs: number;
 }
 
@@ -27,7 +27,7 @@ interface StateRow {
 const COLUMNS = 'channel_index, commitment_number, txid, output_index, amount_sat, feerate_per_kw';
 const TABLES = ['revoked_states', 'held_states'] as const;
 
-/** Holds the revoked states that towers still lack, in one queue a feerate. All towers read the same rows. */
+/** Stores the revoked states that towers still need, in one queue per feerate. All towers share these queues. */
 export class StateStore {
   readonly #database: Database;
 
@@ -46,7 +46,7 @@ export class StateStore {
     this.#database.run(sql, channelIndex, ...valuesOf(state), state.worthSat);
   }
 
-  /** Notes that no tower will get some state of this channel. */
+  /** Records that a state of this channel is lost to all third-party towers. */
   noteMissed(channelIndex: number): void {
     const sql = `INSERT INTO tower_gaps (tower_id, channel_index, has_lost)
       SELECT id, ?, 1 FROM towers WHERE is_own = 0 ON CONFLICT DO UPDATE SET has_lost = 1`;
@@ -58,7 +58,7 @@ export class StateStore {
     return this.#database.get(sql, channelIndex, leastWorthSat) !== undefined;
   }
 
-  /** Queues a portion of the held states that are worth so much, the most tempting first. Call this in a transaction. */
+  /** Queues a batch of deferred states worth at least `leastWorthSat`, highest first. Call this in a transaction. */
   release(channelIndex: number, leastWorthSat: Sat, nowMs: number): void {
     const rows = this.#database.all<StateRow & { worth_sat: Sat }>(
       `SELECT * FROM held_states WHERE channel_index = ? AND worth_sat >= ? ORDER BY worth_sat DESC LIMIT ${MAX_ROWS}`,
@@ -72,7 +72,7 @@ export class StateStore {
     }
   }
 
-  /** Returns the first states of a feerate's queue that follow the one of `afterId`. */
+  /** Returns up to `limit` states after `afterId` in a feerate's queue. */
   next(feeratePerKw: number, afterId: number, limit: number): QueuedState[] {
     const sql = 'SELECT * FROM revoked_states WHERE feerate_per_kw = ? AND id > ? ORDER BY id LIMIT ?';
     return this.#database
@@ -80,7 +80,7 @@ export class StateStore {
       .map((row) => ({ id: row.id, channelIndex: row.channel_index, dueAtMs: row.due_at_ms, ...stateOf(row) }));
   }
 
-  /** Whether more than `count` states of a feerate's queue follow the one of `afterId`. */
+  /** Whether a feerate's queue has more than `count` states after `afterId`. */
   exceeds(feeratePerKw: number, afterId: number, count: number): boolean {
     const sql = 'SELECT id FROM revoked_states WHERE feerate_per_kw = ? AND id > ? LIMIT 1 OFFSET ?';
     return this.#database.get(sql, feeratePerKw, afterId, count) !== undefined;
@@ -92,7 +92,7 @@ export class StateStore {
     return this.#database.get(sql, channelIndex, feeratePerKw, afterId) !== undefined;
   }
 
-  /** Returns the channels that have rows. This takes one look-up a channel, however many rows each has. */
+  /** Returns the channels that have rows. This takes one lookup per channel, however many rows each has. */
   channels(): Set<number> {
     const found = new Set<number>();
     for (const table of TABLES) {
@@ -103,9 +103,9 @@ export class StateStore {
     return found;
   }
 
-  /** Deletes a portion of a channel's rows. Returns whether there were any. */
+  /** Deletes a batch of a channel's rows. Returns whether there were any. */
   dropChannel(channelIndex: number): boolean {
-    // A standby must delete the same rows. Each order is that of an index.
+    // ORDER BY makes the deletion deterministic, so that a standby deletes the same rows. Both orders use an index.
     const drop = (table: string, key: string, order = key): number =>
       this.#database.run(
         `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? ORDER BY ${order} LIMIT ${MAX_ROWS})`,
@@ -117,7 +117,7 @@ export class StateStore {
     );
   }
 
-  /** Deletes a portion of the states that every tower has, the oldest first. Returns whether there were any. */
+  /** Deletes a batch of the states that every tower has, the oldest first. Returns whether there were any. */
   dropConfirmed(feeratePerKw: number): boolean {
     const sql = `DELETE FROM revoked_states WHERE id IN (
       SELECT id FROM revoked_states

@@ -15,7 +15,7 @@ export const LAG_BLOCKS = 2;
 
 type DrillOptions = Pick<CoverOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
 
-/** Makes up one of the first `revocations` commitments of the peer, chosen at random. */
+/** Builds a dummy revoked commitment to test the tower, with a random commitment number below `revocations`. */
 export function drillCommitment(
   { data }: LiveChannel,
   revocations: number,
@@ -25,7 +25,9 @@ export function drillCommitment(
   return madeUpCommitment(negotiated(data), random % revocations);
 }
 
-/** Returns why the tower's answer would not punish the commitment, or undefined if it would. */
+/**
+ * Validates the tower's penalty transaction for a test commitment. Returns the problem, or undefined if it is valid.
+ */
 export async function drillFailure(
   commitment: Transaction,
   { height, penalty: bytes, problem }: OwnMessageOf<'drilled'>,
@@ -42,7 +44,7 @@ export async function drillFailure(
   if (!equals(input.hash, commitment.getHash()) || input.index !== 0) return 'its penalty spends another output';
   if (!wallet.owns(output.script)) return "its penalty does not pay to this node's wallet";
   const feerate = feerateOf(DRILL_SAT - output.value, penalty.weight());
-  // The fee is that of the longest signature, so the feerate may be a little above the highest that a tower wants.
+  // Towers size the fee for the longest signature, so the actual feerate may slightly exceed their maximum.
   if (feerate < FLOOR_FEERATE_PER_KW || feerate > 2 * MAX_FEERATE_PER_KW)
     return `its penalty pays ${feerate} sat/kw, which no node would relay or no tower should pay`;
   const verifyScript = await loadScriptVerifier();

@@ -1,4 +1,4 @@
-/** Each connection to an own tower begins with the node's key, its `hello`, and the tower's `standing`. */
+/** The handshake with the owner's tower: we authenticate with the node key, send `hello`, and receive `standing`. */
 import { fromString } from 'uint8arrays';
 import type { StaticKey } from '../../../../protocols/noise/handshake.ts';
 import {
@@ -10,7 +10,7 @@ import {
 import { WireError } from '../../../../protocols/wire/errors.ts';
 import type { CoverOptions } from '../cover-options.ts';
 
-/** The node key names the node, so a tower knows it again after a restore from the seed. */
+/** We authenticate with the node key, so that the tower still recognizes us after a restore from seed. */
 export const nodeKeyOf = ({ signer: { node } }: Pick<CoverOptions, 'signer'>): StaticKey => ({
   publicKey: node.nodeId,
   ecdh: (publicKey) => node.ecdh(publicKey),
@@ -22,7 +22,9 @@ export const helloOf = ({ chainHash, alias }: Pick<CoverOptions, 'chainHash' | '
   alias: fromString(alias),
 });
 
-/** Adds a message to the list, and returns whether that is complete. Throws `WireError` for a list without end. */
+/**
+ * Appends a message's channels to the list, and returns whether it is complete. Throws `WireError` if it is too long.
+ */
 export function addStandings(standings: ChannelStanding[], { channels, isLast }: OwnMessageOf<'standing'>): boolean {
   standings.push(...channels);
   if (standings.length > MAX_WATCHED_CHANNELS) throw new WireError('wire_too_long', 'it names too many channels');

@@ -33,7 +33,7 @@ const NOT_OWN =
 
 type Snapshot = SnapshotFrom<typeof towerLinkMachine>;
 
-/** One attempt to connect, and what belongs to the connection that comes of it. */
+/** The state of one connection attempt and of the resulting connection. */
 interface Attempt {
   readonly ending: AbortController;
   readonly standings: ChannelStanding[];
@@ -42,7 +42,7 @@ interface Attempt {
   onDrilled?: (drilled: OwnMessageOf<'drilled'> | undefined) => void;
 }
 
-/** Runs the chart of the link to a tower of the node's owner, and does what the chart wants. */
+/** The client for a tower that the node's owner runs. It runs the connection's statechart and performs its effects. */
 export class OwnLink implements TowerLink {
   readonly #options: LinkOptions;
   readonly #knowledge: TowerKnowledge;
@@ -99,7 +99,7 @@ export class OwnLink implements TowerLink {
   }
 
   async stop(): Promise<void> {
-    // The node may stop right after a payment, and from then on it relies on the tower.
+    // Send the remaining states first, since we rely on the tower while offline and may have just made a payment.
     if (this.#is({ connection: 'covering' })) this.#say(this.#knowledge.batch().messages);
     await this.#end();
   }
@@ -269,8 +269,8 @@ export class OwnLink implements TowerLink {
 }
 
 /**
- * Has a tower delete the node's channels, and returns whether it has confirmed that. The connection is for this alone,
- * so that it also works with a tower that refuses every cover.
+ * Asks a tower to delete our channels, and returns whether it confirmed. This uses a separate connection, so that it
+ * works even if the tower rejects all our updates.
  */
 async function sayFarewell(options: LinkOptions): Promise<boolean> {
   const { transport, tower, clock } = options;

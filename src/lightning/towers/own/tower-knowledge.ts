@@ -18,36 +18,37 @@ import type { CoverOptions } from '../cover-options.ts';
 
 type KnowledgeOptions = Pick<CoverOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
 
-/** The tower has one funding of a channel this far. */
+/** The revocation counts that the tower has for one funding output. */
 type Progress = Pick<ChannelStanding, 'funding' | 'revocations' | 'ownRevocations'>;
 
-/** These messages bring the tower up to the disk. `confirm` must be called when the tower has answered them. */
+/** The messages that bring the tower up to date. Call `confirm` when the tower has acknowledged them. */
 export interface Batch {
   readonly messages: readonly OwnMessage[];
   confirm(): void;
 }
 
-/** The tower knows more than the disk does, so the disk is an old copy. */
+/** The result of comparing the tower with our database. If the tower knows more, the database is stale. */
 export interface Excess {
   /** The tower has later states of these channels. */
   readonly outdated: readonly LiveChannel[];
-  /** The tower has the same states of these channels, so they are no excess. */
+  /** The channels whose state at the tower matches ours. */
   readonly agreed: LiveChannel[];
-  /** The tower watches these open channels, and the disk has never heard of them. */
+  /** Open channels that the tower watches but that our database does not know. */
   readonly unknown: readonly Funding[];
 }
 
 /**
- * Remembers how far a tower knows each channel. What it lacks is the difference to the channel's row, which holds all
- * secrets in at most 49 entries. So nothing is queued, and a day's backlog is no larger than a second's.
+ * Tracks which revocations a tower has for each channel. Updates are computed from the channel's secret store, which
+ * holds all secrets in at most 49 entries. No queue is needed, and the backlog stays small however long the tower is
+ * offline.
  */
 export class TowerKnowledge {
   readonly #options: KnowledgeOptions;
-  /** By the channel's index. A funding stays here until the tower has been told to forget it. */
+  /** Keyed by channel index. A funding output stays here until the tower has been told to forget it. */
   #known = new Map<number, readonly Progress[]>();
   /**
-   * The tower knows more of these channels than the disk. It is told nothing about them, least of all to forget them: it
-   * has the only secrets of their later states, and may still punish when the node takes the channel for closed.
+   * Channels for which the tower has a later state than our database. We never update or delete them at the tower. It
+   * has the only copy of their later secrets, and may still punish a breach after we consider the channel closed.
    */
   #ahead = new Set<number>();
 
@@ -55,7 +56,7 @@ export class TowerKnowledge {
     this.#options = options;
   }
 
-  /** Takes what the tower says at the start of a connection, in place of all that was known. */
+  /** Replaces our view of the tower by the state that it reports on connecting, and compares that with our channels. */
   compare(standings: readonly ChannelStanding[]): Excess {
     const { channels } = this.#options;
     const live = byKey([...channels.all()].map(({ data }) => data));
@@ -74,7 +75,7 @@ export class TowerKnowledge {
     return { outdated: [...this.#ahead].flatMap((index) => channels.get(index) ?? []), agreed, unknown };
   }
 
-  /** Whether the tower must be told something about this channel. */
+  /** Whether the tower needs an update for this channel. */
   lacks(channel: LiveChannel): boolean {
     return channel.isEnded ? this.#known.has(channel.index) : this.#lacking(channel).length > 0;
   }
@@ -84,13 +85,13 @@ export class TowerKnowledge {
     return this.#needless().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
   }
 
-  /** Returns how many of the peer's commitments the tower can punish on every funding, and the disk knows as revoked. */
+  /** Returns how many revoked commitments the tower can punish, as the minimum over the channel's funding outputs. */
   revocationsOf(channel: LiveChannel): number {
     const counts = this.#fundingsOf(channel).map((funding) => this.#find(channel.index, funding)?.revocations ?? 0);
     return counts.length === 0 ? 0 : Math.min(...counts);
   }
 
-  /** Must be called between turns, so that only what is on disk leaves the node. */
+  /** Must be called between turns, so that only committed state is sent. */
   batch(): Batch {
     const needless = this.#needless();
     const messages = needless.map(([, funding]): OwnMessage => ({ type: 'forget', funding }));
@@ -114,13 +115,15 @@ export class TowerKnowledge {
     };
   }
 
-  /** Returns the messages by which the tower forgets all that the disk has too, and confirms that. */
+  /**
+   * Returns the messages that make the tower forget our channels and confirm, except where it knows more than we do.
+   */
   farewell(): OwnMessage[] {
     const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
     return [...forgets, ...coverMessages([])];
   }
 
-  /** Returns the fundings that the tower is to watch. Once the channel ends on chain, those that it has stay. */
+  /** Returns the funding outputs that the tower should watch. Once the channel closes on chain, the set is fixed. */
   #fundingsOf({ index, data }: LiveChannel): Funding[] {
     if (isWatchable(data)) return fundingsToCover(data, this.#options.blockHeight());
     return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
@@ -133,7 +136,7 @@ export class TowerKnowledge {
     return this.#fundingsOf(channel).filter((funding) => isBeyond(progress, this.#find(index, funding) ?? NOTHING));
   }
 
-  /** Returns the fundings that the tower may forget, each with the index of its channel. */
+  /** Returns the funding outputs that the tower may forget, each with the index of its channel. */
   #needless(): [number, Funding][] {
     return [...this.#known].flatMap(([index, known]) => {
       const channel = this.#options.channels.get(index);
@@ -175,7 +178,10 @@ export class TowerKnowledge {
   }
 }
 
-/** A channel from a backup has no secrets. One whose funding is spent comes too late: a tower reads no old blocks. */
+/**
+ * A channel restored from a backup cannot be watched, since we lack its secrets. Neither can a channel whose funding
+ * output is already spent, since towers do not rescan old blocks.
+ */
 export const isWatchable = ({ isRecovered, fundingSpend }: ChannelData): boolean =>
   !isRecovered && fundingSpend === undefined;
 
@@ -183,7 +189,7 @@ type Counts = Omit<Progress, 'funding'>;
 
 const NOTHING: Counts = { revocations: 0, ownRevocations: 0 };
 
-/** A node has revoked all of its commitments below the latest. */
+/** Our commitment number equals the number of commitments that we have revoked. */
 const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): Counts => ({
   revocations: remoteRevocations,
   ownRevocations: localCommitmentNumber,
@@ -193,15 +199,18 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
 /**
- * Tells whether the funding is the channel's, or may have been. The row does not keep the attempts that lost against
- * another, nor a splice that a reorg has undone.
+ * Returns whether the funding output belongs to the channel, or may have in the past. We cannot be sure, since the
+ * channel data omits replaced RBF attempts and splices that a reorg undid.
  */
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
   data.fundingSpend !== undefined ||
   [data, ...splicesOf(data), ...(data.otherOpenings ?? [])].some((each) => isSameOutpoint(funding, each.funding));
 
-/** A channel keeps its basepoint through all splices, and a stranger cannot name it as it can a funding output. */
+/**
+ * Identifies a channel by our revocation basepoint. Unlike the funding outpoint, it survives splices, and an attacker
+ * cannot reuse it for another channel.
+ */
 const keyOf = ({ revocationBasepoint }: Pick<ChannelStanding, 'revocationBasepoint'>): string =>
   hexOf(revocationBasepoint);
 
