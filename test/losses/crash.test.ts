@@ -150,7 +150,7 @@ describe('a forwarder that cannot tell its files from a snapshot', () => {
     await reboot(scene);
     await mesh.runFor(40_000);
     const message = expect.stringMatching(
-      new RegExp(`HTLCs of 1590000 sat need a force close at block ${outgoing + 2}`),
+      new RegExp(`HTLCs of 1\u202f590\u202f000 sat need a force close at block ${outgoing + 2}`),
     );
     expect(node.node.alarms.list()).toMatchObject([{ code: 'state_unconfirmed', message }]);
     await mesh.outcome(nodeApi(node.node).confirmstate({}));

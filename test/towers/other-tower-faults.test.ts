@@ -246,7 +246,7 @@ describe("a guest at somebody else's tower", () => {
     expect([believed(), answers, sessionsAt(attic)]).toEqual([1, 0, [2, 0]]);
   });
 
-  it('goes on with a channel whose revoked state could not be kept, and no longer counts it as covered', async () => {
+  it('goes on with a channel whose revoked state could not be stored, and no longer counts it as covered', async () => {
     const hosted = await Hosted.watched('faulty hook');
     const { guarded } = hosted;
     const { revoked } = guarded.bob.node.towers;
@@ -260,7 +260,7 @@ describe("a guest at somebody else's tower", () => {
     });
     await hosted.pay();
     expect([guarded.channel.isUsable, hosted.lacking()]).toEqual([true, [0]]);
-    expect(guarded.problems).toEqual([expect.stringContaining('a revoked state could not be kept')]);
+    expect(guarded.problems).toEqual([expect.stringContaining('a revoked state could not be stored')]);
     await hosted.restart();
     expect(hosted.standing.covers(guarded.channel)).toBe(false);
   });

@@ -154,10 +154,10 @@ describe("somebody else's tower", () => {
     const { mesh, bob, attic } = hosted.guarded;
     const add = (address: typeof attic.ownAddress) => mesh.outcome(bob.node.towers.add({ address, isOwn: false }));
     const address = await attic.invite('bob', { updates: SESSION_UPDATES - 1, days: 1 });
-    await expect(add(address)).rejects.toThrow(/refuses this node: .*quota is used up or not paid.*\(code 40\)/);
+    await expect(add(address)).rejects.toThrow(/refuses this node: .*quota is used up or unpaid.*\(code 40\)/);
     await expect(add(attic.ownAddress)).rejects.toThrow(/refuses this node: .*--own/);
     hosted.meddle((message) => (message.type === 'init' ? { ...message, chainHash: new Uint8Array(32) } : message));
-    await expect(add(address)).rejects.toThrow('it watches another network than this node');
+    await expect(add(address)).rejects.toThrow('it watches a different network than this node');
     expect([hosted.rows('towers'), hosted.rows('tower_sessions'), hosted.rows('tower_cursors')]).toEqual([0, 0, 0]);
   });
 

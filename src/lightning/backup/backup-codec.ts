@@ -84,7 +84,7 @@ export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOw
 
 function open(base64: string, cipher: BackupCipher, header: string): BackupContent {
   const sealed = fromBase64(base64);
-  if (sealed.length <= NONCE_BYTES + TAG_BYTES) throw damaged('it ends too early');
+  if (sealed.length <= NONCE_BYTES + TAG_BYTES) throw damaged('it is truncated');
   const plaintext = cipher.open(sealed.subarray(NONCE_BYTES), sealed.subarray(0, NONCE_BYTES), bytes(header));
   if (plaintext === undefined) throw damaged('it was changed after it was made');
   let value: unknown;

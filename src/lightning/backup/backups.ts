@@ -274,10 +274,10 @@ export class Backups {
     });
     if (from === undefined)
       logger.warn(
-        'the seed is not new, but its earlier coins and channels are not restored: see --rescan-from and --restore-backup',
+        'the seed is not new, but its earlier on-chain funds and channels are not restored: see --rescan-from and --restore-backup',
       );
-    else logger.info({ fromHeight: scanFromHeight }, "searching the chain for the wallet's coins");
-    logger.info('if this seed had channels, `runnel connect` to one of their peers: it may hold a copy of the backup');
+    else logger.info({ fromHeight: scanFromHeight }, "searching the chain for the wallet's UTXOs");
+    logger.info('if this seed had channels, `runnel connect` to one of their peers: it may have a peer storage backup');
   }
 
   /**

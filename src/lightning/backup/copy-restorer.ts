@@ -109,7 +109,7 @@ export class CopyRestorer {
     this.#jobs.set(nodeId, { found, content });
     logger.warn(
       { peer: nodeId, numChannels },
-      'a peer returned a backup with channels that this node has lost: `runnel backup peers` shows their restore',
+      'a peer returned a backup with channels that this node has lost: `runnel backup peers` shows the progress of the restore',
     );
     void this.#work();
     store.saveFound(found);
@@ -189,7 +189,7 @@ export class CopyRestorer {
     const open = plan.restored.filter(({ channelIndex }) => channels.get(channelIndex)?.lifecycle === 'fallenBehind');
     logger.info(
       { numChannels: plan.restored.length, numOpen: open.length, numStreams: plan.streams.length },
-      "the channels of a peer's copy are restored: the node asks the peers to close those that are open",
+      'restored channels from a peer storage backup: the node asks the peers to close those that are still open',
     );
     // Force a reconnect, since a restored channel asks its peer to close only at the start of a connection.
     for (const nodeId of new Set(open.map(({ remoteNodeId }) => hexOf(remoteNodeId))))

@@ -88,7 +88,10 @@ export class PeerCopies {
     // Treat the backup as needed unless we can verify that we have all its channels.
     let needed = true;
     if (content === 'unreadable')
-      logger.warn({ peer: nodeId }, 'a later version of Runnel made the backup that this peer holds: it stays there');
+      logger.warn(
+        { peer: nodeId },
+        'a newer version of Runnel wrote the backup that this peer stores, so it is not overwritten',
+      );
     else
       tried(() => {
         // Only we can encrypt a backup, so a newer one proves that our database is stale. An older one proves nothing,

@@ -73,7 +73,7 @@ function requireOwnKeys(channel: BackupChannel, signer: PublicKeys): void {
   if (names.every((name) => equals(publicKeys[name], local[name]))) return;
   throw new BackupError(
     'backup_damaged',
-    `the channel backup is damaged: channel ${channelIdIn(channel)} has other keys than this seed makes at index ${channelIndex}`,
+    `the channel backup is damaged: the keys of channel ${channelIdIn(channel)} do not derive from this seed at index ${channelIndex}`,
     { channelIndex },
   );
 }

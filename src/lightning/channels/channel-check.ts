@@ -76,7 +76,7 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
     const packets = new Map(real.map((packet) => [hexOf(standIn(packet)), packet]));
     return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);
   }
-  throw damagedError(store.path, `neither the row nor the journal of the channel with the index ${index} is sound`);
+  throw damagedError(store.path, `both the row and the journal of the channel with the index ${index} are damaged`);
 }
 
 export const ofAnotherNode = (path: string, nodeId: string): StorageError =>

@@ -265,7 +265,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
         this.#channels.set(index, this.#load(index));
         this.#reloaded.add(index);
       }
-      world.disconnect(nodeId, 'the turn could not be completed: the channel goes on from what is on disk');
+      world.disconnect(nodeId, 'the turn could not be completed, so the channel was reloaded from disk');
     }
     outbox.clear();
   }

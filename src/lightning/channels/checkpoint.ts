@@ -49,7 +49,7 @@ export function expectSecretsInPlace(
     return store.length === due.length && due.every(({ index }, position) => store[position]?.index === index);
   };
   if (isInPlace(revokedSecrets, localCommitmentNumber) && isInPlace(remoteSecrets, remoteRevocations)) return;
-  throw new ReplayError('the checkpoint has secrets of other commitments than those that are revoked');
+  throw new ReplayError("the checkpoint's secrets do not match the revoked commitments");
 }
 
 /** Throws if the peer's signatures for our latest commitment are wrong. A channel without signatures passes. */

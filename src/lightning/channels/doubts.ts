@@ -20,6 +20,7 @@ import { unsecuredSat } from '../../../machines/onchain/claims.ts';
 import { maxOf } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
@@ -283,7 +284,7 @@ export class Doubts {
     const [stakeSat, height] = [unsecuredSat(channel), deadlineHeight(channel)];
     const when = height === undefined ? '' : ` at block ${height}`;
     const loss =
-      stakeSat === 0n ? '' : `; HTLCs of ${stakeSat} sat need a force close${when}, and can be lost without it`;
+      stakeSat === 0n ? '' : `; HTLCs of ${formatSat(stakeSat)} need a force close${when}, and can be lost without it`;
     const why =
       this.stateOf(channel) === 'suspect'
         ? 'its latest state may be missing'
@@ -296,7 +297,7 @@ export class Doubts {
 
   #tellRepairs(): void {
     const { alarms, repairedIndexes } = this.#parts;
-    const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and their journals had them whole`;
+    const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and were rebuilt from their journals`;
     const repairs = [this.#options.repaired ?? [], repairedIndexes.length > 0 ? rows : []].flat();
     if (repairs.length > 0)
       alarms.raise('storage_repaired', 'database', { message: `the database was repaired: ${repairs.join('; ')}` });

@@ -1,7 +1,7 @@
 /** Describes journal entries and channel failures for people. */
 import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { shortened } from '../../../protocols/harmless-text.ts';
-import { formatMsat } from '../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { decodeEntry, decodeWire, type DecodedField } from './decoded.ts';
 import type { JournalEntry } from './journal.ts';
 
@@ -26,7 +26,9 @@ const MAX_TEXT = 80;
 
 function fieldWords({ name, type, value, unit }: DecodedField): string[] {
   if (type === 'amount')
-    return [`${name.replace(/(?:Msat|Sat|Satoshis)$/, '')} ${unit === 'sat' ? value : formatMsat(BigInt(value))} sat`];
+    return [
+      `${name.replace(/(?:Msat|Sat|Satoshis)$/, '')} ${unit === 'sat' ? formatSat(BigInt(value)) : formatMsat(BigInt(value))}`,
+    ];
   if (type === 'hex') return name === 'paymentHash' ? [`${name} ${value.slice(0, 16)}…`] : [];
   if (type === 'text' && name === 'data') return [`${name} “${shortened(value, MAX_TEXT)}”`];
   return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
@@ -40,7 +42,7 @@ export function peersWords(text: string): string {
 
 export function failureWords({ code, reason }: ChannelFailure): string {
   // The stored reason is addressed to the peer ("you"), so the owner needs a different text.
-  if (code === 'data_lost') return 'the channel came back from a backup, without its state';
+  if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
   if (code !== 'peer_error') return reason;
   return reason === '' ? 'the peer sent an error without a text' : `the peer says: ${peersWords(reason)}`;
 }

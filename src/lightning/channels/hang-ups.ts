@@ -115,8 +115,8 @@ export class HangUps {
     if (trouble.count > FREE_HANG_UPS) {
       const name = nameOf(channel);
       alarms.raise('channel_stalled', String(index), {
-        message: `channel ${name} takes no payments, since it has met a fault on each of the last ${trouble.count} connections to its peer: ${reason}`,
-        advice: `ask the operator of the peer to mend the fault, or end the channel with \`runnel close ${name} --force\`; the node tries again at least once an hour`,
+        message: `channel ${name} cannot carry payments, since it had an error on each of the last ${trouble.count} connections to its peer: ${reason}`,
+        advice: `ask the peer's operator to fix the error, or force close the channel with \`runnel close ${name} --force\`; the node tries again at least once an hour`,
         channelIndex: index,
       });
     }

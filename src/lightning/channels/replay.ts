@@ -106,7 +106,7 @@ export class ChannelReplay {
     this.#chain(entry, hash, text);
     expect(
       (entry.event.type === 'message') === (entry.wire !== undefined),
-      'a message has wire bytes, and nothing else has',
+      'expected wire bytes in message entries, and in no other entries',
     );
     const before = this.#actor && this.data;
     for (const [number, point] of Object.entries(entry.points)) this.#keys.notePoint(Number(number), point);
@@ -197,7 +197,7 @@ export class ChannelReplay {
     if (event.type === 'checkpoint') {
       expect(sequence > 0, 'a checkpoint cannot be entry 0');
       if (this.#actor === undefined) this.#hash = event.previous;
-      expect(equals(this.#hash, event.previous), 'the checkpoint names another hash than that of the entry before it');
+      expect(equals(this.#hash, event.previous), 'the checkpoint does not reference the hash of the previous entry');
     }
     if (this.#isTrusted) {
       this.#hash = hash;
@@ -214,7 +214,10 @@ export class ChannelReplay {
     const event = eventOf(entry);
     if (event !== undefined) this.#started.send(event);
     if (this.#fault !== undefined) throw this.#fault.error;
-    expect(this.#asked.size === Object.keys(entry.points).length, 'the entry has points that nobody asked for');
+    expect(
+      this.#asked.size === Object.keys(entry.points).length,
+      'the entry has per-commitment points that the replay did not request',
+    );
     expectSame('transitions', changedRegions(before, this.#value), entry.transitions);
     return this.#sent(entry.signed);
   }
@@ -249,7 +252,10 @@ export class ChannelReplay {
     expectSame('points', pointsOf(this.data, pointOf), points);
     expectSame('transitions', {}, transitions);
     const due = repeatedSignature(this.data, this.htlcs);
-    expect(signed.length === (due === undefined ? 0 : 1), 'the checkpoint does not carry our latest signature alone');
+    expect(
+      signed.length === (due === undefined ? 0 : 1),
+      'expected the checkpoint to contain exactly our latest signature',
+    );
     const repeated = due === undefined ? [] : signed.map((bytes) => this.#signed(due, bytes));
     expectLatestSigned(this.data, this.htlcs, pointOf);
     if (due === undefined || !isFirst) return [];
@@ -297,7 +303,7 @@ export class ChannelReplay {
     const message = wireMessage(effect, this.data, this.#keys.forMessage(bytes));
     expect(
       message !== undefined && equals(encodeMessage(message), bytes),
-      `expected another ${message?.type} to be sent`,
+      `the recorded ${message?.type} differs from the message that the replay sends`,
     );
     return message;
   }
@@ -305,15 +311,15 @@ export class ChannelReplay {
   /** Checks, at the end of a turn, the row that was written and the states of the HTLCs. */
   #checkRow(entry: JournalEntry): void {
     if (entry.stateHash === undefined) {
-      expect(entry.event.type !== 'checkpoint', 'a checkpoint has the hash of its row');
-      expect(Object.keys(entry.htlcs).length === 0, 'HTLCs are noted before the end of a turn');
+      expect(entry.event.type !== 'checkpoint', 'the checkpoint lacks the hash of its row');
+      expect(Object.keys(entry.htlcs).length === 0, 'HTLC changes are recorded before the end of a turn');
       return;
     }
     const changes = htlcChanges(this.htlcs.takeChanges());
     if (this.#isTrusted) return;
     expectSame('HTLCs', changes, entry.htlcs);
     const isRow = equals(hashState(rowText({ value: this.#value, data: this.data })), entry.stateHash);
-    expect(isRow, 'the row that was written is not the one that follows');
+    expect(isRow, 'the stored row does not match the replayed state');
   }
 }
 

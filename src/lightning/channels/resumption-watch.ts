@@ -77,7 +77,7 @@ export class ResumptionWatch {
         return undefined;
       case 'resumed':
         // Use a timer, so that the messages that end quiescence are sent first.
-        return clock.setTimer(0, () => reconnect(channel.nodeId, 'Core Lightning needs a new one after a pause'));
+        return clock.setTimer(0, () => reconnect(channel.nodeId, 'Core Lightning needs a reconnect after quiescence'));
       case 'away':
         return clock.setTimer(RECONNECTION_MS, () => {
           this.#forget(channel);

@@ -108,8 +108,8 @@ export class Budgets {
       if (neededMsat <= atLeast0(leftMsat)) continue;
       throw new PaymentError(
         'budget_exceeded',
-        `${what} may cost up to ${formatMsat(neededMsat)} with its fee, and of the payer's ` +
-          `${formatMsat(limitMsat)} a day for ${only ?? 'all hosts'}, ${formatMsat(atLeast0(leftMsat))} are left`,
+        `${what} may cost up to ${formatMsat(neededMsat)} including fees, but only ${formatMsat(atLeast0(leftMsat))} is left of the payer's ` +
+          `daily limit of ${formatMsat(limitMsat)} for ${only ?? 'all hosts'}`,
         { ...(only !== undefined && { host: only }), neededMsat, leftMsat },
       );
     }
@@ -134,8 +134,8 @@ export class Budgets {
     const left = formatMsat(atLeast0(leftMsat));
     throw new PaymentError(
       'budget_exceeded',
-      `${what} may cost up to ${formatMsat(neededMsat)} with its fee, and the budget of the token ${name} ` +
-        `has ${left} sat left`,
+      `${what} may cost up to ${formatMsat(neededMsat)} including fees, but the budget of the token ${name} ` +
+        `has ${left} left`,
       { token: name, neededMsat, leftMsat },
     );
   }

@@ -28,7 +28,7 @@ export function compactOldRows(database: Database, tasks: Tasks, logger: Logger)
   const step = (): void => {
     try {
       const pending = next();
-      if (pending === undefined) return logger.info({}, 'the history of an earlier version is compact now');
+      if (pending === undefined) return logger.info({}, 'finished compacting the history of an earlier version');
       const { name, done, last } = pending;
       const end = Math.min(done + PORTION_ROWS, last);
       database.transaction(() => {

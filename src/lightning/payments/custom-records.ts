@@ -16,13 +16,13 @@ export function checkCustomRecords(records: readonly RawRecord[]): void {
   const seen = new Set<bigint>();
   for (const { type } of records) {
     if (!isCustomType(type) || type > MAX_TYPE)
-      throw invalid(`expected the type of a record for own use, 65536 or above and not keysend's own, got ${type}`);
+      throw invalid(`expected a custom record type of 65536 or above, other than the keysend type, got ${type}`);
     if (seen.has(type)) throw invalid(`expected one record of each type, got several of type ${type}`);
     seen.add(type);
   }
   const numBytes = encode(rawTlvStream, sorted(records)).length;
   if (numBytes > MAX_CUSTOM_BYTES)
-    throw invalid(`expected records of at most ${MAX_CUSTOM_BYTES} bytes in all, got ${numBytes}`);
+    throw invalid(`expected records of at most ${MAX_CUSTOM_BYTES} bytes in total, got ${numBytes}`);
 }
 
 const sorted = (records: readonly RawRecord[]): RawRecord[] => [...records].sort((a, b) => (a.type < b.type ? -1 : 1));

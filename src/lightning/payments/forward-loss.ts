@@ -3,8 +3,8 @@ import type { LiveCircuit } from './live-circuit.ts';
 import type { PaymentsNotice } from './records.ts';
 
 const LOSSES: Partial<Record<CircuitState, string>> = {
-  stranded: 'the incoming HTLC of a forward ended on chain while the outgoing one is still in flight',
-  lost: 'the outgoing HTLC of a forward was paid, the incoming one was not',
+  stranded: 'the incoming HTLC of a forward was lost on chain while the outgoing HTLC is still in flight',
+  lost: 'the outgoing HTLC of a forward was paid, but the incoming HTLC was not',
 };
 
 /** Returns the notice of money that the forward has lost or may lose, if there is any. */

@@ -7,7 +7,7 @@ import { encodeInvoice } from '../../../protocols/invoice/encode.ts';
 import type { RouteHint } from '../../../protocols/invoice/invoice.ts';
 import type { Currency } from '../../../protocols/invoice/prefix.ts';
 import type { PayablePath } from '../../../protocols/onion/blinded-path.ts';
-import { MAX_MSAT, toSatFloor, type Msat } from '../../../protocols/units.ts';
+import { MAX_MSAT, type Msat } from '../../../protocols/units.ts';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import { formatMsat } from '../../common/amounts.ts';
@@ -226,7 +226,7 @@ function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<Mad
 /** Throws `PaymentError` unless the amount can be paid. */
 export function checkAmount(amountMsat: Msat): void {
   if (amountMsat >= 1n && amountMsat <= MAX_MSAT) return;
-  const expected = amountMsat < 1n ? 'more than 0' : `at most ${toSatFloor(MAX_MSAT)} sat`;
+  const expected = amountMsat < 1n ? 'more than 0' : `at most ${formatMsat(MAX_MSAT)}`;
   throw new PaymentError('amount_invalid', `expected an amount of ${expected}, got ${formatMsat(amountMsat)}`, {
     amountMsat,
   });

@@ -120,7 +120,7 @@ export class Invoices {
   cancel(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.#known(paymentHash);
     if (isPaid(invoice)) {
-      const message = 'the invoice is paid: only one that is not paid can be canceled';
+      const message = 'the invoice is already paid, so it cannot be canceled';
       throw new PaymentError('invoice_not_open', message, { paymentHash: invoice.key, status: 'paid' });
     }
     this.#send(invoice, { type: 'cancel', blockHeight: this.#options.directory.blockHeight() });
@@ -139,7 +139,10 @@ export class Invoices {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
       // Settling obliges the invoice's creator to deliver, so another token may settle only if it has the preimage.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
-        throw new PaymentError('invoice_of_another', 'this token has not made the hold invoice, and gives no preimage');
+        throw new PaymentError(
+          'invoice_of_another',
+          'a token needs the preimage to settle a hold invoice that it did not create',
+        );
       if (directory.isChainOld()) throw chainOld();
       invoice.preimage = preimage;
       const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];

@@ -60,8 +60,8 @@ export function notSent(route: Route, code: string, reason: string): PartReport 
     outcome: { type: 'not_sent', route },
     failure: withChannel(route, 0, {
       code,
-      message: `our channel could not take the HTLC: ${reason}`,
-      cause: `this node's channel could not take the payment: ${reason}`,
+      message: `our channel could not add the HTLC: ${reason}`,
+      cause: `this node's channel could not send the payment: ${reason}`,
       isLocal: true,
     }),
   };
@@ -70,12 +70,12 @@ export function notSent(route: Route, code: string, reason: string): PartReport 
 const RETURNED: Readonly<Record<ReturnCode, Pick<PaymentFailure, 'message' | 'cause' | 'isLocal'>>> = {
   temporary_channel_failure: {
     message: 'our channel lost the connection to its peer before the HTLC was signed',
-    cause: 'the connection to the first node of the route was lost before the payment left',
+    cause: 'the connection to the first node of the route was lost before the payment was sent',
     isLocal: true,
   },
   permanent_channel_failure: {
-    message: 'our channel was closed on chain, and the HTLC came back',
-    cause: "this node's channel was closed, and the payment came back",
+    message: 'our channel was closed on chain, and the HTLC was returned to us',
+    cause: "this node's channel was closed, and the payment was returned",
   },
 };
 
@@ -121,7 +121,7 @@ function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
 function garbled(route: Route, heldMs: readonly number[] = []): PaymentFailure {
   const said = (who: string): PaymentFailure => ({
     code: 'unreadable_failure',
-    message: `a failure came back that cannot be read: ${who} has garbled it`,
+    message: `received a failure that cannot be decrypted: ${who} has corrupted it`,
   });
   if (heldMs.length === 0) return said('a node of the route');
   const hop = Math.min(heldMs.length, route.hops.length);

@@ -4,6 +4,7 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf } from '../../../protocols/hex.ts';
 import { minOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { RawRecord } from '../../../protocols/wire/tlv.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import type { BlindedTail } from '../routing/blinded/blinded-tail.ts';
 import { RoutingError } from '../routing/errors.ts';
@@ -221,12 +222,17 @@ export function routeQuestion(request: FindRouteRequest, blockHeight: number): R
 function amountOf(asked: Msat | undefined, given: Msat | undefined): Msat {
   if (asked !== undefined) {
     if (given === undefined || given === asked) return asked;
-    throw new PaymentError('amount_not_asked', `expected the amount of the invoice, ${asked} msat, got ${given} msat`, {
-      asked,
-      given,
-    });
+    throw new PaymentError(
+      'amount_not_asked',
+      `expected the amount of the invoice, ${formatMsat(asked)}, got ${formatMsat(given)}`,
+      {
+        asked,
+        given,
+      },
+    );
   }
-  if (given === undefined) throw new PaymentError('amount_missing', 'the invoice names no amount, so the payer must');
+  if (given === undefined)
+    throw new PaymentError('amount_missing', 'the invoice has no amount, so the payer must specify one');
   checkAmount(given);
   return given;
 }

@@ -306,7 +306,7 @@ export class Payments {
 
   #sendPart(payment: LivePayment, part: PaymentPart): void {
     if (payment.actor.state !== 'sending') {
-      this.#notSent({ payment, part }, { code: 'not_sent', message: 'another part of the payment failed for good' });
+      this.#notSent({ payment, part }, { code: 'not_sent', message: 'another part of the payment failed permanently' });
       return;
     }
     const { presentTurn, directory, randomBytes } = this.#options;
@@ -316,7 +316,7 @@ export class Payments {
     if (channel === undefined) {
       this.#failed(
         { payment, part },
-        notSent(part.route, 'channel_unknown', 'the route begins with a channel that is gone'),
+        notSent(part.route, 'channel_unknown', 'the route begins with a channel that no longer exists'),
       );
       return;
     }
@@ -387,7 +387,7 @@ export class Payments {
       const secrets = payment.partSecrets.get(part.number);
       const htlc = secrets && this.#findOffered(secrets);
       if (htlc !== undefined) this.#offered({ payment, part }, htlc);
-      else this.#failed({ payment, part }, notSent(part.route, 'htlc_lost', 'it did not answer'));
+      else this.#failed({ payment, part }, notSent(part.route, 'htlc_lost', 'the channel did not respond'));
     }
   }
 

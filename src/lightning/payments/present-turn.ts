@@ -38,7 +38,7 @@ export class PresentTurn {
   }
 
   #now(): Turn {
-    if (this.#turn === undefined) throw new Error('the payments act only within a turn');
+    if (this.#turn === undefined) throw new Error('payment actors may run only within a turn');
     return this.#turn;
   }
 }

@@ -53,5 +53,5 @@ export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: Rand
 const blinded = (): PaymentError =>
   new PaymentError(
     'probe_blinded',
-    'the payee is behind blinded paths, where a probe that arrives looks like one that fails',
+    'the payee is behind blinded paths, where a successful probe cannot be distinguished from a failure',
   );

@@ -124,11 +124,11 @@ export class Refunds {
     }
     if (invoice.state === 'paid') return invoice;
     if (invoice.state === 'settling') {
-      const message = 'the peer has not confirmed yet that it handed over the payment of the invoice';
+      const message = "the invoice's HTLCs are not irrevocably settled yet";
       throw new PaymentError('invoice_settling', message, { paymentHash: key });
     }
     const status = statusOf(invoice);
-    const message = `expected a paid invoice, and this one is ${status}: there is nothing to give back`;
+    const message = `expected a paid invoice, and this one is ${status}: there is nothing to refund`;
     throw new PaymentError('invoice_not_paid', message, { paymentHash: key, status });
   }
 
@@ -137,7 +137,7 @@ export class Refunds {
     const { invoices, payments, live } = this.#options;
     const paymentHash = hashKey(returnHash);
     if (invoices.get(returnHash) !== undefined) {
-      const message = 'expected an invoice that the payer made, got one of this node';
+      const message = "expected an invoice from the payer, got one of this node's own invoices";
       throw new PaymentError('return_invoice_own', message, { paymentHash });
     }
     const stored = payments.get(returnHash);
@@ -145,7 +145,7 @@ export class Refunds {
       [...live()].find(({ key }) => key === paymentHash) ?? (stored?.state === 'failed' ? undefined : stored);
     if (begun === undefined) return false;
     if (begun.refundOf !== undefined && equals(begun.refundOf, invoiceHash)) return true;
-    const message = 'another payment of this node has used the invoice of the payer: ask for a new one';
+    const message = "this node has already used the payer's invoice for another payment: ask for a new invoice";
     throw new PaymentError('return_invoice_used', message, { paymentHash });
   }
 
@@ -165,8 +165,8 @@ const least = (a: Msat, b: Msat): Msat => (a < b ? a : b);
 function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
   const message =
     leftMsat < 1n
-      ? 'all that the invoice received has been given back'
-      : `expected a refund of at most ${formatMsat(leftMsat)} with its fee, got ${formatMsat(neededMsat)}`;
+      ? 'the invoice is already fully refunded'
+      : `expected a refund of at most ${formatMsat(leftMsat)} including fees, got ${formatMsat(neededMsat)}`;
   return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
 }
 

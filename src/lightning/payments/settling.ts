@@ -40,15 +40,16 @@ export const lossNotice = ({ key, actor }: LiveInvoice, amountMsat: Msat): Payme
   isCertain: true,
   paymentHash: actor.data.paymentHash,
   amountMsat,
-  reason: 'an HTLC that was taken for an invoice was given back to its payer on chain',
+  reason: 'an HTLC that paid an invoice was returned to the payer on chain',
 });
 
 const WHY: Readonly<Record<InvoiceStatus, string>> = {
-  open: 'not all of the payment is there yet',
-  accepted: 'only a hold invoice is settled by its owner; this one takes its payment by itself',
+  open: 'the full payment has not arrived yet',
+  accepted: 'it is not a hold invoice, so it settles automatically',
   paid: 'it is paid',
   expired: 'it has expired, and nobody has paid it',
-  canceled: 'it is canceled, and what was held went back to the payer or was lost in a force close: do not deliver',
+  canceled:
+    'it is canceled, and any held payment was returned to the payer or was lost in a force close: do not deliver',
 };
 
 /** Creates the error for an invoice without an accepted payment to settle. */

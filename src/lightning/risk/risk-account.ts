@@ -14,6 +14,7 @@ import {
   type Sat,
 } from '../../../protocols/units.ts';
 import type { Enforcement } from '../../bitcoin/sweep/enforcement.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import {
   awaitsSplice,
@@ -291,7 +292,7 @@ export class RiskAccount {
     const { peer: own, node } = this.#limits;
     const peerMsat = countedMsat(after, own, peer);
     if (peerMsat > toMsat(own.maxSat) && peerMsat > countedMsat(before, own, peer))
-      return `${toSatCeil(peerMsat)} sat would be at risk with this peer, and ${own.setting} is ${own.maxSat}`;
+      return `${formatSat(toSatCeil(peerMsat))} would be at risk with this peer, and ${own.setting} is ${formatSat(own.maxSat)}`;
     const nodeMsat = countedMsat(after, node);
     if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
     // Omit the amount: this text is sent to a peer whose splice we reject, and must not reveal our other exposure.

@@ -8,6 +8,7 @@ import { displayTxid } from '../../../protocols/hex.ts';
 import type { BlockRef, Chain, UnspentOutput } from '../../bitcoin/chain/chain.ts';
 import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
@@ -65,7 +66,7 @@ export class StreamAccepter {
   /** The reason why we accept no stream channels at all, if any. A payer must learn this before it locks funds. */
   get refusal(): StreamError | undefined {
     if (this.#options.chain.light === undefined) return undefined;
-    const why = 'a light node accepts no stream channels, since it cannot check that their funding is unspent';
+    const why = 'a light node accepts no stream channels, since it cannot check that their funding output is unspent';
     return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);
   }
 
@@ -74,7 +75,7 @@ export class StreamAccepter {
     const stream = await this.#findOrAdd(offer);
     if (stream.shop === offer.shop) return stream;
     // A channel cannot serve two shops: each tracks spending separately, so one total would pay twice.
-    // 
+    //
     // After data loss, a paywall may still have served requests against a peer's channel. Reject the offer, but keep
     // the total that the paywall earned.
     if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
@@ -110,7 +111,7 @@ export class StreamAccepter {
       checkOutput(terms, output);
       // An immature coinbase output cannot be spent, and a reorg of its block would destroy it permanently.
       if (output.isCoinbase === true && output.confirmations < COINBASE_MATURITY) {
-        const problem = `a coinbase funds the stream channel: offer it once that has ${COINBASE_MATURITY} confirmations`;
+        const problem = `a coinbase transaction funds the stream channel: offer the channel again after ${COINBASE_MATURITY} confirmations`;
         throw new StreamError('stream_unfunded', problem);
       }
       const accepted = await dispatcher.inTurn(() =>
@@ -128,7 +129,7 @@ export class StreamAccepter {
     const { streams, currentHeight } = this.#options;
     const { minCapacitySat, leastBlocks, mostBlocks } = streams.steps.margins;
     const { capacitySat, expiryHeight, payerKey, refundKey } = terms;
-    if (capacitySat < minCapacitySat) refuse(`of at least ${minCapacitySat} sat`, capacitySat);
+    if (capacitySat < minCapacitySat) refuse(`of at least ${formatSat(minCapacitySat)}`, formatSat(capacitySat));
     if (!isServed) {
       const blocks = expiryHeight - currentHeight();
       if (blocks < leastBlocks || blocks > mostBlocks)
@@ -151,7 +152,7 @@ export class StreamAccepter {
     if (!isNodeId(shop)) return;
     if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
     const lifeBlocks = blocks + confirmations - 1;
-    if (lifeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its funding`, lifeBlocks);
+    if (lifeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, lifeBlocks);
   }
 
   /** Must be called within a turn. */

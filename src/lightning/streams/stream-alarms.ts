@@ -2,6 +2,7 @@ import { toSatFloor, type Sat } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
+import { formatSat } from '../../common/amounts.ts';
 import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
@@ -25,17 +26,21 @@ export class StreamAlarms {
     for (const stream of this.#streams.all()) {
       if (stream.role !== 'payee' || paidMsat(stream) < LEAST_ALARMING_SAT * 1_000n) continue;
       const { channelIndex, state, data, terms, shop } = stream;
-      const what = `${toSatFloor(paidMsat(stream))} sat of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
+      const what = `${formatSat(toSatFloor(paidMsat(stream)))} of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
       const leftBlocks = terms.expiryHeight - height;
       if (state === 'lost')
-        this.#alarms.raise('stream_lost', channelIndex, `lost ${what}: the payer took all back after the expiry`);
+        this.#alarms.raise(
+          'stream_lost',
+          channelIndex,
+          `lost ${what}: the payer reclaimed the whole channel after the expiry`,
+        );
       else if (data.spentHeight === undefined && leftBlocks <= lateBlocks)
         this.#alarms.raise(
           'stream_late',
           channelIndex,
           leftBlocks > 0
-            ? `no block has the closing transaction for ${what}: in ${leftBlocks} blocks the payer can take all back`
-            : `no block has the closing transaction for ${what}: the payer can take all back by now`,
+            ? `the closing transaction for ${what} is unconfirmed: in ${leftBlocks} blocks the payer can reclaim the whole channel`
+            : `the closing transaction for ${what} is unconfirmed: the payer can now reclaim the whole channel`,
         );
     }
     this.#alarms.settle();

@@ -9,6 +9,7 @@ import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
 import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import { checkRelayed } from '../../bitcoin/wallet/relayed-feerate.ts';
 import type { FundedTransaction, Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
@@ -99,7 +100,10 @@ export class StreamFunder {
       if (this.#isImpossible(stream)) await this.#step(stream, { type: 'refused' });
       else if (stream.state === 'preparing')
         await this.#offer(stream).catch((error: unknown) =>
-          logger.warn({ err: error }, 'the funding of a stream channel waits: each block offers it to the chain again'),
+          logger.warn(
+            { err: error },
+            'could not broadcast the funding transaction of a stream channel: retrying at each block',
+          ),
         );
     }
   }
@@ -118,7 +122,10 @@ export class StreamFunder {
     const { streams, channels, signer, wallet, currentHeight, checkLock } = this.#options;
     const { minCapacitySat, mostBlocks } = streams.steps.margins;
     if (capacitySat < minCapacitySat)
-      throw new StreamError('stream_terms', `expected at least ${minCapacitySat} sat to lock, got ${capacitySat}`);
+      throw new StreamError(
+        'stream_terms',
+        `expected at least ${formatSat(minCapacitySat)} to lock, got ${formatSat(capacitySat)}`,
+      );
     // The payee chooses the lifetime. Cap it, since a malicious or vanished payee keeps our funds locked until then.
     if (blocks > mostBlocks)
       throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
@@ -178,7 +185,10 @@ export class StreamFunder {
         await this.#step(stream, { type: 'refused' });
         throw error;
       }
-      this.#options.logger.warn({ err: error }, 'the chain did not answer: the funding of a stream channel waits');
+      this.#options.logger.warn(
+        { err: error },
+        'the chain backend did not respond: the funding transaction of a stream channel will be broadcast later',
+      );
       return stream;
     }
   }

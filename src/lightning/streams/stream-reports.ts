@@ -1,5 +1,6 @@
 import { spendableMsat, type Voucher } from '../../../machines/stream/terms.ts';
 import { maxOf, minOf, type Msat } from '../../../protocols/units.ts';
+import { formatMsat } from '../../common/amounts.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { StreamError } from './errors.ts';
 import { askedToClose, closedIfDue } from './payee-steps.ts';
@@ -64,7 +65,7 @@ export class StreamReports {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
       const stream = streams.payeeOf(channel);
-      if (stream === undefined) throw new StreamError('stream_unknown', `the stream channel ${channel} has ended`);
+      if (stream === undefined) throw new StreamError('stream_unknown', `the stream channel ${channel} is closed`);
       return this.#close(stream);
     });
   }
@@ -74,9 +75,12 @@ export class StreamReports {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
       const stream = streams.get(channelIndex);
-      if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel has ended');
+      if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel is closed');
       if (totalMsat > spendableMsat(terms))
-        throw new StreamError('stream_terms', `expected at most ${spendableMsat(terms)} msat, got ${totalMsat}`);
+        throw new StreamError(
+          'stream_terms',
+          `expected at most ${formatMsat(spendableMsat(terms))}, got ${formatMsat(totalMsat)}`,
+        );
       const closing = payerAnnounced(stream, totalMsat, streams.steps);
       streams.put(closing);
       return closing;

@@ -212,7 +212,7 @@ export class Towers {
 const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): CoverError =>
   state === 'refused'
     ? new CoverError('tower_refused', `the tower refuses this node: ${problem}`)
-    : new CoverError('tower_unreachable', `the tower is not reached: ${problem}`);
+    : new CoverError('tower_unreachable', `the tower is unreachable: ${problem}`);
 
 /** A tower may be offline or lagging for this long without an alarm, which is enough for a restart or an upgrade. */
 const TOWER_PATIENCE_MS = 5 * 60_000;
@@ -240,10 +240,10 @@ class TowerAlarms {
   }
 
   update({ state, problem, lag }: LinkStatus, check: TowerCheck | undefined): void {
-    this.#set('tower_away', 'is not reached', state === 'away' ? problem : undefined, TOWER_PATIENCE_MS);
+    this.#set('tower_away', 'is unreachable', state === 'away' ? problem : undefined, TOWER_PATIENCE_MS);
     this.#set('tower_behind', 'is behind', lag, TOWER_PATIENCE_MS);
     this.#set('tower_refused', 'refuses this node', state === 'refused' ? problem : undefined, 0);
-    this.#set('tower_check_failed', 'has not shown that it would punish a cheater', check?.failure, 0);
+    this.#set('tower_check_failed', 'has not shown that it would punish a breach', check?.failure, 0);
   }
 
   clear(): void {

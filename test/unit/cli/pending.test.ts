@@ -183,9 +183,14 @@ describe('other verbs', () => {
   });
 
   it('pay names the flag for an amount that the invoice leaves open', async () => {
-    const error = new ApiError('refused', 'amount_missing', 'the invoice names no amount, so the payer must', {
-      hint: 'say how much with --amount <sat>',
-    });
+    const error = new ApiError(
+      'refused',
+      'amount_missing',
+      'the invoice has no amount, so the payer must specify one',
+      {
+        hint: 'say how much with --amount <sat>',
+      },
+    );
     await start({ pay: () => Promise.reject(error) });
     expect(await runnel(...contract.pay.cli.example.split(' ').slice(1))).toMatchObject({
       status: 1,

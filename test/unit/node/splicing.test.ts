@@ -61,7 +61,7 @@ describe('a node that splices', { timeout: 120_000 }, () => {
     const { wallet } = carol.node;
     const outputs = [{ script: wallet.newAddress().script, amountSat: wallet.balance().confirmedSat - 100_000n }];
     wallet.recordTransaction(wallet.fundTransaction({ outputs, feeratePerKw: 1_000, reference: 'all' }).transaction);
-    await expect(mesh.outcome(splice(carol, IN))).rejects.toThrow('only confirmed coins');
+    await expect(mesh.outcome(splice(carol, IN))).rejects.toThrow('only confirmed UTXOs');
     expect(wallet.reservations()).toEqual([]);
   });
 

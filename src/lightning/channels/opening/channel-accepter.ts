@@ -140,7 +140,7 @@ export class ChannelAccepter {
     if (message.type === 'open_channel') return undefined;
     if (!this.#options.fundsTogether(nodeId)) return 'expected open_channel, since option_dual_fund is not negotiated';
     return hasVariation(message, 'option_zeroconf')
-      ? 'the accepter takes no dual-funded channel as zero-conf: open an ordinary channel'
+      ? 'the accepter does not support zero-conf for dual-funded channels: open an ordinary channel'
       : undefined;
   }
 
@@ -150,10 +150,10 @@ export class ChannelAccepter {
     if (equals(temporaryChannelId, ALL_CHANNELS)) return 'expected a temporary_channel_id other than zero';
     const theirs = this.#options.channels.ofPeer(nodeId);
     if (!hasRoom(theirs, MAX_UNFUNDED_PER_PEER, turn))
-      return `at most ${MAX_UNFUNDED_PER_PEER} channels may wait for their funding at once`;
+      return `at most ${MAX_UNFUNDED_PER_PEER} channels may be pending at once`;
     if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
     const all = [...this.#options.channels.all()];
-    return hasRoom(all, MAX_UNFUNDED, turn) ? undefined : 'too many channels wait for their funding: try again later';
+    return hasRoom(all, MAX_UNFUNDED, turn) ? undefined : 'too many pending channels: try again later';
   }
 }
 

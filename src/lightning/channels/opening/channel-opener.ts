@@ -68,7 +68,7 @@ export interface ChannelOpenerOptions {
 }
 
 /** This reason is sent to the batch's other peers, so it does not say which peer failed. */
-export const GIVEN_UP = 'another channel that the same transaction was to fund could not be opened';
+export const GIVEN_UP = 'another channel in the same funding batch could not be opened';
 
 /** The callbacks and options of the caller that requested an open. */
 export interface Asker {
@@ -250,7 +250,7 @@ export class ChannelOpener {
 
   #noteEnd(batch: Batch, { index: channelIndex, lifecycle, data }: LiveChannel): void {
     if (lifecycle !== 'abandoned') return;
-    const failure = data.failure ?? { code: 'opening_ended', reason: 'the opening ended', by: 'local' };
+    const failure = data.failure ?? { code: 'opening_ended', reason: 'the open was aborted', by: 'local' };
     this.#send(batch, { type: 'ended', channelIndex, failure });
   }
 
@@ -291,7 +291,7 @@ export class ChannelOpener {
           dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason: GIVEN_UP } });
         return;
       case 'unexpected':
-        logger.error({ event: effect.event }, 'channels that are opened together got an event that they do not expect');
+        logger.error({ event: effect.event }, 'a batch open received an unexpected event');
     }
   }
 

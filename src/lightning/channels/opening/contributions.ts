@@ -11,6 +11,8 @@ import { RunnelError } from '../../../../protocols/errors.ts';
 import { minOf, sumOf, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../common/amounts.ts';
+import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { estimateFor } from '../../fees/feerates.ts';
@@ -82,14 +84,15 @@ export class Contributions {
     if (last?.contribution.inputs.length === 0) return NO_PART;
     const fault = termsFault(check, view) ?? (await this.#feerateFault(check, view));
     if (last !== undefined) {
-      if (fault !== undefined || !holdsCoins(channel)) throw refused(fault ?? 'the funding can no longer confirm');
+      if (fault !== undefined || !holdsCoins(channel))
+        throw refused(fault ?? 'the funding transaction can no longer confirm');
       return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
     }
     // If we cannot contribute, accept the channel anyway, as BOLT 2, "The open_channel2 Message", recommends.
     return this.#offer(channel, check, fault).catch((error: unknown) => {
       if (!(error instanceof RunnelError)) throw error;
       const { nodeId: peer } = channel;
-      peerLog(peer)?.info({ peer }, `this node adds nothing to the peer's channel: ${error.message}`);
+      peerLog(peer)?.info({ peer }, `this node contributes nothing to the peer's channel: ${error.message}`);
       return NO_PART;
     });
   }
@@ -97,7 +100,9 @@ export class Contributions {
   async #feerateFault({ feeratePerKw }: SpliceCheck, { floorFeeratePerKw }: ChainView): Promise<Fault> {
     const estimate = (await estimateFor(this.#options.chain, FEERATE_TARGET_BLOCKS)) ?? 0;
     const most = Math.max(MAX_FEERATE_FACTOR * Math.max(estimate, floorFeeratePerKw), USUAL_FEERATE_PER_KW);
-    return feeratePerKw > most ? `expected a feerate of at most ${most} sat/kw, got ${feeratePerKw}` : undefined;
+    return feeratePerKw > most
+      ? `expected a feerate of at most ${perVbyte(most)}, got ${minPerVbyte(feeratePerKw)}`
+      : undefined;
   }
 
   /** The RBF initiator pays for the common fields (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
@@ -121,13 +126,14 @@ export class Contributions {
       // An unlisted peer must lock up at least as much as we do.
       entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,
     ].reduce(minOf);
-    if (amountSat <= 0n) throw refused('channel.contribute, its total, or channel.max_funding_sat leaves nothing');
+    if (amountSat <= 0n)
+      throw refused('the limit of channel.contribute, of its total, or of channel.max_funding_sat is reached');
     return this.#take(channel, amountSat, check, () => {
       // Keep the fee reserve without our change, which the peer can keep unconfirmed for a day. We would otherwise have
       // to reject HTLCs.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
-        throw refused(`the wallet would keep less than the fee reserve of ${neededSat} sat in confirmed coins`);
+        throw refused(`the wallet would keep less than the fee reserve of ${formatSat(neededSat)} in confirmed UTXOs`);
       this.#store.add(entry, channel.index, clock.now());
       this.#offeredSat.set(channel, amountSat);
     });
@@ -172,7 +178,7 @@ export class Contributions {
     const { wallet, chain, channels } = this.#options;
     // If the open was aborted, its UTXOs are already released, and another channel may be reusing its index.
     const isLive = (): boolean => channels.get(channel.index) === channel;
-    if (!isLive()) throw refused('the opening has ended');
+    if (!isLive()) throw refused('the open was aborted');
     try {
       const commonWeight = openingWeight(channel.data.isOpener);
       const contribution = takeCoins(wallet, channel, { amountSat, feeratePerKw, commonWeight });

@@ -48,7 +48,7 @@ export function typeRefusal(
     return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)
     return (
-      'the accepter takes zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
+      'the accepter allows zero-conf channels only from the peers in its setting channel.zero_conf_peers: ' +
       'ask its owner to add your node id, or open an ordinary channel'
     );
   if (hasVariation(message, 'option_scid_alias') && wantsAnnouncement(message))

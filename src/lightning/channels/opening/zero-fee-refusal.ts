@@ -28,7 +28,7 @@ const REFUSALS = {
     owner: 'channel.refuse_zero_fee is set; remove it to accept such channels',
   },
   funds: {
-    peer: 'the accepter takes no further channel of the channel_type zero_fee_commitments from an unknown peer now',
+    peer: 'the accepter allows no further channel of the channel_type zero_fee_commitments from an unknown peer now',
     owner:
       'the wallet could not pay for its force close; to accept such channels, send funds to an address of `runnel newaddress` and wait for a confirmation',
   },

@@ -9,6 +9,7 @@ import { maxOf, type Sat } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../common/amounts.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import { FUNDING_WEIGHT, spliceIn } from './splice-plans.ts';
 
@@ -65,20 +66,20 @@ export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRe
     feeratePerKw,
     reference: spliceReference(channel.index),
   });
-  const name = channel.data.openingAttempts === undefined ? 'splice' : 'dual funding';
+  const name = channel.data.openingAttempts === undefined ? 'splice' : 'dual-funded open';
   const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
     const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
     if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
     // The peer may require confirmed inputs (BOLT 2, "The splice_ack Message"). Replacing an unconfirmed parent would
     // also invalidate the splice.
     if (waiting.some((each) => each.txid === displayTxid(txid)))
-      throw refused(`a ${name} takes only confirmed coins, and this amount needs change that waits for a block`);
+      throw refused(`a ${name} can spend only confirmed UTXOs, but this amount needs unconfirmed change`);
     const path = { chain: coin.chain, index: coin.index };
     return { txid, outputIndex, amountSat: coin.amountSat, script: coin.script, path };
   });
   if (!wallet.reserve.sparesHtlcs([], channel.index))
     throw refused(
-      `the HTLCs in flight may need ${wallet.reserve.htlcNeedSat(channel.index)} sat in confirmed coins, which this ${name} would take: add less, deposit another coin, or try again when they have ended`,
+      `the HTLCs in flight may need ${formatSat(wallet.reserve.htlcNeedSat(channel.index))} in confirmed UTXOs, which this ${name} would spend: add less, deposit more funds, or try again when the HTLCs are resolved`,
     );
   const change = transaction.outs
     .filter((_, index) => !outputIndexes.includes(index))

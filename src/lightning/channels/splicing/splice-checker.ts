@@ -21,6 +21,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import { WalletError } from '../../../bitcoin/wallet/errors.ts';
+import { ungrouped } from '../../../common/amounts.ts';
 import type { Logger } from '../../../common/logging.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { estimateFor } from '../../fees/feerates.ts';
@@ -62,7 +63,7 @@ export class SpliceChecker {
     this.#asked.add(construction);
     // If the check fails without a result, the quiescence timeout aborts the attempt after a minute.
     this.#answer(channel, construction, check).catch((error: unknown) =>
-      this.#options.logger.debug({ err: error }, "the peer's splice got no answer"),
+      this.#options.logger.debug({ err: error }, "could not respond to the peer's splice"),
     );
   }
 
@@ -71,7 +72,7 @@ export class SpliceChecker {
     const { index: channelIndex } = channel;
     const outcome = await this.#approve(channel, check).catch((error: unknown) => {
       if (error instanceof SpliceError || error instanceof WalletError) return error.message;
-      logger.debug({ err: error }, "the chain gave no answer about the peer's splice");
+      logger.debug({ err: error }, "could not check the peer's splice with the chain backend");
       return `this node cannot reach its Bitcoin backend to check the ${attemptName(channel.data)}: try again later`;
     });
     await dispatcher.inTurn((turn) => {
@@ -86,7 +87,8 @@ export class SpliceChecker {
       turn.dispatch({
         to: 'channel',
         channelIndex,
-        event: typeof result === 'string' ? { type, reason: result } : result,
+        // The reason is sent to the peer, so its amounts must be ASCII.
+        event: typeof result === 'string' ? { type, reason: ungrouped(result) } : result,
       });
     });
   }
@@ -107,7 +109,7 @@ export class SpliceChecker {
 
   #peerFault({ nodeId }: LiveChannel): Fault {
     if (this.#options.splicePeers?.includes(nodeId) !== false) return undefined;
-    return 'this node takes splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
+    return 'this node accepts splices only from the peers in its setting channel.splice_peers: ask its owner to add you';
   }
 
   /**
@@ -121,7 +123,7 @@ export class SpliceChecker {
       .flatMap(({ data }) => (isOpeningTogether(data) ? [data.spliceRequest, ...attemptsOf(data)] : []))
       .some((part) => part?.contribution.inputs.some((each) => isSameOutpoint(each, coin)));
     return isOurs
-      ? 'expected no coin of this node among your inputs: make one transaction for each channel'
+      ? 'expected no UTXO of this node among your inputs: make one transaction for each channel'
       : undefined;
   }
 

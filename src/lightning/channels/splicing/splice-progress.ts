@@ -61,26 +61,26 @@ export function whyNotReplaceable(
   const { data, value } = channel;
   const splices = attemptsOf(data);
   if (isOpeningTogether(data)) return whyFundingStays(channel, splice);
-  if (splice.confirmation !== undefined) return `block ${splice.confirmation.blockHeight} holds it already`;
-  if (!splice.isInitiator) return 'the peer began it, so only the peer can raise its fee';
+  if (splice.confirmation !== undefined) return `it is already confirmed in block ${splice.confirmation.blockHeight}`;
+  if (!splice.isInitiator) return 'the peer initiated it, so only the peer can raise its fee';
   if (lifecycleOf(value) !== 'normal') return 'the channel is being closed';
   if (stateOf(channel, splice) === 'signing') return 'its last attempt is not signed yet';
-  if (data.isZeroConf === true) return 'BOLT 2 forbids that in a zero-conf channel';
+  if (data.isZeroConf === true) return 'BOLT 2 forbids RBF in a zero-conf channel';
   if (mayLackReplacements(data, splice, peers.features(hexOf(data.remoteNodeId))))
-    return 'the peer seems to run LDK, whose version 0.2 answers a replacement with an error that closes the channel';
+    return 'the peer seems to run LDK, whose version 0.2 responds to an RBF attempt with an error that closes the channel';
   if (splices.some((each) => each.isLockedLocally || each.isLockedRemotely)) return 'one side has locked it';
-  return splices.length > MAX_REPLACEMENTS ? `it has had the ${MAX_REPLACEMENTS} replacements allowed` : undefined;
+  return splices.length > MAX_REPLACEMENTS ? `it has reached the limit of ${MAX_REPLACEMENTS} RBF attempts` : undefined;
 }
 
 export function whyFundingStays(channel: Channel, attempt: Splice): string | undefined {
   const { data, value } = channel;
-  if (data.confirmation !== undefined) return `block ${data.confirmation.blockHeight} holds it already`;
+  if (data.confirmation !== undefined) return `it is already confirmed in block ${data.confirmation.blockHeight}`;
   if (attempt.contribution.inputs.length === 0)
-    return 'it has only coins of the peer, so only the peer can raise its fee';
-  if (lifecycleOf(value) !== 'confirming') return 'the channel is given up';
+    return 'all its inputs belong to the peer, so only the peer can raise its fee';
+  if (lifecycleOf(value) !== 'confirming') return 'the channel was abandoned';
   if (stateOf(channel, attempt) === 'signing') return 'its last attempt is not signed yet';
   if (isOpeningDecided(data)) return 'one side has sent channel_ready';
   return attemptsOf(data).length > MAX_REPLACEMENTS
-    ? `it has had the ${MAX_REPLACEMENTS} replacements allowed`
+    ? `it has reached the limit of ${MAX_REPLACEMENTS} RBF attempts`
     : undefined;
 }

@@ -16,6 +16,8 @@ import type { Chain } from '../../../bitcoin/chain/chain.ts';
 import type { Outpoint } from '../../../bitcoin/wallet/records.ts';
 import { checkFeerate } from '../../../bitcoin/wallet/spender.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../common/amounts.ts';
+import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import type { Turn } from '../../../common/runtime/turn.ts';
@@ -82,7 +84,7 @@ interface Waiter {
 /** If the peer has not signed a splice after this time, we release our UTXOs. */
 export const SIGNING_MINUTES = 30;
 
-const UNDER_WAY = 'the funding is being negotiated: try again in a minute';
+const UNDER_WAY = 'the funding transaction is being negotiated: try again in a minute';
 
 /** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent and unreserved. */
 export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
@@ -171,7 +173,7 @@ export class Splicer {
 
   /** Must be called when an attempt has ended before this node signed it. */
   failed({ index, data }: LiveChannel, reason: string): void {
-    const name = isOpeningTogether(data) ? 'replacement' : 'splice';
+    const name = isOpeningTogether(data) ? 'RBF attempt' : 'splice';
     this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the ${name} failed: ${reason}`));
   }
 
@@ -182,7 +184,7 @@ export class Splicer {
     if (!this.#calls.has(index) && isSigningSplice({ value: before })) this.#release(channel);
     this.#limitSigning(channel);
     const splice = attemptsOf(data).at(-1);
-    if (channel.isEnded) waiter?.reject(new SpliceError('splice_failed', 'the channel has ended'));
+    if (channel.isEnded) waiter?.reject(new SpliceError('splice_failed', 'the channel is closed'));
     // Identify our attempt by its feerate. After a failed RBF attempt, the latest attempt has a lower feerate.
     if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
     if (!isSigningSplice(channel) || value.connection !== 'online')
@@ -265,12 +267,13 @@ function requireReady(channel: LiveChannel): void {
   if (!isOpeningTogether(data)) requireOpen(channel);
   else if (value.funding !== 'pending') throw refused(UNDER_WAY);
   if (value.connection !== 'online') throw refused(`the channel is ${value.connection}`);
-  if (isPaused || value.funding === 'aborting') throw refused('the channel is paused, for a minute at most');
+  if (isPaused || value.funding === 'aborting') throw refused('the channel is quiescent, for a minute at most');
 }
 
 function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number): Contribution {
   const leastSat = leastOutputSat(channel, output);
-  if (output.amountSat < leastSat) throw refused(`expected at least ${leastSat} sat, got ${output.amountSat}`);
+  if (output.amountSat < leastSat)
+    throw refused(`expected at least ${formatSat(leastSat)}, got ${formatSat(output.amountSat)}`);
   return spliceOut(output, feeratePerKw);
 }
 
@@ -288,7 +291,7 @@ function replacing(
   if (why !== undefined) throw refused(`the ${attemptName(channel.data)} cannot be replaced, since ${why}`);
   const leastFeeratePerKw = leastFeerateAfter(pending);
   if (feeratePerKw < leastFeeratePerKw) {
-    const reason = `expected a feerate of at least ${leastFeeratePerKw} sat/kw, got ${feeratePerKw}`;
+    const reason = `expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}, got ${perVbyte(feeratePerKw)}`;
     throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
   }
   const { contribution } = pending;
@@ -298,5 +301,5 @@ function replacing(
   const mostSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
   const replacement = replacementOfAll(contribution, feeratePerKw, mostSat);
   if (replacement.outputs.every((output) => output.amountSat >= leastOutputSat(channel, output))) return replacement;
-  throw refused('the fee would take all that the splice pays out: name a lower feerate');
+  throw refused('the fee would consume the whole splice-out amount: choose a lower feerate');
 }

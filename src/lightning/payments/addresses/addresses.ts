@@ -29,6 +29,9 @@ export const noAddresses: Addresses = { resolve: noResolver };
 
 export function noResolver(): Promise<never> {
   return Promise.reject(
-    new AddressError('address_no_resolver', 'this node looks up no addresses: addresses.resolver is not set'),
+    new AddressError(
+      'address_no_resolver',
+      'this node cannot resolve Lightning addresses: addresses.resolver is not set',
+    ),
   );
 }

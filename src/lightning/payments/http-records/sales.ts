@@ -89,7 +89,7 @@ export class Sales {
       const sold = sumOf(rows);
       const { requests, amountMsat } = sumOf([this.total(), sold]);
       if (amountMsat > MAX_SOLD_MSAT || requests > Number.MAX_SAFE_INTEGER)
-        throw new PaymentError('amount_invalid', 'expected sales of less than all the bitcoin there can be');
+        throw new PaymentError('amount_invalid', 'total sales would exceed the bitcoin supply');
       const { changes } = this.#database.run(
         `INSERT INTO sale_sources (shop, source, last_sequence, requests, amount_msat) VALUES (?, ?, ?, ?, ?)
          ON CONFLICT (shop, source) DO UPDATE SET last_sequence = excluded.last_sequence,

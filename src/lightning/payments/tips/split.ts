@@ -31,9 +31,9 @@ export function splitAmount(amountMsat: Msat, shares: readonly Share[]): Msat[] 
 
 /** Returns why an amount cannot be split into these shares, or undefined. */
 export function sharesProblem(shares: readonly Share[]): string | undefined {
-  if (shares.every(({ isFee }) => isFee)) return 'expected at least one payee whose split is no fee';
+  if (shares.every(({ isFee }) => isFee)) return 'expected at least one payee whose split is not a fee';
   const percent = shares.reduce((sum, { isFee, split }) => (isFee ? sum + split : sum), 0);
-  if (percent >= 100) return `expected fees of less than 100 % in all, got ${percent} %`;
+  if (percent >= 100) return `expected fees of less than 100 % in total, got ${percent} %`;
   if (new Set(shares.map(({ nodeId }) => nodeId)).size < shares.length) return 'expected each payee once';
   return undefined;
 }

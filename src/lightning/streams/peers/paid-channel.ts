@@ -74,9 +74,9 @@ export class PaidChannel {
         `${this.nodeId} wants more confirmations of the stream channel, or lacks the latest blocks`,
       );
     if (this.#status !== 'open')
-      throw new StreamError('stream_waiting', `${this.nodeId} has not taken the stream channel yet`);
+      throw new StreamError('stream_waiting', `${this.nodeId} has not accepted the stream channel yet`);
     if (this.#unanswered.length >= MAX_UNANSWERED)
-      throw new StreamError('stream_busy', `${MAX_UNANSWERED} payments wait for the answer of ${this.nodeId}`);
+      throw new StreamError('stream_busy', `${MAX_UNANSWERED} payments await acknowledgment by ${this.nodeId}`);
   }
 
   /** Sends a total that we have already stored. Resolves when the peer confirms that it has stored the total too. */
@@ -104,7 +104,7 @@ export class PaidChannel {
     link.send(nodeId, { type: 'close_stream', outpoint: terms.outpoint, ...this.#signer.sign(totalMsat) });
     return this.#closings.next(
       TIMEOUT_MS,
-      () => new StreamError('stream_no_answer', `${nodeId} did not answer that it closes the stream channel`),
+      () => new StreamError('stream_no_answer', `${nodeId} did not respond to the request to close the stream channel`),
     );
   }
 
@@ -164,12 +164,12 @@ export class PaidChannel {
 }
 
 const closing = (nodeId: NodeId): StreamError =>
-  new StreamError('stream_closing', `${nodeId} closes the stream channel, and takes no more payments over it`);
+  new StreamError('stream_closing', `${nodeId} is closing the stream channel, and accepts no more payments over it`);
 
 const unanswered = (nodeId: NodeId, totalMsat: Msat): StreamError =>
   new StreamError(
     'stream_unanswered',
-    `${nodeId} has not answered in time; the payment is signed, and the peer gets it when it is back: ` +
-      `it makes the total ${formatMsat(totalMsat)}`,
+    `${nodeId} has not responded in time; the payment is signed, and will be delivered when the peer reconnects: ` +
+      `the new total is ${formatMsat(totalMsat)}`,
     { totalMsat: String(totalMsat) },
   );

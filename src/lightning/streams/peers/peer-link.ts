@@ -2,6 +2,7 @@ import { fromString } from 'uint8arrays';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import { encodeMessage, type StreamMessage } from '../../../../protocols/wire/messages.ts';
+import { ungrouped } from '../../../common/amounts.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
 
 /** Sends stream channel messages to peers, over any transport. */
@@ -21,7 +22,12 @@ export class PeerLink {
   }
 
   refuse(nodeId: NodeId, outpoint: Outpoint, reason: string): void {
-    const data = fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_REASON_CHARACTERS), 'ascii');
+    const data = fromString(
+      ungrouped(reason)
+        .replace(/[^\x20-\x7e]/g, '?')
+        .slice(0, MAX_REASON_CHARACTERS),
+      'ascii',
+    );
     this.send(nodeId, { type: 'stream_refused', outpoint, data });
   }
 }

@@ -205,7 +205,7 @@ export class PeerPayee {
   }
 }
 
-const TOO_MANY_QUESTIONS = 'too many questions: ask again in a minute';
+const TOO_MANY_QUESTIONS = 'too many requests: try again in a minute';
 
 /** A payment or close request received from the payer. */
 export interface Arrived extends Voucher {

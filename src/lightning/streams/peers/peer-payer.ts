@@ -5,7 +5,7 @@ import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
 import { printableText } from '../../../../protocols/wire/text.ts';
 import type { StreamSigner } from '../../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
-import { formatMsat } from '../../../common/amounts.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
 import { peersWords } from '../../channels/entry-words.ts';
@@ -58,8 +58,8 @@ export class PeerPayer {
     this.#requireUp(nodeId);
     const { payeeKey, payeeSalt, minCapacitySatoshis, leastBlocks, mostBlocks } = await this.#askTerms(nodeId);
     if (request.capacitySat < minCapacitySatoshis) {
-      const expected = `expected at least ${minCapacitySatoshis} sat for a stream channel to ${nodeId}`;
-      throw new StreamError('stream_terms', `${expected}, got ${request.capacitySat}`);
+      const expected = `expected at least ${formatSat(minCapacitySatoshis)} for a stream channel to ${nodeId}`;
+      throw new StreamError('stream_terms', `${expected}, got ${formatSat(request.capacitySat)}`);
     }
     const blocks = lifeBlocks(leastBlocks, mostBlocks);
     return this.#options.funder.fund({ ...request, payee: nodeId, payeeKey, payeeSalt, blocks });
@@ -77,7 +77,7 @@ export class PeerPayer {
       const signedMsat = paidMsat(before) + amountMsat;
       if (signedMsat > spendableMsat(before.terms)) {
         const left = formatMsat(spendableMsat(before.terms) - paidMsat(before));
-        throw new StreamError('stream_exhausted', `the stream channel has ${left} sat left`);
+        throw new StreamError('stream_exhausted', `the stream channel has ${left} left`);
       }
       const paid = { ...before, signedMsat };
       streams.put(paid);
@@ -180,7 +180,7 @@ export class PeerPayer {
     link.send(nodeId, { type: 'ask_stream_terms' });
     return question.next(
       TERMS_TIMEOUT_MS,
-      () => new StreamError('stream_no_answer', `${nodeId} did not say on which terms it takes stream channels`),
+      () => new StreamError('stream_no_answer', `${nodeId} did not send its terms for stream channels`),
     );
   }
 
@@ -190,11 +190,11 @@ export class PeerPayer {
 
   #lockedStream(channelIndex: number): PayerStream {
     const stream = this.#options.streams.get(channelIndex);
-    if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel has ended');
+    if (stream?.role !== 'payer') throw new StreamError('stream_unknown', 'the stream channel is closed');
     if (isLocked(stream)) return stream;
     const isEarly = stream.state === 'preparing' || stream.state === 'funding';
     throw isEarly
-      ? new StreamError('stream_waiting', 'no block has the funding of the stream channel yet')
+      ? new StreamError('stream_waiting', 'the funding transaction of the stream channel is not confirmed yet')
       : paysNoMore(stream);
   }
 
@@ -216,7 +216,7 @@ export class PeerPayer {
 }
 
 const paysNoMore = ({ state }: PayerStream): StreamError =>
-  new StreamError('stream_closing', `the stream channel is ${state}, and pays for nothing more`);
+  new StreamError('stream_closing', `the stream channel is ${state}, and accepts no more payments`);
 
 const notConnected = (nodeId: NodeId): PeerError =>
   new PeerError('peer_not_connected', `${nodeId} is not connected, so it cannot be paid now`);

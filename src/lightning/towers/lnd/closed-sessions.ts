@@ -120,8 +120,11 @@ export class ClosedSessions {
     const done = this.#tasks
       .then<T | Failure>(() => this.#stopped ?? task())
       .catch((error: unknown): Failure => {
-        this.#options.logger.warn({ err: error }, `a session at the tower ${this.#options.tower.name} was not noted`);
-        return { type: 'lost', problem: 'this node could not write its answer to the database' };
+        this.#options.logger.warn(
+          { err: error },
+          `a session at the tower ${this.#options.tower.name} could not be stored`,
+        );
+        return { type: 'lost', problem: "this node could not write the tower's response to the database" };
       });
     this.#tasks = done;
     return done;

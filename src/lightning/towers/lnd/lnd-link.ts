@@ -135,7 +135,7 @@ export class LndLink implements TowerLink {
   #lossText(): string | undefined {
     const { lostChannels } = this.gaps;
     if (lostChannels === 0) return undefined;
-    return `it lacks states of ${lostChannels} of the open channels, and this node cannot make them again: only a tower of your own can cover them`;
+    return `it lacks states of ${lostChannels} of the open channels, and this node cannot reconstruct them: only a tower of your own can cover them`;
   }
 
   #noteLoss(): void {

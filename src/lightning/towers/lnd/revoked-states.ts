@@ -53,7 +53,7 @@ export class RevokedStates {
     } catch (error) {
       this.#options.logger.error(
         { err: error, channelIndex: index },
-        "a revoked state could not be kept for other people's towers: only a tower of your own covers this channel now",
+        'a revoked state could not be stored for third-party towers: only a tower of your own covers this channel now',
       );
       if (!this.#missed.has(channel)) this.#missed.set(channel, data.remoteRevocations);
     }
@@ -135,7 +135,7 @@ export class RevokedStates {
     try {
       if (!database.transaction(() => this.#changePortion())) return;
     } catch (error) {
-      logger.warn({ err: error }, 'the revoked states for towers could not be tidied');
+      logger.warn({ err: error }, 'the revoked states for towers could not be cleaned up');
       return this.#tidyAfter(RETRY_MS);
     }
     SESSION_FEERATES_PER_KW.forEach((feeratePerKw) => onQueued(feeratePerKw));

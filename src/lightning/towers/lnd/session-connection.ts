@@ -84,14 +84,17 @@ export class SessionConnection {
     if (message.type === 'error') return refuse(refusalText(message.code));
     if (waiting === undefined) return this.#handlers.onReply(message);
     if (message.type !== 'init') return this.#fail(outOfTurn(message));
-    if (!equals(message.chainHash, this.#chainHash)) return refuse('it watches another network than this node');
+    if (!equals(message.chainHash, this.#chainHash)) return refuse('it watches a different network than this node');
     if (requiresUnknownFeature(message.features)) return refuse('it demands a feature that this node does not know');
     this.#beforeInit = undefined;
     this.#connection?.send(waiting);
   }
 }
 
-export const outOfTurn = ({ type }: LndMessage): Failure => ({ type: 'lost', problem: `it sent ${type} out of turn` });
+export const outOfTurn = ({ type }: LndMessage): Failure => ({
+  type: 'lost',
+  problem: `it sent an unexpected ${type}`,
+});
 
 /**
  * Builds the message that creates a session, or queries an existing session's update count. The terms are always the
@@ -116,15 +119,15 @@ export function appliedOf(reply: LndMessage): number | Failure {
 
 const REFUSALS: Readonly<Record<number, string>> = {
   [LND_CODES.temporaryFailure]:
-    'it takes nothing more for now, as when the quota is used up or not paid: ask its owner',
+    'it accepts no more updates for now, perhaps because the quota is used up or unpaid: ask its owner',
   [LND_CODES.permanentFailure]: 'it does not know the session, or will not serve it',
-  [LND_CODES.maxUpdatesRefused]: `it grants no session of ${SESSION_UPDATES} updates`,
+  [LND_CODES.maxUpdatesRefused]: `it does not allow a session of ${SESSION_UPDATES} updates`,
   [LND_CODES.rewardRefused]: 'it wants a share of each penalty, which this node does not offer',
   [LND_CODES.feerateRefused]: "it does not accept the feerate of this node's penalties",
   [LND_CODES.blobTypeRefused]: 'it does not watch channels with anchors',
   [LND_CODES.clientBehind]: 'it knows of later updates than this node',
   [LND_CODES.sessionFull]: 'it says that the session is full',
-  [LND_CODES.outOfOrder]: 'it expects another update',
+  [LND_CODES.outOfOrder]: 'it expects a different sequence number',
 };
 
 export const refusalText = (code: number): string => `${REFUSALS[code] ?? 'it gives no known reason'} (code ${code})`;

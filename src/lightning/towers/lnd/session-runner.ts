@@ -179,12 +179,18 @@ export class SessionRunner {
     const sent = session.applied + session.pendingIds.length;
     if (applied < session.applied) {
       sessions.noteLoss(session, applied);
-      this.#send({ type: 'disagreed', problem: `it has ${applied} updates of a session, and had ${session.applied}` });
+      this.#send({
+        type: 'disagreed',
+        problem: `it has ${applied} updates of a session, but had acknowledged ${session.applied}`,
+      });
       return onLoss();
     }
     if (applied > sent) {
       if (session.id === this.#inheritedId) sessions.noteAhead(session, applied);
-      return this.#send({ type: 'disagreed', problem: `it has ${applied} updates of a session, and got ${sent}` });
+      return this.#send({
+        type: 'disagreed',
+        problem: `it has ${applied} updates of a session, but this node sent ${sent}`,
+      });
     }
     this.#session = sessions.confirm(session, applied);
     this.heardAtMs = clock.now();

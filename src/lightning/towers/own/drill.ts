@@ -7,6 +7,7 @@ import type { OwnMessageOf } from '../../../../protocols/watchtower/own-messages
 import { printableText } from '../../../../protocols/wire/text.ts';
 import { STANDARD_FLAGS } from '../../../bitcoin/script/flags.ts';
 import { feerateOf, MAX_FEERATE_PER_KW } from '../../../bitcoin/sweep/fee-policy.ts';
+import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { CoverOptions } from '../cover-options.ts';
 
@@ -40,13 +41,13 @@ export async function drillFailure(
   const [input] = penalty?.ins ?? [];
   const [output] = penalty?.outs ?? [];
   if (penalty?.ins.length !== 1 || penalty.outs.length !== 1 || input === undefined || output === undefined)
-    return 'its penalty is no transaction with one input and one output';
-  if (!equals(input.hash, commitment.getHash()) || input.index !== 0) return 'its penalty spends another output';
+    return 'its penalty is not a transaction with one input and one output';
+  if (!equals(input.hash, commitment.getHash()) || input.index !== 0) return 'its penalty spends the wrong output';
   if (!wallet.owns(output.script)) return "its penalty does not pay to this node's wallet";
   const feerate = feerateOf(DRILL_SAT - output.value, penalty.weight());
   // Towers size the fee for the longest signature, so the actual feerate may slightly exceed their maximum.
   if (feerate < FLOOR_FEERATE_PER_KW || feerate > 2 * MAX_FEERATE_PER_KW)
-    return `its penalty pays ${feerate} sat/kw, which no node would relay or no tower should pay`;
+    return `its penalty pays ${perVbyte(feerate)}, which is below the relay minimum or unreasonably high`;
   const verifyScript = await loadScriptVerifier();
   const script = commitment.outs[0]?.script ?? new Uint8Array();
   const error = verifyScript(script, STANDARD_FLAGS, { transaction: penalty, index: 0, amountSat: DRILL_SAT });

@@ -29,7 +29,7 @@ import { addStandings, helloOf, nodeKeyOf } from './greeting.ts';
 import { isWatchable, TowerKnowledge, type Batch } from './tower-knowledge.ts';
 
 const NOT_OWN =
-  'this address is an invitation for a guest: add it without --own, or get one by `runnel tower invite --own`';
+  'this tower URI is for third-party watchtower clients: add it without --own, or get an owner URI with `runnel tower invite --own`';
 
 type Snapshot = SnapshotFrom<typeof towerLinkMachine>;
 
@@ -189,7 +189,7 @@ export class OwnLink implements TowerLink {
     else if (message.type === 'covered' && this.#is({ connection: { covering: 'sending' } }))
       this.#confirm(attempt, message);
     else if (message.type === 'drilled') attempt.onDrilled?.(message);
-    else this.#send({ type: 'lost', problem: `it sent ${message.type} out of turn` });
+    else this.#send({ type: 'lost', problem: `it sent an unexpected ${message.type}` });
   }
 
   #compare({ standings }: Attempt, message: OwnMessageOf<'standing'>): void {
@@ -207,7 +207,7 @@ export class OwnLink implements TowerLink {
     const key = `tower-${tower.id}`;
     if (fundings.length === 0) return alarms.clear('state_lost', key);
     const some = fundings.slice(0, 3).map(outpointKey).join(', ');
-    const message = `the tower ${tower.name} watches channels that this node's database lacks (${fundings.length}, such as ${some}): the database is an old copy, and only a restore from a newer channel backup brings their money back (docs/operating/backup.md)`;
+    const message = `the tower ${tower.name} watches channels that this node's database lacks (${fundings.length}, such as ${some}): the database is stale, and only a restore from a newer channel backup can recover their funds (docs/operating/backup.md)`;
     alarms.raise('state_lost', key, { message });
   }
 

@@ -229,7 +229,7 @@ describe("a channel's story", { timeout: 60_000 }, () => {
     const api = nodeApi(bob.node);
     const { error, pending } = await api.channel({ channel: (await api.channels({})).channels[0]!.channelId });
     for (const text of [error, pending?.reason?.text])
-      expect.soft(text).toMatch(/came back from a backup, without its state$/);
+      expect.soft(text).toMatch(/was restored from a static backup, without its state$/);
     await tell(mesh, alice, bob, { type: 'forceClose' });
     await quiet(mesh);
     await mine(mesh);

@@ -140,7 +140,7 @@ describe('a connection', () => {
     for (const [method, params, code, text] of [
       ['constructor', {}, 'NOT_IMPLEMENTED', 'lacks'],
       ['pay_invoice', { invoice: 'lnbc1nonsense' }, 'OTHER', /invoice|checksum|bech32/],
-      ['pay_invoice', { invoice: (await bob.invoice()).invoice }, 'OTHER', 'names no amount'],
+      ['pay_invoice', { invoice: (await bob.invoice()).invoice }, 'OTHER', 'has no amount'],
       ['pay_keysend', { pubkey, amount: 1.5 }, 'OTHER', 'amount: expected a whole number'],
       ['pay_keysend', { pubkey, amount: 1, tlv_records: [{ type: 2, value: '00' }] }, 'OTHER', '65536'],
       ['pay_keysend', { pubkey, amount: 50_000_000_000 }, 'INSUFFICIENT_BALANCE', /^\D+$/],

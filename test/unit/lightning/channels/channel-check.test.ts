@@ -61,7 +61,7 @@ describe('the check of the channels at a start', () => {
   it.each([
     ['UPDATE last_commit SET channels = channels + 1', /missing, or is older/],
     ['UPDATE channels SET ended = 1', /missing, or is older/],
-    [`${CHANGED_ROW} DELETE FROM journal WHERE sequence < 4`, /neither the row nor the journal/],
+    [`${CHANGED_ROW} DELETE FROM journal WHERE sequence < 4`, /both the row and the journal/],
   ])('refuses the database after %s', (sql, cause) => {
     expect(checkedAfter(sql)).toMatchObject({ code: 'storage_damaged', message: expect.stringMatching(cause) });
   });

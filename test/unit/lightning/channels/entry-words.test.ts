@@ -37,7 +37,7 @@ describe('a journal entry in words', () => {
   });
 
   it.each([
-    ['data_lost', 'you', 'the channel came back from a backup, without its state'],
+    ['data_lost', 'you', 'the channel was restored from a static backup, without its state'],
     ['bad_signature', 'why', 'why'],
     ['peer_error', '', 'the peer sent an error without a text'],
     ['peer_error', 'no', 'the peer says: “no”'],

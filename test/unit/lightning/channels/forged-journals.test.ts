@@ -54,7 +54,7 @@ describe('the replay of a journal', () => {
     ['expected update_fee', added, { event: { type: 'message', name: 'update_fee' } }],
     ['created cannot be entry', ended, { event: journal[0].event }],
     ['a checkpoint cannot be entry 0', 0, { event: journal[last].event }],
-    ['points that nobody asked for', added, { points: { 7: point } }],
+    ['points that the replay did not request', added, { points: { 7: point } }],
     ['lacks the point', signed, { points: {} }],
     ['expected the transitions', added, { transitions: { connection: 'offline' } }],
     ['expected 1 signed messages, got 0', signed, { signed: [] }],
@@ -63,10 +63,10 @@ describe('the replay of a journal', () => {
       signed,
       { signed: [journal[signed].signed[0].with(2, journal[signed].signed[0][2] ^ 1)] },
     ],
-    ['HTLCs are noted before the end of a turn', 0, { htlcs: { 'received:0': 'ended' } }],
+    ['HTLC changes are recorded before the end of a turn', 0, { htlcs: { 'received:0': 'ended' } }],
     ['expected the HTLCs', last - 1, { htlcs: { 'received:9': 'ended' } }],
-    ['not the one that follows', last - 1, { stateHash: filled(1) }],
-    ['names another hash', last, checkpoint({ previous: filled(1) })],
+    ['does not match the replayed state', last - 1, { stateHash: filled(1) }],
+    ['does not reference the hash', last, checkpoint({ previous: filled(1) })],
     [
       'expected the checkpoint',
       last,
@@ -75,8 +75,8 @@ describe('the replay of a journal', () => {
     ['expected the policy', last, checkpoint({ policy: { ...policy, minimumDepth: 99 } })],
     ['expected the points', last, { points: {} }],
     ['expected the transitions', last, { transitions: { connection: 'offline' } }],
-    ['our latest signature alone', last, { signed: [] }],
-    ['a checkpoint has the hash of its row', last, { stateHash: undefined }],
+    ['exactly our latest signature', last, { signed: [] }],
+    ['the checkpoint lacks the hash of its row', last, { stateHash: undefined }],
   ])('stops at a forged entry with valid hashes: %s (%#)', (reason, place, change) => {
     const forged = journal.map((entry, at) => (at === place ? { ...entry, ...change } : entry));
     expect(replayChannel(chained(forged))).toEqual({

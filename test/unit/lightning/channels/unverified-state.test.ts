@@ -124,7 +124,7 @@ describe('a start after an unclean stop', () => {
     clock.advance(1);
     expect(alarmed()).toEqual([1]);
     expect(alarms.raised['state_unconfirmed 1']).toMatch(
-      /not confirmed its state.*HTLCs of 99999 sat need a force close at block 7\d\d/,
+      /not confirmed its state.*HTLCs of 99\u202f999 sat need a force close at block 7\d\d/,
     );
     list[3].value.connection = 'offline';
     doubts.watch(501);

@@ -63,7 +63,7 @@ it.each(['alice', 'bob', 'carol'])('the history of %s tells the same in its comp
   expect(before.payments.total + before.invoices.total + before.forwards.total).toBeGreaterThan(0);
   const { clock, info } = started(database);
   clock.advance(60_000);
-  expect(info).toHaveBeenLastCalledWith({}, 'the history of an earlier version is compact now');
+  expect(info).toHaveBeenLastCalledWith({}, 'finished compacting the history of an earlier version');
   expect(told(reader)).toEqual(before);
   expect(database.all("SELECT 1 FROM payment_parts WHERE route LIKE '{%' OR shared_secrets != x''")).toEqual([]);
   expect(database.all("SELECT 1 FROM invoices WHERE invoice NOT LIKE '%#%*%'")).toEqual([]);

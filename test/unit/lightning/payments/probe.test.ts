@@ -174,7 +174,7 @@ describe('a probe', () => {
     expect(found.attempts[0]!.learnt.map(({ kind }) => kind)).toEqual(['excluded']);
     const alone = await probe(net, { target: net.node('bob').nodeId, amountMsat: AMOUNT, maxAttempts: 1 });
     expect(alone).toMatchObject({ status: 'failed', attempts: [{ status: 'notSent' }] });
-    expect(alone.failure!.message).toContain('our channel could not take the HTLC');
+    expect(alone.failure!.message).toContain('our channel could not add the HTLC');
   });
 });
 

@@ -86,7 +86,7 @@ describe('a refund', () => {
     await refund(600_000n);
     await expect(refund(1n)).rejects.toMatchObject({
       code: 'refund_exceeds',
-      message: 'all that the invoice received has been given back',
+      message: 'the invoice is already fully refunded',
     });
     expect(shop.localMsat).toBe(BALANCE);
   });

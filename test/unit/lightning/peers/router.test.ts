@@ -78,7 +78,7 @@ describe('open_channel', () => {
       if (answer?.type === 'error') refusals.add(text(answer));
     }
     expect(bench.channels.ofPeer(idOf('mallory'))).toHaveLength(4);
-    expect([...refusals]).toEqual(['at most 4 channels may wait for their funding at once']);
+    expect([...refusals]).toEqual(['at most 4 channels may be pending at once']);
     expect([bench.count('channels'), bench.count('journal'), bench.store.nextIndex()]).toEqual([0, 0, 4]);
     bench.disconnect('mallory');
     expect([...bench.channels.all()]).toEqual([]);
@@ -110,7 +110,7 @@ describe('open_channel', () => {
       bench.receive('mallory', { type: 'error', channelId: mallory.data.channelId!, data: new Uint8Array() });
     }
     const [answer] = bench.receive('mallory', openOf(bench, 'mallory', { temporaryChannelId: id(9) }));
-    expect(text(answer)).toBe('at most 4 channels may wait for their funding at once');
+    expect(text(answer)).toBe('at most 4 channels may be pending at once');
     expect(bench.count('channels')).toBe(4);
   });
 
@@ -125,7 +125,7 @@ describe('open_channel', () => {
     }
     expect([...bench.channels.all()]).toHaveLength(101);
     bench.connect('carol');
-    expect(text(bench.receive('carol', open)[0])).toBe('too many channels wait for their funding: try again later');
+    expect(text(bench.receive('carol', open)[0])).toBe('too many pending channels: try again later');
     const [answer] = bench.receive('alice', { ...open, temporaryChannelId: id(9) });
     expect(answer?.type).toBe('accept_channel');
     for (let i = 0; i < 30; i++) bench.disconnect(`sybil ${i}`);

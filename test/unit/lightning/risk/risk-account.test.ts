@@ -63,7 +63,9 @@ describe('a received HTLC', () => {
     expect(setUp([channel], { accepted: [taken(1, 0, 500_000n)] }).accepts(1)).toBe(true);
     const full = setUp([channel], { accepted: [taken(1, 0, 500_000n), taken(1, 1, 500_000n)] });
     expect(full.accepts(2)).toBe(false);
-    expect(full.logger.lines).toEqual([expect.stringMatching(/1001 sat would be at risk.*max_peer_risk_sat is 1000/)]);
+    expect(full.logger.lines).toEqual([
+      expect.stringMatching(/1\u202f001 sat would be at risk.*max_peer_risk_sat is 1\u202f000 sat/),
+    ]);
   });
 
   it('counts once if it is checked again, and beside an HTLC with the same id in another channel', () => {

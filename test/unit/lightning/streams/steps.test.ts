@@ -356,7 +356,7 @@ describe('the alarms', () => {
   it.each([
     [earned(1_000_000n), 2_963, undefined],
     [earned(1_000_000n), 2_964, /^stream_late .* in 36 blocks/],
-    [earned(1_000_000n), 3_000, /^stream_late .* by now/],
+    [earned(1_000_000n), 3_000, /^stream_late .* can now reclaim/],
     [earned(999_999n), 3_000, undefined],
     [earned(1_000_000n, { data: { spentHeight: 2_990 } }), 3_000, undefined],
     [earned(1_000_000n, { state: 'lost' }), 3_001, /^stream_lost lost 1000 sat/],

@@ -69,6 +69,6 @@ it('refuses a channel that a coinbase funds until a transaction can spend that',
       shop: 'radio',
     });
   };
-  await expect(offerAt(99)).rejects.toThrow('a coinbase funds the stream channel');
+  await expect(offerAt(99)).rejects.toThrow('a coinbase transaction funds the stream channel');
   expect((await offerAt(100)).state).toBe('open');
 });

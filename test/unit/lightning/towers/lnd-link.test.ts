@@ -141,16 +141,16 @@ describe('the sessions', () => {
   const init = (more) => ({ type: 'init', features: TOWER_FEATURES, chainHash: REGTEST_CHAIN_HASH, ...more });
   const updated = (code, lastApplied) => ({ type: 'state_update_reply', code, lastApplied });
   it.each([
-    ['init', init({ chainHash: new Uint8Array(32) }), 'refused', 'another network'],
+    ['init', init({ chainHash: new Uint8Array(32) }), 'refused', 'a different network'],
     ['init', init({ features: Uint8Array.of(0x40) }), 'refused', 'demands a feature'],
-    ['init', created(0), 'away', 'create_session_reply out of turn'],
+    ['init', created(0), 'away', 'unexpected create_session_reply'],
     ['init', { type: 'error', code: 50, data: new Uint8Array() }, 'refused', '(code 50)'],
     ['init', encodeOwnMessage({ type: 'refused', reason: Uint8Array.of(0x78) }), 'refused', 'it says “x”'],
     ['init', encodeOwnMessage({ type: 'covered', height: 1 }), 'refused', "does not speak lnd's"],
-    ['create_session', updated(0, 0), 'away', 'state_update_reply out of turn'],
+    ['create_session', updated(0, 0), 'away', 'unexpected state_update_reply'],
     ['create_session', created(63), 'refused', 'feerate'],
-    ['create_session', created(60, 1), 'away', 'it has 1 updates of a session, and got 0'],
-    ['state_update', created(0), 'away', 'out of turn'],
+    ['create_session', created(60, 1), 'away', 'it has 1 updates of a session, but this node sent 0'],
+    ['state_update', created(0), 'away', 'sent an unexpected'],
     ['state_update', updated(71, 1), 'refused', 'session is full'],
     ['state_update', updated(0, 2), 'refused', 'confirms update 2 instead of 1'],
   ])('keep their states at a bad answer to %s (%#)', async (type, reply, state, problem) => {
@@ -328,7 +328,7 @@ describe('the cover of a channel', () => {
     await pass();
     tower.sessions.clear();
     await link.reach();
-    expect(link.status.problem).toBe('it has 0 updates of a session, and had 2');
+    expect(link.status.problem).toBe('it has 0 updates of a session, but had acknowledged 2');
     await pass(500);
     expect([numbers(), link.covers(live[0]), store.lastCheck(1)]).toEqual([[1, 2, 1, 2], true, undefined]);
   });
@@ -383,7 +383,7 @@ describe('a check', () => {
 
   it.each([
     ['is silent', [], 'it has not answered within 10 s', 1],
-    ['answers out of turn', [{ type: 'delete_session' }], 'it sent delete_session out of turn', 1],
+    ['answers out of turn', [{ type: 'delete_session' }], 'it sent an unexpected delete_session', 1],
     ['has lost it and grants no other', [created(40)], 'it lacks states of 1 of the open channels', 0],
   ])('fails if the tower is asked for a closed session and %s', async (_, replies, failure, kept) => {
     const { start, used, tower, outcome, sessions } = setUp();

@@ -119,13 +119,13 @@ describe('a drill', () => {
     [{ height: 498 }, 'passed'],
     [{ height: 497 }, 'at block 497'],
     [{ feeSat: 83n }, 'passed'],
-    [{ feeSat: 82n }, 'pays 250 sat/kw'],
+    [{ feeSat: 82n }, 'pays 1.0 sat/vB'],
     [{ feeSat: 164_000n }, 'passed'],
-    [{ feeSat: 164_001n }, 'pays 500003 sat/kw'],
+    [{ feeSat: 164_001n }, 'pays 2000.0 sat/vB'],
     [{ change: (penalty) => penalty.addInput(OTHER.txid, 0) }, 'one input and one output'],
     [{ change: (penalty) => penalty.addOutput(PAYOUT_SCRIPT, 1n) }, 'one input and one output'],
-    [{ change: ({ ins }) => (ins[0].index = 1) }, 'another output'],
-    [{ change: ({ ins }) => (ins[0].hash = OTHER.txid) }, 'another output'],
+    [{ change: ({ ins }) => (ins[0].index = 1) }, 'the wrong output'],
+    [{ change: ({ ins }) => (ins[0].hash = OTHER.txid) }, 'the wrong output'],
     [{ change: ({ outs }) => (outs[0].script = new Uint8Array(22)) }, "this node's wallet"],
   ])('judges the penalty %#: %o', async (how, verdict) => {
     expect((await drillFailure(commitment, drilledOf(commitment, how), towerClient().options)) ?? 'passed').toContain(
@@ -137,7 +137,7 @@ describe('a drill', () => {
     const options = { ...towerClient().options, loadScriptVerifier: async () => () => 'EVAL_FALSE' };
     const failure = (change) => drillFailure(commitment, { ...drilledOf(commitment), ...change }, options);
     expect(await failure()).toContain('(EVAL_FALSE)');
-    expect(await failure({ penalty: Uint8Array.of(1) })).toContain('no transaction');
+    expect(await failure({ penalty: Uint8Array.of(1) })).toContain('not a transaction');
     expect(await failure({ penalty: new Uint8Array(), problem: Uint8Array.of(0x78) })).toBe('it says “x”');
   });
 
@@ -226,8 +226,8 @@ describe("the link to the owner's tower", () => {
 
   it.each([
     ['hello', refusal, 'refused', 'it says “no”'],
-    ['hello', () => [{ type: 'covered', height: 1 }], 'away', 'it sent covered out of turn'],
-    ['cover', () => standingMessages([]), 'away', 'it sent standing out of turn'],
+    ['hello', () => [{ type: 'covered', height: 1 }], 'away', 'it sent an unexpected covered'],
+    ['cover', () => standingMessages([]), 'away', 'it sent an unexpected standing'],
   ])('disconnects at a bad answer to %s (%#)', async (type, reply, state, problem) => {
     const { link, connections, pass } = linked(({ tower }) => (tower.replies[type] = reply));
     await pass();

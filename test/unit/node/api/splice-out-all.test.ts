@@ -40,7 +40,7 @@ describe('a splice out of a channel that the owner has opened', { timeout: 120_0
     const all = await spliceOut(ofAll, { all: true });
     const bump = ({ mesh, owner }: Pair, txid: string, feeratePerKw: number) =>
       mesh.outcome(apiOf(owner).bumpfee({ txid, feeratePerKw }));
-    await expect(bump(ofAll, all.txid, 20_000)).rejects.toThrow('would take all that the splice pays out');
+    await expect(bump(ofAll, all.txid, 20_000)).rejects.toThrow('would consume the whole splice-out amount');
     const { feeSat } = await bump(ofAll, all.txid, 600);
     expect(channelOf(ofAll.owner, ofAll.peer).data.splices!.at(-1)!.contribution).toMatchObject({
       amountSat: -all.amountSat - all.feeSat,

@@ -166,9 +166,9 @@ describe('bumpfee', () => {
     const signed = Transaction.fromHex(third.rawTransaction);
     expect([third.bumpedTxid, signed.getId(), signed.hasWitnesses()]).toEqual([second.txid, third.txid, true]);
     await mesh.wait(1_000);
-    await expect(mesh.bob.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('the peer began it');
+    await expect(mesh.bob.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('the peer initiated it');
     await mesh.mine(1);
-    await expect(mesh.alice.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('holds it already');
+    await expect(mesh.alice.bumpfee({ txid, feeratePerKw: 9_000 })).rejects.toThrow('already confirmed in block');
     await lock();
     expect((await detail()).fundingOutpoint).toContain(third.txid);
     await expect(mesh.alice.bumpfee({ txid: third.txid })).rejects.toThrow('it is already confirmed');

@@ -188,7 +188,7 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
     const { mesh, alice, bob } = await line({ maxPeerRiskSat: 100_000n });
     await hold(mesh, alice, bob, 100_001n);
     await expect(mesh.outcome(bob.node.splicer.splice(channelWith(bob, alice), OUT))).rejects.toThrow(
-      /100001 sat would be at risk with this peer, and channel.max_peer_risk_sat is 100000/,
+      /100\u202f001 sat would be at risk with this peer, and channel.max_peer_risk_sat is 100\u202f000 sat/,
     );
     await expect(mesh.outcome(alice.node.splicer.splice(channelWith(alice, bob), OUT))).rejects.toThrow(/failed/);
     expect(channelWith(bob, alice).data.splices).toBeUndefined();

@@ -99,7 +99,7 @@ describe("a peer's open_channel", () => {
     ['channel.zero_conf_peers', zeroConf, {}],
     ['too much money at risk', zeroConf, { ...trusted, hasRoom: false }],
     ['too much money at risk', {}, { ...jit, hasRoom: false }],
-    ['no dual-funded channel as zero-conf', { ...dual, ...zeroConf }, trusted],
+    ['not support zero-conf for dual-funded', { ...dual, ...zeroConf }, trusted],
     ['option_dual_fund is not negotiated', dual, { fundsTogether: () => false }],
     ['option_simple_taproot', { nextLocalNonce: filled(1) }, {}],
     ['option_simple_taproot', { channelType: typeWith('option_simple_taproot') }, {}],
@@ -260,7 +260,7 @@ describe('an opening of our own', () => {
     Object.assign(list[0], refusedFor('too small'));
     sign(1);
     expect(events()).toEqual(['fundingUnavailable 1']);
-    become(1, refusedFor('another channel that the same transaction was to fund could not be opened'));
+    become(1, refusedFor('another channel in the same funding batch could not be opened'));
     expect(await ended()).toBe(`none of the 2 channels was opened: ${peer}: too small`);
   });
 

@@ -84,8 +84,8 @@ describe('a splice of our own', () => {
     ['at least 546 sat', {}, {}, out(545n, filled(0x76, 25))],
     ['it is shuttingDown', { lifecycle: 'shuttingDown' }, {}, out()],
     ['is offline', { value: { connection: 'offline' } }, {}, out()],
-    ['is paused', { isPaused: true }, {}, out()],
-    ['is paused', { value: { funding: 'aborting' } }, {}, out()],
+    ['is quiescent', { isPaused: true }, {}, out()],
+    ['is quiescent', { value: { funding: 'aborting' } }, {}, out()],
     ['is frozen', {}, { isFrozen: true }, out()],
     ['too much risk', {}, { fault: 'too much risk' }, out()],
     ['does not offer splicing', { data: { features: [] } }, {}, out()],
@@ -94,9 +94,9 @@ describe('a splice of our own', () => {
     ['it can', {}, paying(5_000n, filled(1)), out()],
     ['has to be locked first', pending, {}, out()],
     ['no splice of this channel is pending', {}, {}, replace(2_000)],
-    ['at least 1253 sat/kw', pending, {}, replace(1_252)],
+    ['at least 5.1 sat/vB', pending, {}, replace(1_252)],
     ['it can', { data: { splices: [attempt({ remoteSignatures: [] })] } }, {}, replace(1_253)],
-    ['the peer began it', { data: { splices: [attempt({ isInitiator: false })] } }, {}, replace(2_000)],
+    ['the peer initiated it', { data: { splices: [attempt({ isInitiator: false })] } }, {}, replace(2_000)],
     ['being negotiated', { data: { openingAttempts: [] } }, {}, replace(2_000)],
     [
       'it is confirming',
@@ -114,7 +114,7 @@ describe('a splice of our own', () => {
     ['loses its connection while signing', { ...pending, value: signing(undefined, { connection: 'offline' }) }, false],
     ['is still signing', { ...pending, value: signing() }, 'the node is stopping'],
     ['has only an earlier attempt', { data: { splices: [attempt({ feeratePerKw: 500 })] } }, 'the node is stopping'],
-    ['has ended', { isEnded: true }, 'the channel has ended'],
+    ['has ended', { isEnded: true }, 'the channel is closed'],
   ])('is the only one of its channel, and is answered when the channel %s', async (_, after, answer) => {
     const { splicer, list, events, wallet } = setUp();
     const outcome = splicer.splice(list[0], out()).then(
@@ -228,7 +228,7 @@ describe("the check of a peer's splice or dual funding", () => {
     [/^fundingUnavailable .*Bitcoin backend/, { data: opening, ...failing }],
     [/^abortSplice .*Bitcoin backend/, { data: { openingAttempts: [attempt()] }, ...failing }],
     [
-      /^abortSplice .*no coin of this node/,
+      /^abortSplice .*no UTXO of this node/,
       ours({ openingAttempts: [attempt({ contribution: { inputs: [coin, { ...coin, outputIndex: 6 }] } })] }),
     ],
     [/^spliceApproved $/, ours({ splices: [attempt()] })],

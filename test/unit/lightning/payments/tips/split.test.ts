@@ -45,8 +45,8 @@ it.each<[Msat, Share[], Msat[]]>([
 });
 
 it.each<[string, Share[]]>([
-  ['at least one payee whose split is no fee', [share(0, 5, true)]],
-  ['fees of less than 100 % in all, got 100 %', [share(0, 1), share(1, 60, true), share(2, 40, true)]],
+  ['at least one payee whose split is not a fee', [share(0, 5, true)]],
+  ['fees of less than 100 % in total, got 100 %', [share(0, 1), share(1, 60, true), share(2, 40, true)]],
   ['each payee once', [share(0, 1), share(0, 2)]],
 ])('expects %s', (problem, payees) => {
   expect(sharesProblem(payees)).toContain(problem);

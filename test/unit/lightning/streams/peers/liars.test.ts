@@ -113,7 +113,7 @@ describe('a payer that lies', () => {
       pair.ask(pair.payer, 'openstream', { nodeId: pair.payee.nodeId, capacitySat: 20_000n }),
     ).rejects.toMatchObject({
       code: 'stream_refused',
-      message: expect.stringContaining('too many questions') as string,
+      message: expect.stringContaining('too many requests') as string,
     });
     expect(await pair.pay(1n)).toMatchObject({ totalMsat: 1n });
   });

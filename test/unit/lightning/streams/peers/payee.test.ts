@@ -56,7 +56,7 @@ function paid({ rows = [payeeRow()], height = 1_000, isChainOld = false, refusal
   };
 }
 const close = { type: 'close_stream' };
-const TOO_MANY = 'too many questions: ask again in a minute';
+const TOO_MANY = 'too many requests: try again in a minute';
 
 it('tells its terms, or why it has none', async () => {
   const { payee, sent } = paid();

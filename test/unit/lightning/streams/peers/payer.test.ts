@@ -71,7 +71,7 @@ it('offers a peer only its own confirmed channels, until it takes them, and agai
 });
 
 it.each([
-  ['has not answered', () => {}, 'has not taken'],
+  ['has not answered', () => {}, 'has not accepted'],
   ['waits', ({ answer }) => answer(WAITING, 5_000n), 'wants more confirmations'],
   ['refuses', ({ refuse }) => refuse(), 'refuses the stream channel'],
   ['closes', ({ answer }) => answer(CLOSING, 5_000n), 'is closing'],
@@ -79,9 +79,9 @@ it.each([
   [
     'has reconnected',
     async ({ answer, payer }) => (await answer(OPEN, 5_000n), payer.disconnected(PEER)),
-    'has not taken',
+    'has not accepted',
   ],
-  ['is not the one that answered', ({ answer }) => answer(OPEN, 5_000n, undefined, OTHER_PEER), 'has not taken'],
+  ['is not the one that answered', ({ answer }) => answer(OPEN, 5_000n, undefined, OTHER_PEER), 'has not accepted'],
   ['claims an unsigned total', ({ answer }) => answer(OPEN, 6_000n, forgedVoucher(6_000n)), 'has not signed'],
   ['closes with an unsigned total', ({ answer }) => answer(CLOSING, 0n, forgedVoucher(0n)), 'has not signed'],
 ])('signs nothing while the peer %s', async (_, prepare, message) => {
@@ -189,9 +189,9 @@ it('has at most 1,000 unanswered payments, and sends none while it is disconnect
   channel.requireOpen();
   payments.push(outcomeCode(channel.pay(1_000n)));
   expect(sent).toHaveLength(1);
-  expect(() => channel.requireOpen()).toThrow('1000 payments wait');
+  expect(() => channel.requireOpen()).toThrow('1000 payments await');
   channel.answered(CLOSING, 1_000n, 1_000n);
-  expect(() => channel.requireOpen()).toThrow('closes the stream channel');
+  expect(() => channel.requireOpen()).toThrow('is closing the stream channel');
   expect([await payments.at(-1), await outcomeCode(channel.pay(1_001n))]).toEqual(['ok', 'stream_closing']);
 });
 

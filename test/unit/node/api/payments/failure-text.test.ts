@@ -48,7 +48,7 @@ describe('the reason of a failed payment', () => {
   it('is not that of a part which another part kept back', () => {
     const notSent = attempt({
       code: 'not_sent',
-      message: 'another part of the payment failed for good',
+      message: 'another part of the payment failed permanently',
       isLocal: true,
     });
     expect(text(said('channel_disabled', 'bob'), attempt(said('channel_disabled', 'bob')), notSent)).toMatch(/^bob/);

@@ -62,14 +62,14 @@ it('carries as many bytes as it says, and no more', async () => {
   expect((await received()).records).toEqual([{ type: BigInt(PODCAST), hex: most }]);
   await expect(send([`${PODCAST}=${most}ab`])).rejects.toMatchObject({
     code: 'records_invalid',
-    message: `expected records of at most ${MAX_CUSTOM_BYTES} bytes in all, got ${MAX_CUSTOM_BYTES + 1}`,
+    message: `expected records of at most ${MAX_CUSTOM_BYTES} bytes in total, got ${MAX_CUSTOM_BYTES + 1}`,
   });
 });
 
 it.each([
-  ['65535=00', 'the type of a record for own use'],
-  ['5482373484=00', 'the type of a record for own use'],
-  ['99999999999999999999=00', 'the type of a record for own use'],
+  ['65535=00', 'a custom record type'],
+  ['5482373484=00', 'a custom record type'],
+  ['99999999999999999999=00', 'a custom record type'],
   [`${PODCAST}=00,${PODCAST}=01`, 'one record of each type'],
 ])('refuses %s with the cause', async (records, cause) => {
   await expect(send(records.split(','))).rejects.toMatchObject({ message: expect.stringContaining(cause) });
