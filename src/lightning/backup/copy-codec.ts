@@ -11,11 +11,11 @@ import { backupContent, type BackupChannel, type BackupContent } from './backup-
 import type { BackupStream } from './backup-stream.ts';
 
 /** Every backup is padded to the maximum size that BOLT 1 allows, so that its size leaks nothing. */
-export const COPY_BYTES = 65_531;
+export const PEER_BACKUP_BYTES = 65_531;
 const VERSION = 1;
 /** The encrypted part is the version (1 byte), a length (2 bytes), the content as deflated JSON, and zeros. */
 const HEAD_BYTES = 3;
-const PLAIN_BYTES = COPY_BYTES - NONCE_BYTES - TAG_BYTES;
+const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 
 /** The associated data binds a backup to the peer that stores it, so it cannot be replayed from other node ids. */
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
@@ -44,7 +44,7 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
  * peers in cyclic order of node id. A partial backup thus leads to further peers, whose backups contain the next
  * channels.
  */
-export function copyFor(content: BackupContent, holder: NodeId): BackupContent {
+export function peerBackupFor(content: BackupContent, holder: NodeId): BackupContent {
   const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;
   if (fits(content)) return content;
   const { channels, streams = [], ...rest } = content;
@@ -73,8 +73,13 @@ export function copyFor(content: BackupContent, holder: NodeId): BackupContent {
   return first(fitting);
 }
 
-/** Encrypts what `copyFor` returned. `nonce` has 24 random bytes. */
-export function encodeCopy(content: BackupContent, owner: BackupOwner, holder: NodeId, nonce: Uint8Array): Uint8Array {
+/** Encrypts what `peerBackupFor` returned. `nonce` has 24 random bytes. */
+export function encodePeerBackup(
+  content: BackupContent,
+  owner: BackupOwner,
+  holder: NodeId,
+  nonce: Uint8Array,
+): Uint8Array {
   const body = packed(content);
   const plain = new Uint8Array(PLAIN_BYTES);
   plain.set([VERSION, body.length >> 8, body.length & 0xff]);
@@ -86,12 +91,12 @@ export function encodeCopy(content: BackupContent, owner: BackupOwner, holder: N
  * Decrypts a blob that a peer returned. The result is `foreign` if our seed did not encrypt it for this peer and
  * network, and `unreadable` if a newer version of Runnel wrote it.
  */
-export function decodeCopy(
+export function decodePeerBackup(
   blob: Uint8Array,
   owner: BackupOwner,
   holder: NodeId,
 ): BackupContent | 'foreign' | 'unreadable' {
-  if (blob.length !== COPY_BYTES) return 'foreign';
+  if (blob.length !== PEER_BACKUP_BYTES) return 'foreign';
   const plain = owner.cipher.open(blob.subarray(NONCE_BYTES), blob.subarray(0, NONCE_BYTES), headerOf(owner, holder));
   if (plain === undefined) return 'foreign';
   const [version, high = 0, low = 0] = plain;

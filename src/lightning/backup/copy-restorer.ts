@@ -21,8 +21,8 @@ import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn } from './backup-writer.ts';
 import type { Backups } from './backups.ts';
-import { decodeCopy } from './copy-codec.ts';
-import type { CopyStore, FoundCopy } from './copy-store.ts';
+import { decodePeerBackup } from './copy-codec.ts';
+import type { CopyStore, FoundBackup } from './copy-store.ts';
 import { withoutAddresses, type RestorePlan } from './restore.ts';
 
 export interface RestorerParts {
@@ -36,7 +36,7 @@ export interface RestorerParts {
   readonly streams: Streams;
 }
 
-export interface CopyRestorerOptions
+export interface PeerBackupRestorerOptions
   extends RestorerParts, Pick<LightningOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
   readonly store: CopyStore;
   /** Called once all channels from this peer's backup are restored. */
@@ -44,14 +44,14 @@ export interface CopyRestorerOptions
 }
 
 /** The progress of a restore from one peer storage backup. */
-export interface RestoreProgress extends Omit<FoundCopy, 'blob'> {
+export interface RestoreProgress extends Omit<FoundBackup, 'blob'> {
   readonly state: 'waiting' | 'scanning' | 'failed' | 'done';
   readonly height?: number;
   readonly error?: string;
 }
 
 interface Job {
-  readonly found: FoundCopy;
+  readonly found: FoundBackup;
   readonly content: BackupContent;
   history?: FundingHistory;
   error?: string;
@@ -69,7 +69,7 @@ const soughtScript = (lost: BackupChannel | BackupStream): Uint8Array | undefine
  * channels and replays their on-chain history in a single turn. A channel that closed long ago is stored as closed.
  */
 export class CopyRestorer {
-  readonly #options: CopyRestorerOptions;
+  readonly #options: PeerBackupRestorerOptions;
   readonly #jobs = new Map<NodeId, Job>();
   /** The indexes of channels whose funding transaction never confirmed. */
   readonly #unfunded = new Set<number>();
@@ -77,7 +77,7 @@ export class CopyRestorer {
   #isStopped = false;
   #stopScan: () => void = () => {};
 
-  constructor(options: CopyRestorerOptions) {
+  constructor(options: PeerBackupRestorerOptions) {
     this.#options = options;
   }
 
@@ -85,7 +85,7 @@ export class CopyRestorer {
   start(): void {
     const { store, backups } = this.#options;
     for (const found of store.found()) {
-      const content = found.blob && decodeCopy(found.blob, backups.owner, found.nodeId);
+      const content = found.blob && decodePeerBackup(found.blob, backups.owner, found.nodeId);
       if (typeof content === 'object') this.#jobs.set(found.nodeId, { found, content });
     }
     void this.#work();

@@ -19,7 +19,7 @@ export const copyMigrations: readonly Migration[] = [
 ];
 
 /** Describes the backup that we believe a peer stores for us. */
-export interface CopyRecord {
+export interface PeerBackupRecord {
   readonly nodeId: NodeId;
   readonly digest: string;
   readonly numChannels: number;
@@ -29,7 +29,7 @@ export interface CopyRecord {
 }
 
 /** A backup that a peer returned with channels that were missing from our database. */
-export interface FoundCopy {
+export interface FoundBackup {
   readonly nodeId: NodeId;
   readonly numChannels: number;
   readonly foundAtMs: number;
@@ -46,9 +46,9 @@ export class CopyStore {
     database.migrate('backup copies', copyMigrations);
   }
 
-  records(): CopyRecord[] {
+  records(): PeerBackupRecord[] {
     return this.#database
-      .all<CopyRecord>(
+      .all<PeerBackupRecord>(
         `SELECT node_id AS nodeId, digest, num_channels AS numChannels, made_at AS madeAtMs, returned_at AS returnedAtMs
          FROM backup_copies`,
       )
@@ -59,7 +59,7 @@ export class CopyStore {
     return this.#database.get<{ digest: string }>('SELECT digest FROM backup_copies WHERE node_id = ?', nodeId)?.digest;
   }
 
-  record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: CopyRecord): void {
+  record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: PeerBackupRecord): void {
     const values = [nodeId, digest, numChannels, madeAtMs, returnedAtMs ?? null];
     this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
   }
@@ -80,16 +80,16 @@ export class CopyStore {
   }
 
   /** Returns the backups that contained missing channels, oldest first. */
-  found(): FoundCopy[] {
+  found(): FoundBackup[] {
     return this.#database
-      .all<FoundCopy>(
+      .all<FoundBackup>(
         `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, blob
          FROM found_copies ORDER BY found_at, node_id`,
       )
       .map((row) => ({ ...row, blob: row.blob ?? undefined }));
   }
 
-  saveFound({ nodeId, numChannels, foundAtMs, blob }: FoundCopy): void {
+  saveFound({ nodeId, numChannels, foundAtMs, blob }: FoundBackup): void {
     const values = [nodeId, numChannels, foundAtMs, blob ?? null];
     this.#database.run('INSERT OR REPLACE INTO found_copies VALUES (?, ?, ?, ?)', ...values);
   }

@@ -14,11 +14,18 @@ import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { LightningOptions } from '../options.ts';
 import { NONCE_BYTES } from './backup-codec.ts';
 import type { BackupContent } from './backup-content.ts';
-import { copyFor, decodeCopy, digestOf, encodeCopy, numChannelsIn, withoutUnfunded } from './copy-codec.ts';
+import {
+  peerBackupFor,
+  decodePeerBackup,
+  digestOf,
+  encodePeerBackup,
+  numChannelsIn,
+  withoutUnfunded,
+} from './copy-codec.ts';
 import type { RestorerParts } from './copy-restorer.ts';
-import type { CopyRecord, CopyStore } from './copy-store.ts';
+import type { PeerBackupRecord, CopyStore } from './copy-store.ts';
 
-export interface PeerCopiesOptions
+export interface PeerBackupSenderOptions
   extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
   readonly store: CopyStore;
   /** Called with each backup that a peer returns. Returns whether it has channels that our database lacks. */
@@ -30,15 +37,15 @@ export interface PeerCopiesOptions
 }
 
 /** The status of our backup at one peer. */
-export interface CopyStatus {
+export interface PeerBackupStatus {
   readonly nodeId: NodeId;
   readonly state: 'current' | 'outdated' | 'none' | 'unsupported';
-  readonly record: CopyRecord | undefined;
+  readonly record: PeerBackupRecord | undefined;
   /** The number of channels that do not fit into this peer's backup. */
   readonly numLeftOut: number;
 }
 
-interface Link {
+interface Connection {
   readonly actor: LiveActor<PeerCopyEvent, PeerCopyEffect | Unexpected, PeerCopyState, undefined>;
   cancelTimer: () => void;
   /** Whether the peer has returned our backup on this connection. Further blobs are ignored without decrypting them. */
@@ -52,9 +59,9 @@ const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
 
 /** Keeps our channel backup up to date at each channel peer that offers `option_provide_storage`. */
-export class PeerCopies {
-  readonly #options: PeerCopiesOptions;
-  readonly #links = new Map<NodeId, Link>();
+export class PeerBackupSender {
+  readonly #options: PeerBackupSenderOptions;
+  readonly #connections = new Map<NodeId, Connection>();
   readonly #sends: RateLimiter;
   /**
    * The cached content from which each peer's backup is built. Unconfirmed inbound channels do not affect the digest,
@@ -62,28 +69,32 @@ export class PeerCopies {
    */
   #source: { readonly content: BackupContent; readonly digest: string } | undefined;
 
-  constructor(options: PeerCopiesOptions) {
+  constructor(options: PeerBackupSenderOptions) {
     this.#options = options;
     this.#sends = new RateLimiter(options.clock, SENDS, MAX_RATED_PEERS);
   }
 
   peerChanged(nodeId: NodeId, isUp: boolean): void {
-    this.#links.get(nodeId)?.cancelTimer();
-    this.#links.delete(nodeId);
+    this.#connections.get(nodeId)?.cancelTimer();
+    this.#connections.delete(nodeId);
     if (!isUp || !this.#offersStorage(nodeId)) return;
     this.#source = undefined;
-    this.#links.set(nodeId, { actor: new LiveActor(createPeerCopyActor), cancelTimer: () => {}, hasReturned: false });
+    this.#connections.set(nodeId, {
+      actor: new LiveActor(createPeerCopyActor),
+      cancelTimer: () => {},
+      hasReturned: false,
+    });
     this.#step(nodeId, { type: 'connected' });
   }
 
   /** Handles `peer_storage_retrieval`. The blob is ignored unless we encrypted it for this peer. */
   returned(nodeId: NodeId, blob: Uint8Array): void {
     const { backups, store, clock, logger, isNeeded, onDatabaseOld, tried } = this.#options;
-    const link = this.#links.get(nodeId);
-    if (link === undefined || link.hasReturned) return;
-    link.hasReturned = true;
-    link.servedDigest = undefined;
-    const content = decodeCopy(blob, backups.owner, nodeId);
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined || connection.hasReturned) return;
+    connection.hasReturned = true;
+    connection.servedDigest = undefined;
+    const content = decodePeerBackup(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
     // Treat the backup as needed unless we can verify that we have all its channels.
     let needed = true;
@@ -112,39 +123,39 @@ export class PeerCopies {
 
   backupChanged(): void {
     this.#source = undefined;
-    for (const nodeId of this.#links.keys()) this.#step(nodeId, { type: 'changed' });
+    for (const nodeId of this.#connections.keys()) this.#step(nodeId, { type: 'changed' });
   }
 
   /** Sends the backup again, since some peers discard a backup that arrives before they consider the channel open. */
   channelOpened(nodeId: NodeId): void {
     const { store, tried } = this.#options;
-    const link = this.#links.get(nodeId);
-    if (link === undefined) return;
-    link.servedDigest = undefined;
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined) return;
+    connection.servedDigest = undefined;
     tried(() => store.forget(nodeId));
     this.#step(nodeId, { type: 'changed' });
   }
 
   /** Lists the peers that have channels in the backup or store a backup for us. */
-  status(): CopyStatus[] {
+  status(): PeerBackupStatus[] {
     const { backups, store, peers } = this.#options;
     const content = withoutUnfunded(backups.content());
     const records = new Map(store.records().map((record) => [record.nodeId, record]));
     const nodeIds = new Set([...content.channels.map(({ remoteNodeId }) => hexOf(remoteNodeId)), ...records.keys()]);
-    return [...nodeIds].map((nodeId): CopyStatus => {
+    return [...nodeIds].map((nodeId): PeerBackupStatus => {
       const record = records.get(nodeId);
       if (record === undefined) {
         const isUnsupported = peers.isUp(nodeId) && !this.#offersStorage(nodeId);
         return { nodeId, state: isUnsupported ? 'unsupported' : 'none', record, numLeftOut: 0 };
       }
-      const copy = copyFor(content, nodeId);
-      const state = digestOf(copy) === record.digest ? 'current' : 'outdated';
-      return { nodeId, state, record, numLeftOut: numChannelsIn(content) - numChannelsIn(copy) };
+      const backup = peerBackupFor(content, nodeId);
+      const state = digestOf(backup) === record.digest ? 'current' : 'outdated';
+      return { nodeId, state, record, numLeftOut: numChannelsIn(content) - numChannelsIn(backup) };
     });
   }
 
   stop(): void {
-    for (const nodeId of this.#links.keys()) this.peerChanged(nodeId, false);
+    for (const nodeId of this.#connections.keys()) this.peerChanged(nodeId, false);
   }
 
   #offersStorage(nodeId: NodeId): boolean {
@@ -153,19 +164,19 @@ export class PeerCopies {
 
   #step(nodeId: NodeId, event: PeerCopyEvent): void {
     const { clock, store, tried } = this.#options;
-    const link = this.#links.get(nodeId);
-    if (link === undefined) return;
-    for (const effect of link.actor.send(event)) {
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined) return;
+    for (const effect of connection.actor.send(event)) {
       if (effect.type === 'wait') {
-        link.cancelTimer();
-        link.cancelTimer = clock.setTimer(effect.delayMs, () => this.#step(nodeId, { type: 'timer' }));
+        connection.cancelTimer();
+        connection.cancelTimer = clock.setTimer(effect.delayMs, () => this.#step(nodeId, { type: 'timer' }));
       }
       if (effect.type === 'forget') tried(() => store.forget(nodeId));
-      if (effect.type === 'offer') tried(() => this.#offer(nodeId, link));
+      if (effect.type === 'offer') tried(() => this.#offer(nodeId, connection));
     }
   }
 
-  #offer(nodeId: NodeId, link: Link): void {
+  #offer(nodeId: NodeId, connection: Connection): void {
     const { backups, peers, store, randomBytes } = this.#options;
     if (!peers.isWanted(nodeId)) return;
     if (this.#source === undefined) {
@@ -173,25 +184,25 @@ export class PeerCopies {
       this.#source = { content: funded, digest: digestOf(funded) };
     }
     const { content, digest } = this.#source;
-    if (digest === link.servedDigest) return;
+    if (digest === connection.servedDigest) return;
     if (!content.channels.some(({ remoteNodeId }) => hexOf(remoteNodeId) === nodeId)) return;
     if (!this.#sends.take(nodeId)) return this.#step(nodeId, { type: 'changed' });
-    const copy = copyFor(content, nodeId);
-    const record = recordOf(nodeId, copy, undefined);
+    const backup = peerBackupFor(content, nodeId);
+    const record = recordOf(nodeId, backup, undefined);
     if (record.digest !== store.digestAt(nodeId)) {
-      const blob = encodeCopy(copy, backups.owner, nodeId, randomBytes(NONCE_BYTES));
-      store.noteSent(nodeId, copy.createdAtMs);
+      const blob = encodePeerBackup(backup, backups.owner, nodeId, randomBytes(NONCE_BYTES));
+      store.noteSent(nodeId, backup.createdAtMs);
       peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
       store.record(record);
     }
-    link.servedDigest = digest;
+    connection.servedDigest = digest;
   }
 }
 
-const recordOf = (nodeId: NodeId, copy: BackupContent, returnedAtMs: number | undefined): CopyRecord => ({
+const recordOf = (nodeId: NodeId, backup: BackupContent, returnedAtMs: number | undefined): PeerBackupRecord => ({
   nodeId,
-  digest: digestOf(copy),
-  numChannels: numChannelsIn(copy),
-  madeAtMs: copy.createdAtMs,
+  digest: digestOf(backup),
+  numChannels: numChannelsIn(backup),
+  madeAtMs: backup.createdAtMs,
   returnedAtMs,
 });

@@ -8,14 +8,14 @@ import type { LightningOptions } from '../options.ts';
 import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
 import { CopyRestorer, type RestorerParts } from './copy-restorer.ts';
 import { CopyStore } from './copy-store.ts';
-import { PeerCopies } from './peer-copies.ts';
+import { PeerBackupSender } from './peer-copies.ts';
 
 type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
 
 /** Implements both sides of BOLT 1, "Peer storage": peers store our backup, and we store their blobs. */
 export class PeerStorage {
   readonly held: HeldBlobs;
-  readonly copies: PeerCopies;
+  readonly copies: PeerBackupSender;
   readonly restorer: CopyRestorer;
   readonly #parts: RestorerParts;
 
@@ -39,7 +39,11 @@ export class PeerStorage {
     this.#parts = parts;
     this.held = new HeldBlobs({ ...shared, standingOf, blockHeight: () => feed.height });
     this.restorer = new CopyRestorer({ ...shared, onRestored: (nodeId) => this.copies.restored(nodeId) });
-    this.copies = new PeerCopies({ ...shared, onDatabaseOld, isNeeded: (...copy) => this.restorer.take(...copy) });
+    this.copies = new PeerBackupSender({
+      ...shared,
+      onDatabaseOld,
+      isNeeded: (...copy) => this.restorer.take(...copy),
+    });
     backups.onChange(() => this.copies.backupChanged());
   }
 

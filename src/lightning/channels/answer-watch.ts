@@ -5,15 +5,15 @@ import { backoff } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /** The initial timeout for a peer's response. lnd and eclair also allow one minute, and LDK one to two. */
-const FIRST_PATIENCE_MS = 60_000;
+const INITIAL_TIMEOUT_MS = 60_000;
 
 /**
  * The timeout backs off up to this limit. Each timeout causes a reconnect, which also interrupts the peer's other
  * channels, even if they work well.
  */
-const LONGEST_PATIENCE_MS = 3_600_000;
+const MAX_TIMEOUT_MS = 3_600_000;
 
-export interface AnswerWatchOptions {
+export interface ResponseTimeoutsOptions {
   readonly clock: Clock;
   readonly overdue: (channelIndex: number, message: PromptAnswer) => void;
 }
@@ -24,7 +24,7 @@ interface Wait {
   /** The last defined value of `due`. It is kept across a disconnect. */
   last: number | undefined;
   /** The current timeout. It doubles each time that it expires, and is reset when the message arrives. */
-  patienceMs: number;
+  timeoutMs: number;
   cancelTimer: () => void;
 }
 
@@ -33,10 +33,10 @@ interface Wait {
  * must be replayable from a journal without a clock.
  */
 export class AnswerWatch {
-  readonly #options: AnswerWatchOptions;
+  readonly #options: ResponseTimeoutsOptions;
   readonly #waits = new Map<number, Map<PromptAnswer, Wait>>();
 
-  constructor(options: AnswerWatchOptions) {
+  constructor(options: ResponseTimeoutsOptions) {
     this.#options = options;
   }
 
@@ -52,7 +52,7 @@ export class AnswerWatch {
     for (const message of promptAnswers) {
       const due = awaited[message];
       const wait = this.#waitFor(index, message);
-      if (value.connection === 'online' && due !== wait.last) wait.patienceMs = FIRST_PATIENCE_MS;
+      if (value.connection === 'online' && due !== wait.last) wait.timeoutMs = INITIAL_TIMEOUT_MS;
       if (due !== wait.due) this.#expect(index, message, wait, due);
     }
     if (isEnded) this.#waits.delete(index);
@@ -63,7 +63,7 @@ export class AnswerWatch {
     const wait = waits.get(message) ?? {
       due: undefined,
       last: undefined,
-      patienceMs: FIRST_PATIENCE_MS,
+      timeoutMs: INITIAL_TIMEOUT_MS,
       cancelTimer: () => {},
     };
     this.#waits.set(index, waits.set(message, wait));
@@ -76,8 +76,8 @@ export class AnswerWatch {
     wait.due = due;
     if (due === undefined) return;
     wait.last = due;
-    wait.cancelTimer = clock.setTimer(wait.patienceMs, () => {
-      wait.patienceMs = backoff(wait.patienceMs, LONGEST_PATIENCE_MS);
+    wait.cancelTimer = clock.setTimer(wait.timeoutMs, () => {
+      wait.timeoutMs = backoff(wait.timeoutMs, MAX_TIMEOUT_MS);
       overdue(index, message);
     });
   }

@@ -9,7 +9,7 @@ import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
 import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
-import { snapshotWith, standIn } from './journal-digests.ts';
+import { snapshotWith, placeholderFor } from './journal-digests.ts';
 import { hashState, rowText } from './journal.ts';
 import { replayChannel } from './replay.ts';
 
@@ -73,7 +73,7 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
     // The journal stores only digests of onions, so restore the onions from the HTLC tables. Skip packets that look
     // like digest placeholders, since a peer could have crafted them.
     const real = store.htlcs.packets().filter((packet) => !isStandIn(packet));
-    const packets = new Map(real.map((packet) => [hexOf(standIn(packet)), packet]));
+    const packets = new Map(real.map((packet) => [hexOf(placeholderFor(packet)), packet]));
     return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);
   }
   throw damagedError(store.path, `both the row and the journal of the channel with the index ${index} are damaged`);

@@ -68,7 +68,7 @@ export class ChannelOutbox {
   /** The messages to each peer, which are sent together at the end of the turn. */
   #sends = new Map<NodeId, Uint8Array[]>();
   /** Peers that have disconnected, but whose channels have not been notified yet. */
-  readonly #linkEnds = new Map<NodeId, symbol>();
+  readonly #pendingDisconnects = new Map<NodeId, symbol>();
   /** Peers whose channels were notified of a disconnect in the current turn. */
   readonly #disconnected = new Set<NodeId>();
 
@@ -166,10 +166,10 @@ export class ChannelOutbox {
    */
   linkEnded(nodeId: NodeId): () => void {
     const end = Symbol();
-    this.#linkEnds.set(nodeId, end);
+    this.#pendingDisconnects.set(nodeId, end);
     return () => {
       this.#disconnected.add(nodeId);
-      if (this.#linkEnds.get(nodeId) === end) this.#linkEnds.delete(nodeId);
+      if (this.#pendingDisconnects.get(nodeId) === end) this.#pendingDisconnects.delete(nodeId);
     };
   }
 
@@ -192,7 +192,7 @@ export class ChannelOutbox {
   }
 
   #queue(nodeId: NodeId, message: Uint8Array): void {
-    if (this.#linkEnds.has(nodeId)) return;
+    if (this.#pendingDisconnects.has(nodeId)) return;
     const queued = this.#sends.get(nodeId);
     if (queued === undefined) this.#sends.set(nodeId, [message]);
     else queued.push(message);

@@ -58,13 +58,13 @@ export function expectLatestSigned(
   htlcs: HtlcTable,
   pointOf: (commitmentNumber: number) => Uint8Array | undefined,
 ): void {
-  const fundings = data.localSignatures === undefined ? [] : onEachFunding(negotiated(data));
+  const candidates = data.localSignatures === undefined ? [] : onEachFunding(negotiated(data));
   const point = (number: number): Uint8Array => {
     const known = pointOf(number);
     if (known === undefined) throw new ReplayError(`the checkpoint lacks the point of commitment ${number}`);
     return known;
   };
-  for (const channel of [...fundings, ...onEachOpening(data)]) {
+  for (const channel of [...candidates, ...onEachOpening(data)]) {
     if (channel.localSignatures === undefined) continue;
     const { parameters, commitmentNumber, keys, spec } = localCommitment(channel, htlcs, point, 'latest');
     const { signature, htlcSignatures } = channel.localSignatures;

@@ -62,38 +62,38 @@ export class Doubts {
   readonly #options: Options;
   readonly #parts: Parts;
   readonly #store: DoubtStore;
-  #doubts: Map<number, Doubt>;
+  #states: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
    * Channels whose state no peer or tower has confirmed since startup, including trusted channels. They all become
    * `suspect` if the database turns out to be stale.
    */
-  readonly #unheard = new Set<number>();
+  readonly #uncheckedSinceStart = new Set<number>();
   #alarmsEarly = false;
 
   constructor(options: Options, parts: Parts) {
     this.#options = options;
     this.#parts = parts;
     this.#store = new DoubtStore(options.database);
-    this.#doubts = this.#store.all();
+    this.#states = this.#store.all();
   }
 
   /** Must be called before any channel receives a block or a peer message. */
   async start(): Promise<void> {
     const { channels } = this.#parts;
-    this.#tellRepairs();
-    const due = this.#doubts.get(EVERY_CHANNEL);
-    if (due !== undefined) await this.#doubtEach(due);
-    for (const [index, doubt] of this.#doubts) {
+    this.#reportRepairs();
+    const due = this.#states.get(EVERY_CHANNEL);
+    if (due !== undefined) await this.#markEachUnverified(due);
+    for (const [index, doubt] of this.#states) {
       const channel = channels.get(index);
       if (channel === undefined || isSettled(channel)) this.#send(index, { type: 'settled' });
       else if (doubt === 'suspect' && !isSpent(channel)) this.#alarm(channel);
     }
     for (const channel of channels.all()) {
       const mayBeOld = this.has(channel) || !isEndingOnChain(channel.lifecycle);
-      if (mayBeOld && !isSettled(channel) && !isSpent(channel)) this.#unheard.add(channel.index);
+      if (mayBeOld && !isSettled(channel) && !isSpent(channel)) this.#uncheckedSinceStart.add(channel.index);
     }
-    if (this.#doubts.size === 0) return;
+    if (this.#states.size === 0) return;
     this.#parts.tasks.after(ALARM_DELAY_MS, () => {
       this.#alarmsEarly = true;
       this.#alarmWaiting();
@@ -102,7 +102,7 @@ export class Doubts {
 
   /** Must be called when all blocks up to `height` are processed. */
   watch(height: number): void {
-    if ([...this.#doubts.values()].includes('crashed')) {
+    if ([...this.#states.values()].includes('crashed')) {
       const due = this.#store.crashedFor(OBJECTION_BLOCKS, height);
       this.end(
         'nobodyObjects',
@@ -117,22 +117,22 @@ export class Doubts {
    * been confirmed since startup becomes `suspect`.
    */
   databaseIsOld(): void {
-    const unheard = [...this.#unheard]
+    const uncheckedSinceStart = [...this.#uncheckedSinceStart]
       .flatMap((index) => this.#parts.channels.get(index) ?? [])
       .filter((channel) => !isSettled(channel));
     this.#options.database.transaction(() => {
-      for (const { index } of unheard) this.#store.save(index, this.#next(index, { type: 'evidence' }));
+      for (const { index } of uncheckedSinceStart) this.#store.save(index, this.#next(index, { type: 'evidence' }));
     });
-    this.#doubts = this.#store.all();
-    this.#unheard.clear();
-    for (const channel of unheard) if (!isSpent(channel)) this.#alarm(channel);
+    this.#states = this.#store.all();
+    this.#uncheckedSinceStart.clear();
+    for (const channel of uncheckedSinceStart) if (!isSpent(channel)) this.#alarm(channel);
   }
 
   /**
    * Returns whether a channel is unverified and still awaits its peer, so that we may not enforce its HTLCs on chain.
    */
   isWaiting(index: number): boolean {
-    const channel = this.#doubts.has(index) ? this.#parts.channels.get(index) : undefined;
+    const channel = this.#states.has(index) ? this.#parts.channels.get(index) : undefined;
     if (channel === undefined || isSpent(channel)) return false;
     // If the channel is online, `channel_reestablish` has verified its state, even if the turn is not committed yet.
     return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
@@ -140,7 +140,7 @@ export class Doubts {
 
   /** Returns the verification state to show to the owner. Before `start`, the `EVERY_CHANNEL` mark applies too. */
   stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
-    const both = [this.#doubts.get(index), this.#doubts.get(EVERY_CHANNEL)];
+    const both = [this.#states.get(index), this.#states.get(EVERY_CHANNEL)];
     if (both.includes('suspect')) return 'suspect';
     return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
   }
@@ -165,7 +165,7 @@ export class Doubts {
   }
 
   has({ index }: LiveChannel): boolean {
-    return this.#doubts.has(index);
+    return this.#states.has(index);
   }
 
   /**
@@ -173,7 +173,7 @@ export class Doubts {
    * channel has failed, which happens if an HTLC expires while the channel is unverified.
    */
   heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
-    if (!this.has(channel) && !this.#unheard.has(channel.index)) return;
+    if (!this.has(channel) && !this.#uncheckedSinceStart.has(channel.index)) return;
     const { data, index: channelIndex, lifecycle } = channel;
     const localPoint = (number: number): Uint8Array => channel.keys.channel.perCommitmentPoint(number);
     if (reestablishViolation(data, message, localPoint) === undefined)
@@ -186,7 +186,7 @@ export class Doubts {
 
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
-    if (this.#unheard.has(channel.index) && showsDataLoss(channel)) this.databaseIsOld();
+    if (this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel)) this.databaseIsOld();
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
@@ -199,7 +199,7 @@ export class Doubts {
   /** Must be called with the channels whose state matches the owner's tower, before we send that tower any update. */
   compared(agreed: LiveChannel[]): void {
     this.end('towerAgrees', agreed);
-    for (const index of this.#doubts.keys()) this.#send(index, { type: 'towerLacks' });
+    for (const index of this.#states.keys()) this.#send(index, { type: 'towerLacks' });
   }
 
   /**
@@ -212,7 +212,7 @@ export class Doubts {
   ): LiveChannel[] {
     const ended = channels.filter(({ index }) => {
       const commitment = this.#withheld.get(index);
-      if (reason === 'peerAgrees' || reason === 'towerAgrees') this.#unheard.delete(index);
+      if (reason === 'peerAgrees' || reason === 'towerAgrees') this.#uncheckedSinceStart.delete(index);
       const isOver = this.#send(index, { type: reason });
       if (isOver && commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
       return isOver;
@@ -222,7 +222,7 @@ export class Doubts {
   }
 
   /** Replaces the `EVERY_CHANNEL` mark by a mark on each channel whose stored state could be stale. */
-  async #doubtEach(doubt: Doubt): Promise<void> {
+  async #markEachUnverified(doubt: Doubt): Promise<void> {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
     // Skip indexes that lost channels may have used, since keys must not be reused. The gap is random, in case the same
@@ -239,31 +239,31 @@ export class Doubts {
       this.#store.save(EVERY_CHANNEL, 'trusted');
       for (const { index } of open) {
         const next = this.#next(index, START_EVENTS[doubt]);
-        if (next !== this.#doubts.get(index)) this.#store.save(index, next);
+        if (next !== this.#states.get(index)) this.#store.save(index, next);
       }
     });
-    this.#doubts = this.#store.all();
+    this.#states = this.#store.all();
   }
 
   #channels(): LiveChannel[] {
-    return [...this.#doubts.keys()].flatMap((index) => this.#parts.channels.get(index) ?? []);
+    return [...this.#states.keys()].flatMap((index) => this.#parts.channels.get(index) ?? []);
   }
 
   #next(index: number, event: DoubtEvent): DoubtState {
-    return nextDoubt(this.#doubts.get(index) ?? 'trusted', event);
+    return nextDoubt(this.#states.get(index) ?? 'trusted', event);
   }
 
   /** Sends an event to an unverified channel's verification statechart. Returns whether it became trusted. */
   #send(index: number, event: DoubtEvent): boolean {
-    const doubt = this.#doubts.get(index);
+    const doubt = this.#states.get(index);
     if (doubt === undefined) return false;
     const next = nextDoubt(doubt, event);
     if (next !== doubt) this.#store.save(index, next);
     if (next !== 'trusted') {
-      this.#doubts.set(index, next);
+      this.#states.set(index, next);
       return false;
     }
-    this.#doubts.delete(index);
+    this.#states.delete(index);
     this.#withheld.delete(index);
     this.#parts.alarms.clear('state_unconfirmed', String(index));
     return true;
@@ -273,7 +273,7 @@ export class Doubts {
   #alarmWaiting(): void {
     for (const channel of this.#channels()) {
       const { index } = channel;
-      if (this.#doubts.get(index) === 'crashed' || !this.isWaiting(index)) continue;
+      if (this.#states.get(index) === 'crashed' || !this.isWaiting(index)) continue;
       const stakes = stakesOf(channel);
       if (stakes.stakeSat > 0n && this.#next(index, { type: 'broadcast', ...stakes }) !== 'trusted')
         this.#alarm(channel);
@@ -295,7 +295,7 @@ export class Doubts {
     });
   }
 
-  #tellRepairs(): void {
+  #reportRepairs(): void {
     const { alarms, repairedIndexes } = this.#parts;
     const rows = `the rows of ${repairedIndexes.length} of its channels were damaged, and were rebuilt from their journals`;
     const repairs = [this.#options.repaired ?? [], repairedIndexes.length > 0 ? rows : []].flat();

@@ -11,13 +11,13 @@ import type { LiveChannel } from './live-channel.ts';
 /** Reconnecting fixes most errors, so a channel may trigger this many consecutive disconnects without delay. */
 export const FREE_HANG_UPS = 2;
 /** The minimum connection time once the immediate disconnects are used up. It doubles with each further disconnect. */
-export const FIRST_LINK_MS = 60_000;
+export const INITIAL_BACKOFF_MS = 60_000;
 /** Reconnect at least this often, since some errors, such as a rejected feerate, resolve themselves. */
 export const LONGEST_LINK_MS = 3_600_000;
 /** The backoff is reset once the channel has worked for this long. */
 export const RECOVERY_MS = 5 * 60_000;
 
-export interface HangUpsOptions {
+export interface DisconnectBackoffOptions {
   readonly channels: Pick<ChannelManager, 'ofPeer' | 'get'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly clock: Clock;
@@ -28,13 +28,13 @@ export interface HangUpsOptions {
   readonly takeOffline: (channelIndex: number) => void;
 }
 
-interface Trouble {
+interface BackoffState {
   readonly nodeId: NodeId;
   /** The number of consecutive connections on which the channel requested a disconnect. */
   count: number;
-  hasAskedOnThisLink: boolean;
-  linkSinceMs: number;
-  cancelHangUp: (() => void) | undefined;
+  hasAskedOnThisConnection: boolean;
+  connectedSinceMs: number;
+  cancelDisconnect: (() => void) | undefined;
   cancelRecovery: (() => void) | undefined;
 }
 
@@ -48,10 +48,10 @@ interface Trouble {
  * force closes when an HTLC reaches its deadline. The timers live here because the statechart has no clock.
  */
 export class HangUps {
-  readonly #options: HangUpsOptions;
-  readonly #troubles = new Map<number, Trouble>();
+  readonly #options: DisconnectBackoffOptions;
+  readonly #states = new Map<number, BackoffState>();
 
-  constructor(options: HangUpsOptions) {
+  constructor(options: DisconnectBackoffOptions) {
     this.#options = options;
   }
 
@@ -65,30 +65,30 @@ export class HangUps {
       if (!isShared || channel.lifecycle === 'fallenBehind') hangUp(nodeId, reason);
       return;
     }
-    const trouble = this.#note(channel, reason);
-    if (trouble.cancelHangUp !== undefined) return;
-    const waitMs = isShared ? trouble.linkSinceMs + leastLinkMs(trouble.count) - clock.now() : 0;
+    const state = this.#note(channel, reason);
+    if (state.cancelDisconnect !== undefined) return;
+    const waitMs = isShared ? state.connectedSinceMs + minConnectionMs(state.count) - clock.now() : 0;
     if (waitMs <= 0) return hangUp(nodeId, reason);
-    trouble.cancelHangUp = clock.setTimer(waitMs, () => hangUp(nodeId, reason));
+    state.cancelDisconnect = clock.setTimer(waitMs, () => hangUp(nodeId, reason));
     if (channel.value.connection !== 'offline') takeOffline(index);
   }
 
   /** Call this when a connection begins or ends. */
   peerChanged(nodeId: NodeId): void {
-    for (const trouble of this.#troubles.values()) {
-      if (trouble.nodeId !== nodeId) continue;
-      cancelTimers(trouble);
-      trouble.hasAskedOnThisLink = false;
-      trouble.linkSinceMs = this.#options.clock.now();
+    for (const state of this.#states.values()) {
+      if (state.nodeId !== nodeId) continue;
+      cancelTimers(state);
+      state.hasAskedOnThisConnection = false;
+      state.connectedSinceMs = this.#options.clock.now();
     }
   }
 
   /** Call this for each channel that a turn touched, once the turn is on disk. */
   changed(channel: LiveChannel): void {
-    const trouble = this.#troubles.get(channel.index);
-    if (trouble === undefined) return;
-    if (isOver(channel)) this.#forget(channel.index, trouble);
-    else if (isOnline(channel) && trouble.cancelRecovery === undefined) this.#awaitRecovery(channel, trouble);
+    const state = this.#states.get(channel.index);
+    if (state === undefined) return;
+    if (isOver(channel)) this.#forget(channel.index, state);
+    else if (isOnline(channel) && state.cancelRecovery === undefined) this.#awaitRecovery(channel, state);
   }
 
   #isShared({ index, nodeId }: LiveChannel): boolean {
@@ -96,56 +96,56 @@ export class HangUps {
     return isNeeded(nodeId) || channels.ofPeer(nodeId).some((other) => other.index !== index && !isOver(other));
   }
 
-  #note(channel: LiveChannel, reason: string): Trouble {
+  #note(channel: LiveChannel, reason: string): BackoffState {
     const { alarms, clock } = this.#options;
     const { index, nodeId } = channel;
-    const trouble = this.#troubles.get(index) ?? {
+    const state = this.#states.get(index) ?? {
       nodeId,
       count: 0,
-      hasAskedOnThisLink: false,
-      linkSinceMs: clock.now(),
-      cancelHangUp: undefined,
+      hasAskedOnThisConnection: false,
+      connectedSinceMs: clock.now(),
+      cancelDisconnect: undefined,
       cancelRecovery: undefined,
     };
-    this.#troubles.set(index, trouble);
-    if (trouble.hasAskedOnThisLink) return trouble;
-    cancelTimers(trouble);
-    trouble.hasAskedOnThisLink = true;
-    trouble.count += 1;
-    if (trouble.count > FREE_HANG_UPS) {
+    this.#states.set(index, state);
+    if (state.hasAskedOnThisConnection) return state;
+    cancelTimers(state);
+    state.hasAskedOnThisConnection = true;
+    state.count += 1;
+    if (state.count > FREE_HANG_UPS) {
       const name = nameOf(channel);
       alarms.raise('channel_stalled', String(index), {
-        message: `channel ${name} cannot carry payments, since it had an error on each of the last ${trouble.count} connections to its peer: ${reason}`,
+        message: `channel ${name} cannot carry payments, since it had an error on each of the last ${state.count} connections to its peer: ${reason}`,
         advice: `ask the peer's operator to fix the error, or force close the channel with \`runnel close ${name} --force\`; the node tries again at least once an hour`,
         channelIndex: index,
       });
     }
-    return trouble;
+    return state;
   }
 
   /** Resets the backoff after `RECOVERY_MS`, unless the channel is quiescent or still awaits the same response. */
-  #awaitRecovery(channel: LiveChannel, trouble: Trouble): void {
+  #awaitRecovery(channel: LiveChannel, state: BackoffState): void {
     const before = awaitedBy(channel);
-    trouble.cancelRecovery = this.#options.clock.setTimer(RECOVERY_MS, () => {
-      trouble.cancelRecovery = undefined;
+    state.cancelRecovery = this.#options.clock.setTimer(RECOVERY_MS, () => {
+      state.cancelRecovery = undefined;
       const now = this.#options.channels.get(channel.index);
       if (now === undefined || !isOnline(now)) return;
       const awaited = awaitedBy(now);
       const isWaiting = promptAnswers.some((name) => awaited[name] !== undefined && awaited[name] === before[name]);
-      if (isWaiting || now.isPaused) this.#awaitRecovery(now, trouble);
-      else this.#forget(now.index, trouble);
+      if (isWaiting || now.isPaused) this.#awaitRecovery(now, state);
+      else this.#forget(now.index, state);
     });
   }
 
-  #forget(channelIndex: number, trouble: Trouble): void {
-    cancelTimers(trouble);
-    this.#troubles.delete(channelIndex);
+  #forget(channelIndex: number, state: BackoffState): void {
+    cancelTimers(state);
+    this.#states.delete(channelIndex);
     this.#options.alarms.clear('channel_stalled', String(channelIndex));
   }
 }
 
-const leastLinkMs = (count: number): number =>
-  count <= FREE_HANG_UPS ? 0 : backoff(FIRST_LINK_MS, LONGEST_LINK_MS, count - FREE_HANG_UPS - 1);
+const minConnectionMs = (count: number): number =>
+  count <= FREE_HANG_UPS ? 0 : backoff(INITIAL_BACKOFF_MS, LONGEST_LINK_MS, count - FREE_HANG_UPS - 1);
 
 const isOnline = ({ value }: LiveChannel): boolean => value.connection === 'online';
 
@@ -156,9 +156,9 @@ const isOver = ({ isEnded, value, data }: LiveChannel): boolean =>
 const awaitedBy = ({ value, data, htlcs }: LiveChannel): ReturnType<typeof awaitedAnswers> =>
   awaitedAnswers(value, data, htlcs.size > 0);
 
-function cancelTimers(trouble: Trouble): void {
-  trouble.cancelHangUp?.();
-  trouble.cancelRecovery?.();
-  trouble.cancelHangUp = undefined;
-  trouble.cancelRecovery = undefined;
+function cancelTimers(state: BackoffState): void {
+  state.cancelDisconnect?.();
+  state.cancelRecovery?.();
+  state.cancelDisconnect = undefined;
+  state.cancelRecovery = undefined;
 }

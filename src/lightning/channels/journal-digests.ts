@@ -9,7 +9,7 @@ import type { JournalEntry, JournalEvent } from './journal.ts';
 
 type Replace = (packet: Uint8Array) => Uint8Array;
 
-export const standIn: Replace = (packet) => toStandIn(new Uint8Array(packet));
+export const placeholderFor: Replace = (packet) => toStandIn(new Uint8Array(packet));
 
 /**
  * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and
@@ -41,7 +41,7 @@ export function journalWire(message: Message): Uint8Array {
   return wire;
 }
 
-export function eventWith(event: JournalEvent, replace: Replace = standIn): JournalEvent {
+export function eventWith(event: JournalEvent, replace: Replace = placeholderFor): JournalEvent {
   switch (event.type) {
     case 'addHtlc':
       return { ...event, onionRoutingPacket: replace(event.onionRoutingPacket) };
@@ -55,7 +55,7 @@ export function eventWith(event: JournalEvent, replace: Replace = standIn): Jour
 }
 
 /** Replaces packets only in the HTLCs. The channel data must not change, since the journal records its hash. */
-export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = standIn): ChannelSnapshot => ({
+export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = placeholderFor): ChannelSnapshot => ({
   ...snapshot,
   htlcs: snapshot.htlcs.map(({ details, state, removal }) => ({
     details: { ...details, onionRoutingPacket: replace(details.onionRoutingPacket) },

@@ -180,7 +180,7 @@ export class LiveChannel {
    * Whether payments should wait for the channel: it is quiescent for a probable splice, or its peer is about to
    * reconnect. Payments do not wait if the owner requested quiescence without a splice.
    */
-  get isPausedBriefly(): boolean {
+  get isBrieflyUnavailable(): boolean {
     const { value } = this;
     const pause = quiescenceOf(value);
     if (value.connection !== 'online')
@@ -192,7 +192,7 @@ export class LiveChannel {
 
   /** Payments may choose the channel: it accepts HTLCs now, or will in a moment. */
   get takesPayments(): boolean {
-    return this.isUsable || (this.isPausedBriefly && this.isFunded);
+    return this.isUsable || (this.isBrieflyUnavailable && this.isFunded);
   }
 
   /** The channel has updates to sign, which it does at the end of the turn. */

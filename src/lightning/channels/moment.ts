@@ -26,7 +26,7 @@ export interface Moment extends ReplayStep {
 /** A replay yields to the event loop after this many entries. */
 const ENTRIES_AT_ONCE = 20;
 /** The search for the last block goes back at most this many entries before a checkpoint. */
-const MOST_SEARCHED = 500;
+const MAX_SEARCHED = 500;
 
 /**
  * Reconstructs a channel's state after an entry of our own journal, by replaying from the preceding checkpoint. Returns
@@ -86,7 +86,7 @@ function heightIn(event: JournalEvent): number | undefined {
 
 /** Returns the last block height mentioned before a checkpoint, unless those entries were pruned. */
 function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
-  const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MOST_SEARCHED);
+  const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MAX_SEARCHED);
   const heights = store
     .journal(channelIndex, from, checkpoint - from)
     .flatMap(({ entry }) => heightIn(entry.event) ?? []);

@@ -16,9 +16,9 @@ type Region = 'lifecycle' | 'funding';
 /** The search yields to the event loop after this many entries. */
 const PAGE = 100;
 /** A path includes only the latest entries of each region, up to this number. */
-const MOST_ENTRIES = 100;
+const MAX_ENTRIES = 100;
 /** Results are cached for this many channels. */
-const MOST_CHANNELS = 20;
+const MAX_CHANNELS = 20;
 
 /**
  * Searches channel journals and caches the results. The cache never becomes stale, since entries are immutable and the
@@ -27,7 +27,7 @@ const MOST_CHANNELS = 20;
 export class PathSearch {
   readonly #journals: Journals;
   readonly #waypoints: Waypoints;
-  readonly #searches = new BoundedMap<number, Search>(MOST_CHANNELS);
+  readonly #searches = new BoundedMap<number, Search>(MAX_CHANNELS);
 
   constructor(journals: Journals, waypoints: Waypoints) {
     this.#journals = journals;
@@ -97,7 +97,7 @@ class Search {
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {
       const isEarlierSplice = change.states.funding === 'single' && (entries.length > 0 || own.length > 0);
-      if (entries.length === MOST_ENTRIES || (region === 'funding' && isEarlierSplice)) break;
+      if (entries.length === MAX_ENTRIES || (region === 'funding' && isEarlierSplice)) break;
       entries.unshift(change.sequence);
     }
     const earlier: Hop[] = [];

@@ -64,7 +64,7 @@ export class ResumptionWatch {
     if (lifecycle !== 'normal') return undefined;
     if (value.connection !== 'online') return before && 'away';
     const isFaulty = seemsCoreLightning(this.#options.featuresOf(nodeId));
-    if (channel.isPausedBriefly) return isFaulty && quiescenceOf(value) === 'replying' ? 'replying' : 'paused';
+    if (channel.isBrieflyUnavailable) return isFaulty && quiescenceOf(value) === 'replying' ? 'replying' : 'paused';
     return isFaulty && before !== undefined && before !== 'away' ? 'resumed' : undefined;
   }
 

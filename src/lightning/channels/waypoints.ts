@@ -11,7 +11,7 @@ export interface Waypoint {
 }
 
 /** A replay caches its state every 20 entries, so this covers two checkpoint intervals. */
-const MOST_KEPT = 100;
+const MAX_KEPT = 100;
 
 /**
  * Caches intermediate states of recent replays. Stepping through a journal in either direction then replays only a few
@@ -21,7 +21,7 @@ export class Waypoints {
   readonly #kept: Waypoint[] = [];
 
   add(waypoint: Waypoint): void {
-    if (this.#kept.push(waypoint) > MOST_KEPT) this.#kept.shift();
+    if (this.#kept.push(waypoint) > MAX_KEPT) this.#kept.shift();
   }
 
   /** Returns the last waypoint between the entries `start` and `sequence`. */

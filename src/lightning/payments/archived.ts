@@ -60,15 +60,15 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_payments VALUES (?)', startOf(paymentHash));
   }
 
-  /** Finds an archived invoice whose preimage is public. `standInHash` is set if it had blinded paths. */
-  invoice(paymentHash: Uint8Array): { readonly standInHash: Uint8Array | undefined } | undefined {
+  /** Finds an archived invoice whose preimage is public. `substituteHash` is set if it had blinded paths. */
+  invoice(paymentHash: Uint8Array): { readonly substituteHash: Uint8Array | undefined } | undefined {
     const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
     const row = this.#database.get<{ stand_in_hash: Uint8Array | null }>(sql, startOf(paymentHash));
-    return row && { standInHash: row.stand_in_hash ?? undefined };
+    return row && { substituteHash: row.stand_in_hash ?? undefined };
   }
 
-  addInvoice(paymentHash: Uint8Array, standInHash: Uint8Array | undefined): void {
-    this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), standInHash);
+  addInvoice(paymentHash: Uint8Array, substituteHash: Uint8Array | undefined): void {
+    this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), substituteHash);
   }
 
   /** Returns the archived total for one subject (a token or channel), or for all subjects. */

@@ -83,14 +83,14 @@ export class Budgets {
 
   /**
    * Sets an allowance to the requested amount, capped by the payer's remaining daily limits, and returns the granted
-   * amount. Throws `PaymentError` `budget_exceeded` if less than `leastMsat` is available.
+   * amount. Throws `PaymentError` `budget_exceeded` if less than `minMsat` is available.
    */
-  allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
+  allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
     const { purchases, clock } = this.#options;
     purchases.allowances.forget(clock.now() - periodsMs.day);
     const hadMsat = purchases.allowances.amountOf(wanted.tokenId, wanted.id);
     const what = 'the use of the stream channel';
-    const amountMsat = hadMsat + this.#take(wanted, limits, what, leastMsat - hadMsat, wanted.amountMsat - hadMsat);
+    const amountMsat = hadMsat + this.#take(wanted, limits, what, minMsat - hadMsat, wanted.amountMsat - hadMsat);
     purchases.allowances.set({ ...wanted, amountMsat }, clock.now());
     return amountMsat;
   }

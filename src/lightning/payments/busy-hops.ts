@@ -61,7 +61,7 @@ interface Hop {
    * The sequence number of the first failure since an HTLC last passed. If all HTLCs sent before that failure also
    * fail, the hop lacks liquidity.
    */
-  doubtedAt?: number | undefined;
+  firstFailureSequence?: number | undefined;
   /** The number of waiting payments that may retry because slots were freed. */
   freed: number;
 }
@@ -247,7 +247,7 @@ export class BusyHops {
 
   #passed(hop: Hop, { payment, amountMsat, sequence }: Flight): void {
     hop.lastPass = { paymentKey: payment.key, amountMsat, atMs: this.#clock.now(), sequence: ++this.#sequence };
-    hop.doubtedAt = undefined;
+    hop.firstFailureSequence = undefined;
     // If the hop failed nothing while this HTLC was in flight, it may have spare slots, so release two payments.
     const freed = sequence > (hop.lastRefusal?.sequence ?? 0) ? 2 : 1;
     hop.freed = Math.min(hop.freed + freed, hop.waiting.size);
@@ -260,26 +260,26 @@ export class BusyHops {
     const { lastPass, lastRefusal } = hop;
     if (lastRefusal === undefined && !flight.isCrowded && !isCrowded(hop, payment)) return false;
     const refusal = { atMs: this.#clock.now(), sequence: ++this.#sequence };
-    hop.doubtedAt ??= refusal.sequence;
+    hop.firstFailureSequence ??= refusal.sequence;
     const hasOtherPassed =
       lastPass !== undefined &&
       lastPass.paymentKey !== payment.key &&
       (lastPass.sequence > sequence || (lastRefusal !== undefined && sentAtMs - lastPass.atMs < LINGER_MS));
-    if (hasOtherPassed || (oldestBeside(hop, payment)?.sequence ?? Infinity) < hop.doubtedAt) {
+    if (hasOtherPassed || (oldestBeside(hop, payment)?.sequence ?? Infinity) < hop.firstFailureSequence) {
       // Busy hops stay in the map for a while after their last HTLC. Remove the expired entries here.
       if (lastRefusal === undefined) for (const each of this.#hops) if (each[1] !== hop) this.#forgetIfIdle(...each);
       hop.lastRefusal = refusal;
       return true;
     }
-    hop.doubtedAt = hop.lastRefusal = undefined;
-    for (const other of [payment, ...hop.waiting]) this.#excludeForGood(other, key);
+    hop.firstFailureSequence = hop.lastRefusal = undefined;
+    for (const other of [payment, ...hop.waiting]) this.#excludePermanently(other, key);
     hop.waiting.clear();
     hop.freed = 0;
     return false;
   }
 
   /** Creates the payment's exclusions for a hop permanent, since the hop turned out to lack liquidity. */
-  #excludeForGood(payment: LivePayment, key: string): void {
+  #excludePermanently(payment: LivePayment, key: string): void {
     const detours = this.#refused.get(payment)?.detours;
     for (const exclude of detours?.get(key)?.exclusions ?? [])
       payment.search = { ...payment.search, request: withAdvice(payment.search.request, { retry: true, exclude }) };

@@ -99,7 +99,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
     channels: () => [...channels.all()].flatMap(view),
     peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
-    isPaused: (channelIndex) => channels.get(channelIndex)?.isPausedBriefly === true,
+    isPaused: (channelIndex) => channels.get(channelIndex)?.isBrieflyUnavailable === true,
     mayForward(channelIndex, forward, asked) {
       const channel = channels.get(channelIndex);
       return channel === undefined || options.risk.mayForward(channel, forward, asked);

@@ -89,7 +89,7 @@ export class CircuitStore {
   }
 
   /** Finds a failed circuit by its outgoing HTLC. */
-  failedOver(outgoingChannel: number, outgoingId: bigint): StoredCircuit | undefined {
+  failedByOutgoingHtlc(outgoingChannel: number, outgoingId: bigint): StoredCircuit | undefined {
     const row = this.#database.get<CircuitRow>(
       "SELECT * FROM circuits WHERE state = 'failed' AND outgoing_channel = ? AND outgoing_htlc_u64 = ?",
       outgoingChannel,

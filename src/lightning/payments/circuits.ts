@@ -26,13 +26,13 @@ import type { NextHop } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { UnexpectedEvent } from './records.ts';
-import type { Upstream } from './upstream.ts';
+import type { HtlcResponder } from './upstream.ts';
 import { renewRequest } from './withdrawn-forward.ts';
 
 export interface CircuitsOptions extends ForwardQueueOptions {
   readonly store: CircuitStore;
-  readonly presentTurn: PresentTurn;
-  readonly upstream: Upstream;
+  readonly currentTurn: PresentTurn;
+  readonly upstream: HtlcResponder;
   readonly maskedFailures: MaskedFailures;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
@@ -68,7 +68,8 @@ export class Circuits {
   /** Returns the expiry of the incoming HTLC that belongs to an outgoing HTLC, even if the circuit has failed. */
   upstreamExpiry(outgoing: HtlcLocation): number | undefined {
     const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
-    return (live ?? this.#options.store.failedOver(outgoing.channelIndex, outgoing.id))?.data.incoming.cltvExpiry;
+    return (live ?? this.#options.store.failedByOutgoingHtlc(outgoing.channelIndex, outgoing.id))?.data.incoming
+      .cltvExpiry;
   }
 
   /** Creates a circuit for an incoming HTLC, and requests the outgoing HTLC from a channel to the next node. */
@@ -167,7 +168,7 @@ export class Circuits {
 
   /** Repeats the warnings after a restart, since the money is still at risk. */
   repeatWarnings(): void {
-    for (const circuit of this.#byIncoming.values()) this.#options.presentTurn.afterCommit(() => this.#warn(circuit));
+    for (const circuit of this.#byIncoming.values()) this.#options.currentTurn.afterCommit(() => this.#warn(circuit));
   }
 
   persist(): void {
@@ -275,7 +276,7 @@ export class Circuits {
 
   /** Finds a circuit that we already failed, for an outgoing HTLC that was fulfilled after all. */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
-    const row = this.#options.store.failedOver(channelIndex, id);
+    const row = this.#options.store.failedByOutgoingHtlc(channelIndex, id);
     return row && restoredCircuit(row, undefined);
   }
 
@@ -286,11 +287,11 @@ export class Circuits {
   }
 
   #send(circuit: LiveCircuit, event: CircuitEvent): void {
-    const { presentTurn } = this.#options;
+    const { currentTurn } = this.#options;
     if (!this.#touched.has(circuit)) {
       this.#touched.add(circuit);
       const before = circuit.actor.state;
-      presentTurn.afterCommit(() => {
+      currentTurn.afterCommit(() => {
         if (circuit.actor.state !== before) this.#publish(circuit, before);
       });
     }
@@ -322,12 +323,12 @@ export class Circuits {
   }
 
   #perform(circuit: LiveCircuit, effect: CircuitEffect): void {
-    const { presentTurn, upstream, onUnexpected } = this.#options;
+    const { currentTurn, upstream, onUnexpected } = this.#options;
     const { incoming, paymentHash } = circuit.actor.data;
     switch (effect.type) {
       case 'offerHtlc': {
         const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey, extraFeeMsat = 0n } = effect;
-        presentTurn.offerHtlc(channelIndex, {
+        currentTurn.offerHtlc(channelIndex, {
           reference: REFERENCE + circuit.key,
           amountMsat,
           paymentHash,

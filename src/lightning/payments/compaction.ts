@@ -11,7 +11,7 @@ import { PaymentStore } from './payment-store.ts';
 
 /** The delay before the first batch, so as not to slow down startup. Also the delay before retrying a failed batch. */
 const DELAY_MS = 30_000;
-const PORTION_ROWS = 200;
+const BATCH_ROWS = 200;
 const PAUSE_MS = 50;
 
 const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore };
@@ -30,7 +30,7 @@ export function compactOldRows(database: Database, tasks: Tasks, logger: Logger)
       const pending = next();
       if (pending === undefined) return logger.info({}, 'finished compacting the history of an earlier version');
       const { name, done, last } = pending;
-      const end = Math.min(done + PORTION_ROWS, last);
+      const end = Math.min(done + BATCH_ROWS, last);
       database.transaction(() => {
         new stores[name](database).compact(done, end);
         database.run('UPDATE compaction SET done = ? WHERE name = ?', end, name);

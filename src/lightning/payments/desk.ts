@@ -2,9 +2,9 @@ import type { CircuitData, HtlcLocation } from '../../../machines/forwarding/cir
 import type { Msat } from '../../../protocols/units.ts';
 import type { TurnEvent } from '../../common/runtime/turn.ts';
 import type { HeldForwards } from './held-forwards.ts';
-import type { Invoices } from './invoices.ts';
+import type { InvoiceRegistry } from './invoices.ts';
 import type { PaymentPlan, PayRequest } from './payment-request.ts';
-import type { Payments } from './payments.ts';
+import type { PaymentSender } from './payments.ts';
 
 /**
  * Notified within the turn that makes a change, so that the listener's own rows are written in the same transaction.
@@ -30,8 +30,8 @@ export interface PaymentsDesk {
   /** Returns the unfinished forward of a received HTLC, if it has one. */
   forwardOf(incoming: HtlcLocation): CircuitData | undefined;
   plan(request: PayRequest): PaymentPlan;
-  readonly invoices: Pick<Invoices, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
-  readonly payments: Pick<Payments, 'pay' | 'stateOf' | 'budgets'>;
+  readonly invoices: Pick<InvoiceRegistry, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
+  readonly payments: Pick<PaymentSender, 'pay' | 'stateOf' | 'budgets'>;
 }
 
 /** The listener needs only BOLT 12 invoices. This check avoids database queries for all other invoices. */

@@ -7,7 +7,7 @@ import type { ChannelDirectory } from './directory.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
 
-export interface KeepTerms {
+export interface InterceptTerms {
   /** The fraction of incoming HTLCs to hold, from 0 to 1. */
   readonly share: number;
   /** Stop holding HTLCs after this many blocks. */
@@ -18,7 +18,7 @@ export interface KeepTerms {
   readonly pastExpiry?: boolean | undefined;
 }
 
-export interface KeptHtlcs {
+export interface InterceptedHtlcs {
   readonly numHtlcs: number;
   readonly amountMsat: Msat;
 }
@@ -29,8 +29,8 @@ interface Kept {
   readonly fail: () => void;
 }
 
-export interface HtlcKeeperOptions {
-  readonly presentTurn: PresentTurn;
+export interface HtlcInterceptorOptions {
+  readonly currentTurn: PresentTurn;
   readonly directory: Pick<ChannelDirectory, 'blockHeight'>;
   readonly clock: Clock;
   /** Runs `work` soon, in a separate turn. */
@@ -44,23 +44,23 @@ const MARGIN_BLOCKS = 6;
  * Simulates jamming on a test mesh: holds incoming HTLCs and fails them late (docs/operating/jamming.md). This state is
  * not persisted. After a restart, the channels report the HTLCs again and they are processed normally.
  */
-export class HtlcKeeper {
-  readonly #options: HtlcKeeperOptions;
+export class HtlcInterceptor {
+  readonly #options: HtlcInterceptorOptions;
   readonly #timers: Tasks;
   /** The held HTLCs. Each stays in the map until its failure is on disk. */
   readonly #kept = new Map<string, Kept>();
   /** The keys of the HTLCs that are failed in the current turn. */
   readonly #failing = new Set<string>();
-  #terms: KeepTerms = { share: 0 };
+  #terms: InterceptTerms = { share: 0 };
   #endHeight = Infinity;
 
-  constructor(options: HtlcKeeperOptions) {
+  constructor(options: HtlcInterceptorOptions) {
     this.#options = options;
     this.#timers = new Tasks(options.clock, options.later);
   }
 
   /** Applies new terms, also to HTLCs that are already held. Returns the totals held before the change. */
-  set(terms: KeepTerms): KeptHtlcs {
+  set(terms: InterceptTerms): InterceptedHtlcs {
     const height = this.#options.directory.blockHeight();
     const amountMsat = [...this.#kept.values()].reduce((sum, { htlc }) => sum + htlc.amountMsat, 0n);
     this.#terms = terms;
@@ -80,9 +80,9 @@ export class HtlcKeeper {
 
   /** Holds an HTLC. `fail` runs in a later turn. */
   keep(channelIndex: number, htlc: HtlcDetails, fail: () => void): void {
-    const { presentTurn, clock } = this.#options;
+    const { currentTurn, clock } = this.#options;
     const key = htlcKey({ channelIndex, id: htlc.id });
-    presentTurn.afterCommit(() => {
+    currentTurn.afterCommit(() => {
       const kept = { htlc, fail, sinceMs: clock.now() };
       this.#kept.set(key, kept);
       this.#setTimer(key, kept);
@@ -127,7 +127,7 @@ export class HtlcKeeper {
   }
 
   #forget(key: string): void {
-    this.#options.presentTurn.afterCommit(() => {
+    this.#options.currentTurn.afterCommit(() => {
       this.#kept.delete(key);
       this.#failing.delete(key);
       this.#timers.cancel(key);

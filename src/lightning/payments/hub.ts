@@ -9,13 +9,13 @@ import type { Spender } from './budget.ts';
 import type { DayLimits } from './budgets.ts';
 import type { PaymentsDesk } from './desk.ts';
 import { PaymentError, stillInFlight } from './errors.ts';
-import type { KeepTerms, KeptHtlcs } from './htlc-keeper.ts';
+import type { InterceptTerms, InterceptedHtlcs } from './htlc-keeper.ts';
 import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
 import type { InvoiceRequest, JitHint } from './invoice-maker.ts';
 import type { LaneCounts } from './lanes.ts';
 import { expiryMs, paymentHashOf } from './payable.ts';
-import { PaymentActors, type PaymentActorsOptions } from './payment-actors.ts';
+import { HtlcSwitch, type HtlcSwitchOptions } from './payment-actors.ts';
 import type { PaymentKey } from './payment-keys.ts';
 import {
   planInvoice,
@@ -36,7 +36,7 @@ import { Refunds, type RefundRequest } from './refunds.ts';
 import type { Tip } from './tips/tip-store.ts';
 import type { TipRequest } from './tips/tips.ts';
 
-export type PaymentHubOptions = Omit<PaymentActorsOptions, 'stores' | 'labels' | 'purchases' | 'onSettled'> &
+export type PaymentServiceOptions = Omit<HtlcSwitchOptions, 'stores' | 'labels' | 'purchases' | 'onSettled'> &
   Pick<Payer, 'nodeId' | 'chainHash'>;
 
 interface Label {
@@ -52,17 +52,17 @@ interface PayOnce {
 
 /**
  * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to
- * `PaymentActors`. The dispatcher also reaches those actors through this class.
+ * `HtlcSwitch`. The dispatcher also reaches those actors through this class.
  */
 export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
   readonly desk: PaymentsDesk;
-  readonly #options: PaymentHubOptions;
+  readonly #options: PaymentServiceOptions;
   readonly #payer: Payer;
   readonly #refunds: Refunds;
-  readonly #actors: PaymentActors;
+  readonly #actors: HtlcSwitch;
 
-  constructor(options: PaymentHubOptions) {
+  constructor(options: PaymentServiceOptions) {
     super(options.database);
     this.#options = options;
     const { stores, labels } = this;
@@ -78,7 +78,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       live: () => this.#actors.payments.live(),
       liquidityFeeMsat: (paymentHash) => this.liquidityFeeMsat(paymentHash),
     });
-    this.#actors = new PaymentActors({
+    this.#actors = new HtlcSwitch({
       ...options,
       stores,
       labels,
@@ -306,13 +306,13 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Sets an allowance within a payer's daily limits, and returns its amount. Throws `PaymentError`. */
-  allow(wanted: AllowanceRecord, leastMsat: Msat, limits: DayLimits): Msat {
-    return this.#actors.payments.budgets.allow(wanted, leastMsat, limits);
+  allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
+    return this.#actors.payments.budgets.allow(wanted, minMsat, limits);
   }
 
   /** Makes the node hold incoming HTLCs, to simulate jamming. Only for nodes of a test mesh. */
-  keepHtlcs(terms: KeepTerms): Promise<KeptHtlcs> {
-    return this.#actors.command(() => this.#actors.keeper.set(terms));
+  keepHtlcs(terms: InterceptTerms): Promise<InterceptedHtlcs> {
+    return this.#actors.command(() => this.#actors.interceptor.set(terms));
   }
 
   acceptedHtlcs(): AcceptedHtlc[] {
@@ -332,7 +332,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Counts the actors in memory. */
-  get liveActors(): PaymentActors['liveActors'] {
+  get liveActors(): HtlcSwitch['liveActors'] {
     return this.#actors.liveActors;
   }
 

@@ -9,7 +9,7 @@ const INVOICES_PER_TURN = 100;
 export interface InvoiceExpiryOptions {
   readonly store: Pick<InvoiceStore, 'nextExpiryMs' | 'expired' | 'nextDeletionMs' | 'outdated'>;
   readonly clock: Clock;
-  readonly presentTurn: PresentTurn;
+  readonly currentTurn: PresentTurn;
   readonly timers: Tasks;
   readonly expire: (paymentHash: Uint8Array) => void;
   /** Deletes a temporary invoice that was not paid. */
@@ -44,14 +44,14 @@ export class InvoiceExpiry {
   }
 
   #await(timer: string, nextMs: number | undefined, work: (nowMs: number) => void): void {
-    const { clock, presentTurn, timers } = this.#options;
+    const { clock, currentTurn, timers } = this.#options;
     if (nextMs === undefined) {
       timers.cancel(timer);
       return;
     }
     timers.at(timer, nextMs, () => {
       work(clock.now());
-      presentTurn.afterCommit(() => this.watch());
+      currentTurn.afterCommit(() => this.watch());
     });
   }
 }

@@ -13,7 +13,7 @@ import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import type { Conversion } from '../rates/rate.ts';
-import { chooseApproaches, type Hiding } from './blinding/path-choice.ts';
+import { chooseInboundRoutes, type Hiding } from './blinding/path-choice.ts';
 import { paymentPaths, type PathTerms } from './blinding/payment-paths.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { PaymentError } from './errors.ts';
@@ -201,7 +201,7 @@ function blindedPaths(
   terms: Pick<PathTerms, 'pathId' | 'minFinalCltvExpiryDelta' | 'expirySeconds'>,
 ): Pick<BlindedTerms, 'paths' | 'isHidden'> {
   const self = hexOf(signer.nodeId);
-  const approaches = chooseApproaches(directory, { self, amountMsat, hiding });
+  const approaches = chooseInboundRoutes(directory, { self, amountMsat, hiding });
   if (approaches.length === 0) {
     const message = 'no blinded path can hide this node: it needs an open channel with a peer that has route blinding';
     throw new PaymentError('no_blinded_path', message);

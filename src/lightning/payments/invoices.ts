@@ -26,7 +26,7 @@ import {
   liveInvoice,
   requestedInvoice,
   spontaneousInvoice,
-  standInHash,
+  substituteHash,
   storedInvoice,
   type LiveInvoice,
 } from './live-invoice.ts';
@@ -34,7 +34,7 @@ import { invoiceChange, type MoneyListener } from './money-changes.ts';
 import type { PresentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, isLost, lossNotice, notAccepted, preimageFor } from './settling.ts';
-import type { Upstream } from './upstream.ts';
+import type { HtlcResponder } from './upstream.ts';
 
 /** A received HTLC whose onion ends at this node. */
 export interface FinalHtlc {
@@ -44,10 +44,10 @@ export interface FinalHtlc {
   readonly sharedSecret: Uint8Array;
 }
 
-export interface InvoicesOptions extends InvoiceMakerOptions {
+export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly store: InvoiceStore;
-  readonly presentTurn: PresentTurn;
-  readonly upstream: Upstream;
+  readonly currentTurn: PresentTurn;
+  readonly upstream: HtlcResponder;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
   /** Runs `work` soon, in a separate turn. */
@@ -67,8 +67,8 @@ export interface InvoicesOptions extends InvoiceMakerOptions {
 const RECENT_INVOICES = 1_024;
 
 /** Manages invoices. Only those with HTLCs or with changes in this turn are live; the rest are loaded on demand. */
-export class Invoices {
-  readonly #options: InvoicesOptions;
+export class InvoiceRegistry {
+  readonly #options: InvoiceRegistryOptions;
   readonly #live = new Map<string, LiveInvoice>();
   readonly #recent = new BoundedMap<string, LiveInvoice>(RECENT_INVOICES);
   readonly #byPart = new Map<string, LiveInvoice>();
@@ -79,7 +79,7 @@ export class Invoices {
   readonly #timers: Tasks;
   readonly #expiry: InvoiceExpiry;
 
-  constructor(options: InvoicesOptions) {
+  constructor(options: InvoiceRegistryOptions) {
     this.#options = options;
     this.#timers = new Tasks(options.clock, options.later);
     this.#expiry = new InvoiceExpiry({
@@ -180,11 +180,13 @@ export class Invoices {
     const part: InvoicePart = { channelIndex, id, amountMsat, cltvExpiry, amtToForwardMsat };
     const blockHeight = directory.blockHeight();
     const named = this.#find(htlc.paymentHash);
-    const standIn = named ? standInHash(named, payload) : store.archived.invoice(htlc.paymentHash)?.standInHash;
-    const known = standIn === undefined ? named : this.#find(standIn);
-    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), standIn);
+    const substitute = named
+      ? substituteHash(named, payload)
+      : store.archived.invoice(htlc.paymentHash)?.substituteHash;
+    const known = substitute === undefined ? named : this.#find(substitute);
+    const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), substitute);
     // The preimage of an archived invoice is public, so anybody could send it again as a keysend payment.
-    if (made === undefined || (known === undefined && store.archived.invoice(standIn ?? htlc.paymentHash)))
+    if (made === undefined || (known === undefined && store.archived.invoice(substitute ?? htlc.paymentHash)))
       return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const invoice = known ?? this.#add(made);
     invoice.partSecrets.set(htlcKey(part), sharedSecret);
@@ -326,12 +328,12 @@ export class Invoices {
   }
 
   #touch(invoice: LiveInvoice): void {
-    const { presentTurn, publish, onSettled } = this.#options;
+    const { currentTurn, publish, onSettled } = this.#options;
     if (this.#touched.has(invoice)) return;
     this.#touched.add(invoice);
     const before = invoice.actor.isChanged ? undefined : invoice.actor.state;
     const { receivedMsat: beforeMsat = 0n, paymentHash } = invoice.actor.data;
-    presentTurn.afterCommit(() => {
+    currentTurn.afterCommit(() => {
       const { isChanged: isRefused, state, data } = invoice.actor;
       const lostMsat = beforeMsat - (data.receivedMsat ?? 0n);
       if (lostMsat > 0n) publish(lossNotice(invoice, lostMsat));

@@ -98,7 +98,10 @@ export function spontaneousInvoice(
  * Otherwise a payer could reuse the invoice's preimage in keysend payments, and identify us as the only node that
  * rejects them.
  */
-export function standInHash({ isHidden, actor: { data } }: LiveInvoice, payload: FinalPayload): Uint8Array | undefined {
+export function substituteHash(
+  { isHidden, actor: { data } }: LiveInvoice,
+  payload: FinalPayload,
+): Uint8Array | undefined {
   if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
   return standInHashOf(data);
 }

@@ -3,11 +3,11 @@ import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { PresentTurn } from './present-turn.ts';
-import type { Upstream } from './upstream.ts';
+import type { HtlcResponder } from './upstream.ts';
 
 export interface MaskedFailuresOptions {
-  readonly presentTurn: PresentTurn;
-  readonly upstream: Upstream;
+  readonly currentTurn: PresentTurn;
+  readonly upstream: HtlcResponder;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a separate turn. */
@@ -35,13 +35,13 @@ export class MaskedFailures {
 
   /** Fails the HTLC after a random delay. The delay starts after the commit, since the turn may still be discarded. */
   fail(htlc: HtlcLocation, sharedSecret: Uint8Array, sha256OfOnion: Uint8Array): void {
-    const { presentTurn, upstream, clock, randomBytes } = this.#options;
+    const { currentTurn, upstream, clock, randomBytes } = this.#options;
     const key = htlcKey(htlc);
     const send = (): void => {
       upstream.fail(htlc, sharedSecret, { type: 'invalid_onion_blinding', sha256OfOnion });
-      presentTurn.afterCommit(() => this.#waiting.delete(key));
+      currentTurn.afterCommit(() => this.#waiting.delete(key));
     };
-    presentTurn.afterCommit(() => {
+    currentTurn.afterCommit(() => {
       if (this.#waiting.has(key)) return;
       const [high = 0, low = 0] = randomBytes(2);
       const atMs = clock.now() + Math.floor(((high * 256 + low) / 65_536) * MAX_DELAY_MS);

@@ -16,7 +16,7 @@ const KEY_BYTES = 16;
  * its HTLC, since the channel reports the same HTLC again after a restart. It is kept until the chain has passed that
  * HTLC's expiry (see `onionReplayKey`).
  */
-export class OnionsSeen {
+export class OnionReplayLog {
   readonly #database: Database;
   /** The onions of this turn, which are not on disk yet. */
   readonly #new = new Map<string, SeenOnion>();

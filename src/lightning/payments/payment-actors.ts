@@ -8,32 +8,32 @@ import type { Spenders } from './budget.ts';
 import { Circuits } from './circuits.ts';
 import type { PaymentsDesk, PaymentsListener } from './desk.ts';
 import type { ForwardQueueOptions } from './forward-queue.ts';
-import { HtlcKeeper } from './htlc-keeper.ts';
+import { HtlcInterceptor } from './htlc-keeper.ts';
 import { htlcKey } from './htlc-key.ts';
 import type { Purchases } from './http-records/purchases.ts';
 import type { InvoiceMakerOptions } from './invoice-maker.ts';
-import { Invoices, type InvoicesOptions } from './invoices.ts';
+import { InvoiceRegistry, type InvoiceRegistryOptions } from './invoices.ts';
 import type { Labels } from './labels.ts';
 import type { LaneCounts } from './lanes.ts';
 import { MaskedFailures } from './masked-failures.ts';
-import { OnionsSeen } from './onions-seen.ts';
-import { PaymentKeys } from './payment-keys.ts';
+import { OnionReplayLog } from './onions-seen.ts';
+import { IdempotencyKeys } from './payment-keys.ts';
 import { planKeysend, type Moment } from './payment-request.ts';
-import type { PaymentsOptions } from './payments-options.ts';
+import type { PaymentSenderOptions } from './payments-options.ts';
 import type { PaymentStores } from './payments-reader.ts';
-import { Payments } from './payments.ts';
+import { PaymentSender } from './payments.ts';
 import { PresentTurn } from './present-turn.ts';
-import { Receiver } from './receiver.ts';
+import { IncomingHtlcs } from './receiver.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { TipStore } from './tips/tip-store.ts';
 import { Tips } from './tips/tips.ts';
-import { Upstream } from './upstream.ts';
+import { HtlcResponder } from './upstream.ts';
 
-export interface PaymentActorsOptions
+export interface HtlcSwitchOptions
   extends
     Omit<InvoiceMakerOptions, 'signer'>,
-    Pick<PaymentsOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading'>,
-    Pick<InvoicesOptions, 'onSettled' | 'onMoney' | 'jit'>,
+    Pick<PaymentSenderOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading'>,
+    Pick<InvoiceRegistryOptions, 'onSettled' | 'onMoney' | 'jit'>,
     Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
   readonly stores: PaymentStores;
   readonly labels: Labels;
@@ -55,34 +55,34 @@ export interface PaymentActorsOptions
  * Connects payments, invoices and forwards to the dispatcher. It routes HTLC notices from channels to their actors,
  * performs the actors' effects within the turn, and persists them. Only actors with HTLCs are kept in memory.
  */
-export class PaymentActors implements TurnParticipant<PaymentsEvent> {
-  readonly payments: Payments;
-  readonly invoices: Invoices;
+export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
+  readonly payments: PaymentSender;
+  readonly invoices: InvoiceRegistry;
   readonly tips: Tips;
-  readonly keys: PaymentKeys;
-  readonly keeper: HtlcKeeper;
-  readonly #options: PaymentActorsOptions;
-  readonly #presentTurn = new PresentTurn();
-  readonly #upstream: Upstream;
+  readonly keys: IdempotencyKeys;
+  readonly interceptor: HtlcInterceptor;
+  readonly #options: HtlcSwitchOptions;
+  readonly #currentTurn = new PresentTurn();
+  readonly #upstream: HtlcResponder;
   readonly #circuits: Circuits;
   readonly #maskedFailures: MaskedFailures;
-  readonly #onionsSeen: OnionsSeen;
-  readonly #receiver: Receiver;
+  readonly #replayLog: OnionReplayLog;
+  readonly #receiver: IncomingHtlcs;
   /** The latest turn that the actors took part in. */
   #turn: Turn | undefined;
   #listener: PaymentsListener | undefined;
 
-  constructor(options: PaymentActorsOptions) {
+  constructor(options: HtlcSwitchOptions) {
     this.#options = options;
     const { stores, labels } = options;
-    this.#upstream = new Upstream(this.#presentTurn, options.clock);
+    this.#upstream = new HtlcResponder(this.#currentTurn, options.clock);
     const common = {
       ...options,
-      presentTurn: this.#presentTurn,
+      currentTurn: this.#currentTurn,
       upstream: this.#upstream,
       later: (work: () => void) => this.#later(work),
     };
-    this.payments = new Payments({
+    this.payments = new PaymentSender({
       ...common,
       store: stores.payments,
       onEnded: (paymentHash, problem) => this.#listener?.ended(paymentHash, problem),
@@ -90,7 +90,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     });
     this.#maskedFailures = new MaskedFailures(common);
     this.#circuits = new Circuits({ ...common, store: stores.circuits, maskedFailures: this.#maskedFailures });
-    this.invoices = new Invoices({
+    this.invoices = new InvoiceRegistry({
       ...common,
       store: stores.invoices,
       onSettled: options.onSettled,
@@ -104,19 +104,19 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       plan: (request) => planKeysend(request, options.randomBytes, this.moment()),
       pay: (plan) => this.payments.pay(plan),
     });
-    this.keys = new PaymentKeys(options.database);
-    this.#onionsSeen = new OnionsSeen(options.database);
-    this.keeper = new HtlcKeeper(common);
-    this.#receiver = new Receiver({
+    this.keys = new IdempotencyKeys(options.database);
+    this.#replayLog = new OnionReplayLog(options.database);
+    this.interceptor = new HtlcInterceptor(common);
+    this.#receiver = new IncomingHtlcs({
       clock: options.clock,
-      keeper: this.keeper,
+      interceptor: this.interceptor,
       jit: options.jit,
       command: (work) => this.command(work),
       signer: options.signer,
-      onionsSeen: this.#onionsSeen,
+      replayLog: this.#replayLog,
       circuits: this.#circuits,
       invoices: this.invoices,
-      presentTurn: this.#presentTurn,
+      currentTurn: this.#currentTurn,
       upstream: this.#upstream,
       maskedFailures: this.#maskedFailures,
       directory: options.directory,
@@ -138,7 +138,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
     this.tips.stop();
     this.#maskedFailures.stop();
     this.#circuits.stop();
-    this.keeper.stop();
+    this.interceptor.stop();
     this.#receiver.stop();
   }
 
@@ -162,10 +162,10 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
         case 'blockHeight':
-          this.#onionsSeen.blockHeight(event.height);
+          this.#replayLog.blockHeight(event.height);
           this.#circuits.blockHeight(event.height);
           this.invoices.blockHeight(event.height);
-          this.keeper.blockHeight(event.height);
+          this.interceptor.blockHeight(event.height);
       }
     });
   }
@@ -182,7 +182,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   reset(): void {
     for (const part of this.#stored) part.reset();
     this.#maskedFailures.reset();
-    this.keeper.reset();
+    this.interceptor.reset();
   }
 
   /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
@@ -201,8 +201,8 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       command: (work) => this.command(work),
       begin: (work) => this.begin(work),
       listen: (listener) => void (this.#listener = listener),
-      afterCommit: (action) => this.#presentTurn.afterCommit(action),
-      dispatch: (event) => this.#presentTurn.dispatch(event),
+      afterCommit: (action) => this.#currentTurn.afterCommit(action),
+      dispatch: (event) => this.#currentTurn.dispatch(event),
       held: this.#circuits.held,
       forwardOf: (incoming) => this.#circuits.live.get(htlcKey(incoming))?.actor.data,
       plan,
@@ -226,7 +226,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
   }
 
   get #stored(): readonly { persist(): void; reset(): void }[] {
-    return [this.#onionsSeen, this.#circuits, this.invoices, this.payments, this.tips, this.keys, this.#options.labels];
+    return [this.#replayLog, this.#circuits, this.invoices, this.payments, this.tips, this.keys, this.#options.labels];
   }
 
   /**
@@ -234,7 +234,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
    * within the turn of the request.
    */
   #within<T>(turn: Turn, work: () => T): T {
-    return this.#presentTurn.within(turn, () => {
+    return this.#currentTurn.within(turn, () => {
       if (this.#turn !== turn) {
         this.#turn = turn;
         this.#circuits.reconcile();
@@ -288,7 +288,7 @@ export class PaymentActors implements TurnParticipant<PaymentsEvent> {
       case 'htlcEnded': {
         const htlc = { channelIndex, id: notice.htlc.id };
         this.#upstream.ended(htlc);
-        this.keeper.ended(htlc);
+        this.interceptor.ended(htlc);
         this.#receiver.ended(htlc);
         if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
       }

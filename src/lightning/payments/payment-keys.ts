@@ -38,7 +38,7 @@ const OWNER = 0;
  * Maps idempotency keys to payments. An offer yields a new invoice each time, so the payment hash cannot detect a
  * repeated call. A key is written in the turn that starts its payment, and is kept after the payment is archived.
  */
-export class PaymentKeys {
+export class IdempotencyKeys {
   readonly #database: Database;
   /** The keys of this turn, which are not on disk yet. */
   readonly #new = new Map<string, readonly [PaymentKey, paymentHash: Uint8Array]>();

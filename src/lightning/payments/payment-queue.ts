@@ -5,7 +5,7 @@ import type { LivePayment } from './live-payment.ts';
 export const MAX_QUEUED = 5_000;
 
 /** A failed route search is slow, so the retry interval grows with the number of payments that wait for gossip sync. */
-const GRAPH_WAIT = { leastMs: 1_000, perPaymentMs: 200 };
+const GRAPH_WAIT = { minMs: 1_000, perPaymentMs: 200 };
 
 /** Queues payments that wait for a free HTLC slot in one of our channels (first in, first out), or for gossip sync. */
 export class PaymentQueue {
@@ -38,7 +38,7 @@ export class PaymentQueue {
 
   /** Calls `search` after a while, and at the payment's deadline at the latest. */
   addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
-    const waitMs = Math.max(GRAPH_WAIT.leastMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
+    const waitMs = Math.max(GRAPH_WAIT.minMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
     this.#timers.at(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
       if (this.#forGraph.delete(payment)) search();
     });

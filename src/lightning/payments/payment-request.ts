@@ -169,12 +169,12 @@ export function planKeysend(
   checkCustomRecords(customRecords);
   const keysendPreimage = request.preimage === undefined ? randomBytes(32) : bytesOf(request.preimage);
   const details: PayeeDetails = { keysendPreimage, ...(customRecords.length > 0 && { customRecords }) };
-  const unasked = planUnasked(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
+  const unasked = planWithoutInvoice(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
   return { ...unasked, purpose: 'payment', isKeysend: true };
 }
 
 /** Plans a payment to a payee who made no invoice, in one part. Throws `PaymentError` or `RoutingError`. */
-export function planUnasked(
+export function planWithoutInvoice(
   request: KeysendRequest,
   paymentHash: Uint8Array,
   details: PayeeDetails,

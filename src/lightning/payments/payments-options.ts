@@ -9,12 +9,12 @@ import type { PresentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 import type { RouteSources } from './search-routes.ts';
 
-export interface PaymentsOptions extends RouteSources {
+export interface PaymentSenderOptions extends RouteSources {
   readonly store: PaymentStore;
   readonly tokens: Spenders;
   readonly purchases: Purchases;
   readonly lockedSince: BudgetsOptions['lockedSince'];
-  readonly presentTurn: PresentTurn;
+  readonly currentTurn: PresentTurn;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;

@@ -39,12 +39,12 @@ import { PaymentQueue } from './payment-queue.ts';
 import { noticeOf } from './payment-record.ts';
 import type { PaymentPlan } from './payment-request.ts';
 import type { PartSecrets, StoredPayment } from './payment-store.ts';
-import type { PaymentsOptions } from './payments-options.ts';
+import type { PaymentSenderOptions } from './payments-options.ts';
 import { giveUp, searchRoutes } from './search-routes.ts';
 
 /** The payments of this node that are in flight. */
-export class Payments {
-  readonly #options: PaymentsOptions;
+export class PaymentSender {
+  readonly #options: PaymentSenderOptions;
   readonly #live = new LivePayments();
   readonly #touched = new Set<LivePayment>();
   readonly #written = new Map<string, StoredPayment>();
@@ -52,7 +52,7 @@ export class Payments {
   readonly #busy: BusyHops;
   readonly budgets: Budgets;
 
-  constructor(options: PaymentsOptions) {
+  constructor(options: PaymentSenderOptions) {
     this.#options = options;
     const timers = new Tasks(options.clock, options.later);
     this.#queue = new PaymentQueue(timers, (payment, channel) =>
@@ -246,7 +246,7 @@ export class Payments {
     const before = payment.actor.state;
     const effects = payment.actor.send(event);
     if (payment.actor.state !== 'queued') this.#busy.stopWaiting(payment);
-    if (payment.actor.state !== before) this.#tellEnd(payment);
+    if (payment.actor.state !== before) this.#notifyCompleted(payment);
     for (const effect of effects) this.#perform(payment, effect);
     this.#live.index(payment);
     const { state, data } = payment.actor;
@@ -254,18 +254,18 @@ export class Payments {
       this.#options.onRebalancingFailed(data.paymentHash);
   }
 
-  #tellEnd({ actor: { state, data }, invoice }: LivePayment): void {
+  #notifyCompleted({ actor: { state, data }, invoice }: LivePayment): void {
     if (!isBolt12(invoice)) return;
     if (state === 'succeeded') this.#options.onEnded(data.paymentHash, undefined);
     if (state === 'failed') this.#options.onEnded(data.paymentHash, data.failure?.message ?? 'the payment failed');
   }
 
   #touch(payment: LivePayment): void {
-    const { presentTurn, publish } = this.#options;
+    const { currentTurn, publish } = this.#options;
     if (this.#touched.has(payment)) return;
     this.#touched.add(payment);
     const before = payment.actor.isChanged ? undefined : payment.actor.data;
-    presentTurn.afterCommit(() => {
+    currentTurn.afterCommit(() => {
       if (payment.actor.data !== before) publish(noticeOf(storedPayment(payment)));
     });
   }
@@ -309,7 +309,7 @@ export class Payments {
       this.#notSent({ payment, part }, { code: 'not_sent', message: 'another part of the payment failed permanently' });
       return;
     }
-    const { presentTurn, directory, randomBytes } = this.#options;
+    const { currentTurn, directory, randomBytes } = this.#options;
     const { paymentHash } = payment.actor.data;
     const { hops, totalAmountMsat: amountMsat, cltvExpiry } = part.route;
     const channel = directory.byShortChannelId(hops[0]?.shortChannelId ?? 0n);
@@ -331,7 +331,7 @@ export class Payments {
       payment.partSecrets.set(part.number, { channelIndex, ...secrets });
       this.#busy.sent(payment, part);
       const reference = referenceOf(payment, part);
-      presentTurn.offerHtlc(channelIndex, {
+      currentTurn.offerHtlc(channelIndex, {
         reference,
         amountMsat,
         paymentHash,

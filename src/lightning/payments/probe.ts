@@ -3,7 +3,7 @@ import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { PaymentError } from './errors.ts';
 import {
   planInvoice,
-  planUnasked,
+  planWithoutInvoice,
   type Moment,
   type Payer,
   type PaymentLimits,
@@ -44,7 +44,7 @@ export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: Rand
   }
   if (amountMsat === undefined) throw new PaymentError('amount_missing', 'expected an amount to test');
   return {
-    ...planUnasked({ ...limits, nodeId: target, amountMsat }, paymentHash, details, moment),
+    ...planWithoutInvoice({ ...limits, nodeId: target, amountMsat }, paymentHash, details, moment),
     purpose: 'probe',
     isKeysend: false,
   };

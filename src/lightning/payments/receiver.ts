@@ -11,27 +11,27 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { Circuits } from './circuits.ts';
 import type { ChannelDirectory } from './directory.ts';
-import type { HtlcKeeper } from './htlc-keeper.ts';
+import type { HtlcInterceptor } from './htlc-keeper.ts';
 import { htlcKey } from './htlc-key.ts';
-import type { Invoices } from './invoices.ts';
+import type { InvoiceRegistry } from './invoices.ts';
 import type { JitGate } from './jit-gate.ts';
 import type { ForwardRequest } from './live-circuit.ts';
 import type { MaskedFailures } from './masked-failures.ts';
 import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
-import type { OnionsSeen } from './onions-seen.ts';
+import type { OnionReplayLog } from './onions-seen.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
 import type { PresentTurn } from './present-turn.ts';
-import type { Upstream } from './upstream.ts';
+import type { HtlcResponder } from './upstream.ts';
 
-export interface ReceiverOptions {
+export interface IncomingHtlcsOptions {
   readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId'>;
   readonly clock: Clock;
-  readonly onionsSeen: OnionsSeen;
+  readonly replayLog: OnionReplayLog;
   readonly circuits: Circuits;
-  readonly invoices: Invoices;
-  readonly keeper: HtlcKeeper;
-  readonly presentTurn: PresentTurn;
-  readonly upstream: Upstream;
+  readonly invoices: InvoiceRegistry;
+  readonly interceptor: HtlcInterceptor;
+  readonly currentTurn: PresentTurn;
+  readonly upstream: HtlcResponder;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
   readonly jit: (() => JitGate) | undefined;
@@ -47,13 +47,13 @@ export interface ReceiverOptions {
 const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 
 /** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
-export class Receiver {
-  readonly #options: ReceiverOptions;
+export class IncomingHtlcs {
+  readonly #options: IncomingHtlcsOptions;
   readonly #tasks: Tasks;
   /** HTLCs that wait for the fee reserve, or for the funding transaction of their just-in-time channel to be found. */
   readonly #waiting = new Set<string>();
 
-  constructor(options: ReceiverOptions) {
+  constructor(options: IncomingHtlcsOptions) {
     this.#options = options;
     this.#tasks = new Tasks(options.clock);
   }
@@ -64,11 +64,11 @@ export class Receiver {
 
   /** Handles an irrevocably committed HTLC. The channel reports it again after each restart, until it is resolved. */
   receive(channelIndex: number, htlc: HtlcDetails): void {
-    const { circuits, invoices, keeper, maskedFailures, upstream } = this.#options;
+    const { circuits, invoices, interceptor, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
     if (circuits.received(location, () => this.#forwardOf(channelIndex, htlc))) return;
     if (invoices.received(location) || maskedFailures.has(location)) return;
-    if (keeper.has(location)) return;
+    if (interceptor.has(location)) return;
     if (this.#waiting.size > 0 && this.#waiting.has(htlcKey(location))) return;
     upstream.received(location);
     const check = this.#options.jit?.().fundingCheck(channelIndex, htlc);
@@ -81,10 +81,10 @@ export class Receiver {
 
   /** If the node stops meanwhile, the channel reports the HTLC again after the next start. */
   async #takeLater(check: Promise<void> | undefined, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
-    const { command, presentTurn } = this.#options;
+    const { command, currentTurn } = this.#options;
     const key = htlcKey(location);
     // Wait for the commit, since an HTLC from a discarded turn must not be processed.
-    await new Promise<void>((resolve) => presentTurn.afterCommit(resolve));
+    await new Promise<void>((resolve) => currentTurn.afterCommit(resolve));
     if (this.#waiting.has(key)) return;
     this.#waiting.add(key);
     try {
@@ -144,17 +144,17 @@ export class Receiver {
         sha256OfOnion: failure.sha256OfOnion,
         failureCode: failureCode(failure),
       } as const;
-      this.#options.presentTurn.removeHtlc({ channelIndex, id: htlc.id }, removal);
+      this.#options.currentTurn.removeHtlc({ channelIndex, id: htlc.id }, removal);
       return undefined;
     }
   }
 
   /** Gives the HTLC to a circuit or an invoice, as its payload says. Returns a failure if the payload is not valid. */
   #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
-    const { onionsSeen, circuits, invoices, keeper, directory } = this.#options;
+    const { replayLog, circuits, invoices, interceptor, directory } = this.#options;
     const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
-    const isNew = onionsSeen.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
+    const isNew = replayLog.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
     // A replayed onion. Only the original sender can decrypt this failure, so the replaying node learns nothing.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
@@ -163,13 +163,14 @@ export class Receiver {
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
     if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
-      return this.#unwelcome(instruction);
+      return this.#rejectionFailure(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
-      return this.#unwelcome(instruction);
+      return this.#rejectionFailure(instruction);
     // A wallet that probes before paying interprets this failure as a successful probe.
     if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
       return unknownDetails(htlc, directory.blockHeight());
-    if (keeper.wants(htlc)) keeper.keep(channelIndex, htlc, () => this.#giveBack(channelIndex, htlc, onion));
+    if (interceptor.wants(htlc))
+      interceptor.keep(channelIndex, htlc, () => this.#failIntercepted(channelIndex, htlc, onion));
     else if (instruction.type === 'receive')
       invoices.arrived({ channelIndex, htlc, payload: instruction.payload, sharedSecret });
     else circuits.forward({ channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash });
@@ -179,12 +180,12 @@ export class Receiver {
   /**
    * Fails an intercepted HTLC: as an unknown payment if we are the payee, otherwise as if the next channel were full.
    */
-  #giveBack(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
+  #failIntercepted(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
     const { id, amountMsat } = htlc;
     const failure =
       onion.instruction.type === 'receive'
         ? unknownDetails({ amountMsat }, this.#options.directory.blockHeight())
-        : this.#unwelcome(onion.instruction);
+        : this.#rejectionFailure(onion.instruction);
     this.#fail({ channelIndex, id }, onion, failure);
   }
 
@@ -193,7 +194,7 @@ export class Receiver {
    * `temporary_node_failure` comes closest, but makes lnd avoid all our channels for an hour. We therefore use it only
    * as the final hop, and blame the outgoing channel for a forward.
    */
-  #unwelcome(instruction: Instruction): FailureMessage {
+  #rejectionFailure(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };
     const { directory, circuits } = this.#options;
     const { shortChannelId, channel } = outgoingChannel(directory, instruction.next);

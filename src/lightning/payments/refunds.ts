@@ -86,7 +86,7 @@ export class Refunds {
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
     }
     const { maxFeeMsat = defaultMaxFeeMsat(neededMsat) } = request;
-    return limited(neededMsat, least(maxFeeMsat, takenMsat - neededMsat));
+    return limited(neededMsat, min(maxFeeMsat, takenMsat - neededMsat));
   }
 
   /**
@@ -102,10 +102,10 @@ export class Refunds {
   ): PaymentPlan {
     const withoutFee = limited(takenMsat, 0n);
     // The payee gets at least 1 msat.
-    const limitMsat = least(maxFeeMsat, takenMsat - 1n);
+    const limitMsat = min(maxFeeMsat, takenMsat - 1n);
     if (limitMsat < 1n || this.#feeOf(withoutFee) !== undefined) return withoutFee;
     const feeMsat = this.#feeOf(limited(takenMsat, limitMsat)) ?? limitMsat;
-    const reservedMsat = least(limitMsat, feeMsat + least(feeMsat, takenMsat / 100n));
+    const reservedMsat = min(limitMsat, feeMsat + min(feeMsat, takenMsat / 100n));
     return limited(takenMsat - reservedMsat, reservedMsat);
   }
 
@@ -160,7 +160,7 @@ export class Refunds {
   }
 }
 
-const least = (a: Msat, b: Msat): Msat => (a < b ? a : b);
+const min = (a: Msat, b: Msat): Msat => (a < b ? a : b);
 
 function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
   const message =

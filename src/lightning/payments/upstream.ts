@@ -17,14 +17,14 @@ const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
  * (BOLT 4, "Returning Errors" and "Hold times for successful payments"). `downstream` is the attribution data of the
  * next node, if any.
  */
-export class Upstream {
-  readonly #presentTurn: PresentTurn;
+export class HtlcResponder {
+  readonly #currentTurn: PresentTurn;
   readonly #clock: Clock;
   /** These times are not stored. After a restart the hold time is unknown, which BOLT 4 allows. */
   readonly #receivedAtMs = new Map<string, number>();
 
-  constructor(presentTurn: PresentTurn, clock: Clock) {
-    this.#presentTurn = presentTurn;
+  constructor(currentTurn: PresentTurn, clock: Clock) {
+    this.#currentTurn = currentTurn;
     this.#clock = clock;
   }
 
@@ -40,7 +40,7 @@ export class Upstream {
 
   fulfill(htlc: HtlcLocation, sharedSecret: Uint8Array, paymentPreimage: Uint8Array, downstream?: Uint8Array): void {
     const attribution = attribute(sharedSecret, this.#heldMs(htlc), undefined, downstream);
-    this.#presentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
+    this.#currentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
   }
 
   /** Fails an HTLC for a reason of our own. */
@@ -55,7 +55,7 @@ export class Upstream {
   passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
     const packet = whole.subarray(0, MAX_PACKET_LENGTH);
     const attribution = attribute(sharedSecret, this.#heldMs(htlc), packet, downstream);
-    this.#presentTurn.removeHtlc(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
+    this.#currentTurn.removeHtlc(htlc, { kind: 'failed', reason: wrapErrorPacket(sharedSecret, packet), attribution });
   }
 
   #heldMs(htlc: HtlcLocation): number | undefined {

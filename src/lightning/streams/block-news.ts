@@ -17,7 +17,7 @@ export interface StreamSpend {
 }
 
 /** The events in one block that affect a stream channel. */
-export interface StreamNews {
+export interface StreamBlockEvents {
   isFunded?: boolean;
   spend?: StreamSpend;
   /** The transaction in which the payer swept its change from the closing transaction. */
@@ -27,7 +27,10 @@ export interface StreamNews {
 }
 
 /** Scans a block's transactions in order for events that affect these channels. */
-export function newsOf(streams: Iterable<Stream>, transactions: readonly Transaction[]): Map<Stream, StreamNews> {
+export function blockEventsOf(
+  streams: Iterable<Stream>,
+  transactions: readonly Transaction[],
+): Map<Stream, StreamBlockEvents> {
   const channels = new Map<string, Stream[]>();
   const returns = new Map<string, Stream>();
   for (const stream of streams) {
@@ -36,9 +39,10 @@ export function newsOf(streams: Iterable<Stream>, transactions: readonly Transac
     const returned = stream.role === 'payer' ? stream.data.returned : undefined;
     if (returned !== undefined) returns.set(keyOf(returned.outpoint), stream);
   }
-  const news = new Map<Stream, StreamNews>();
+  const news = new Map<Stream, StreamBlockEvents>();
   if (channels.size === 0) return news;
-  const note = (stream: Stream, what: StreamNews): void => void news.set(stream, { ...news.get(stream), ...what });
+  const note = (stream: Stream, what: StreamBlockEvents): void =>
+    void news.set(stream, { ...news.get(stream), ...what });
   for (const transaction of transactions) {
     for (const [index, { hash, index: outputIndex }] of transaction.ins.entries()) {
       const key = keyOf({ txid: hash, outputIndex });

@@ -1,6 +1,6 @@
 import { stepStreamPayee, type ClosingReason, type StreamPayeeEvent } from '../../../machines/stream/stream-payee.ts';
 import { spendableMsat, type Voucher } from '../../../machines/stream/terms.ts';
-import type { StreamNews } from './block-news.ts';
+import type { StreamBlockEvents } from './block-news.ts';
 import { leftMsat, paidMsat } from './money.ts';
 import type { Steps } from './steps.ts';
 import type { PayeeStream } from './stream.ts';
@@ -16,7 +16,12 @@ export function stepPayee(stream: PayeeStream, event: StreamPayeeEvent, { onUnex
 }
 
 /** Applies a connected block to a channel. Applying the same block again changes nothing. */
-export function payeeConnected(before: PayeeStream, height: number, news: StreamNews, steps: Steps): PayeeStream {
+export function payeeConnected(
+  before: PayeeStream,
+  height: number,
+  news: StreamBlockEvents,
+  steps: Steps,
+): PayeeStream {
   let stream = before;
   if (news.isFunded === true) stream = { ...stream, confirmedHeight: stream.confirmedHeight ?? height };
   stream = opened(stream, height, steps);

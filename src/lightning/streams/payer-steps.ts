@@ -2,7 +2,7 @@ import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { stepStreamPayer, type StreamPayerEvent } from '../../../machines/stream/stream-payer.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { budgetSat } from '../../bitcoin/sweep/fee-policy.ts';
-import type { StreamNews } from './block-news.ts';
+import type { StreamBlockEvents } from './block-news.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
 
@@ -24,7 +24,12 @@ export const isLocked = ({ state, spend }: PayerStream): boolean =>
   state === 'open' || (state === 'closing' && spend === undefined);
 
 /** Applies a connected block to a channel. Applying the same block again changes nothing. */
-export function payerConnected(before: PayerStream, height: number, news: StreamNews, steps: Steps): PayerStream {
+export function payerConnected(
+  before: PayerStream,
+  height: number,
+  news: StreamBlockEvents,
+  steps: Steps,
+): PayerStream {
   let stream = before;
   const step = (event: StreamPayerEvent): void => void (stream = stepPayer(stream, event, steps));
   if (news.isFunded === true && stream.confirmedHeight === undefined) {
@@ -52,7 +57,12 @@ export interface Costs {
 /**
  * Records when the channel was spent and the fee of our refund or sweep, for the budget of the token that funded it.
  */
-export function withCosts(before: PayerStream, after: PayerStream, { taken }: StreamNews, costs: Costs): PayerStream {
+export function withCosts(
+  before: PayerStream,
+  after: PayerStream,
+  { taken }: StreamBlockEvents,
+  costs: Costs,
+): PayerStream {
   if (after.tokenId === undefined || after.spend === undefined) return after;
   const stream = before.spend === undefined ? { ...after, spentAtMs: costs.nowMs() } : after;
   if (taken === undefined) return stream;

@@ -7,7 +7,7 @@ import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
 /** Smaller amounts raise no alarm, since they are hardly worth the fee to claim. */
-const LEAST_ALARMING_SAT: Sat = 1_000n;
+const MIN_ALARM_SAT: Sat = 1_000n;
 
 /** Raises alarms when earnings in stream channels are at risk or lost. */
 export class StreamAlarms {
@@ -24,7 +24,7 @@ export class StreamAlarms {
     // Raise the alarm once three quarters of the closing margin have passed.
     const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
     for (const stream of this.#streams.all()) {
-      if (stream.role !== 'payee' || paidMsat(stream) < LEAST_ALARMING_SAT * 1_000n) continue;
+      if (stream.role !== 'payee' || paidMsat(stream) < MIN_ALARM_SAT * 1_000n) continue;
       const { channelIndex, state, data, terms, shop } = stream;
       const what = `${formatSat(toSatFloor(paidMsat(stream)))} of ${shop} in stream channel ${outpointKey(terms.outpoint)}`;
       const leftBlocks = terms.expiryHeight - height;

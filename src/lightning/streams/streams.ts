@@ -1,7 +1,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { Block } from '../../bitcoin/chain/chain.ts';
 import { outpointKey, type ChannelClaim } from '../../bitcoin/sweep/sweep.ts';
-import { newsOf } from './block-news.ts';
+import { blockEventsOf } from './block-news.ts';
 import { claimsOf } from './claims.ts';
 import { chargeOf } from './money.ts';
 import { payeeConnected, payeeReverted } from './payee-steps.ts';
@@ -69,7 +69,7 @@ export class Streams {
   }
 
   blockConnected({ height, transactions }: Pick<Block, 'height' | 'transactions'>, streams = this.all()): void {
-    const news = newsOf(streams, transactions);
+    const news = blockEventsOf(streams, transactions);
     for (const stream of streams) {
       const its = news.get(stream) ?? {};
       const { steps } = this;

@@ -29,7 +29,7 @@ export interface TowerGaps {
 }
 
 /** A watchtower client. It sends one tower the data needed to punish breaches, in that tower's protocol. */
-export interface TowerLink {
+export interface TowerClient {
   readonly status: LinkStatus;
   /** Undefined for the owner's tower, which can catch up on all states at any time. */
   readonly gaps?: TowerGaps;

@@ -18,10 +18,10 @@ import type { AlarmCode, Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { CoverOptions } from './cover-options.ts';
-import { LndLink } from './lnd/lnd-link.ts';
+import { LndTowerClient } from './lnd/lnd-link.ts';
 import { RevokedStates } from './lnd/revoked-states.ts';
-import { OwnLink } from './own/own-link.ts';
-import { hasLostState, type LinkStatus, type TowerGaps, type TowerLink } from './tower-link.ts';
+import { OwnTowerClient } from './own/own-link.ts';
+import { hasLostState, type LinkStatus, type TowerGaps, type TowerClient } from './tower-link.ts';
 import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
 
 type CoverErrorCode = 'tower_unknown' | 'tower_exists' | 'too_many_towers' | 'tower_unreachable' | 'tower_refused';
@@ -46,7 +46,7 @@ export interface TowerStanding extends TowerRecord, LinkStatus {
 
 interface Linked {
   readonly tower: TowerRecord;
-  readonly link: TowerLink;
+  readonly link: TowerClient;
   readonly alarms: TowerAlarms;
 }
 
@@ -58,15 +58,15 @@ export class Towers {
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
   /** The ids of the third-party towers. Revoked states must be stored for them even before their clients start. */
-  readonly #guestAt: Set<number>;
+  readonly #thirdPartyIds: Set<number>;
 
   constructor(options: CoverOptions) {
     this.#options = options;
     this.#store = new TowerStore(options.database);
-    this.#guestAt = new Set(this.#store.all().flatMap(({ id, isOwn }) => (isOwn ? [] : id)));
+    this.#thirdPartyIds = new Set(this.#store.all().flatMap(({ id, isOwn }) => (isOwn ? [] : id)));
     this.revoked = new RevokedStates({
       ...options,
-      isWanted: () => this.#guestAt.size > 0,
+      isWanted: () => this.#thirdPartyIds.size > 0,
       onQueued: (feeratePerKw) => this.#linked.forEach(({ link }) => link.queued?.(feeratePerKw)),
     });
   }
@@ -182,16 +182,16 @@ export class Towers {
       if (link !== undefined) alarms.update(link.status, this.#store.lastCheck(tower.id));
     };
     const options = { ...this.#options, tower, store: this.#store, onStatus };
-    const link = tower.isOwn ? new OwnLink(options) : new LndLink(options, this.revoked);
+    const link = tower.isOwn ? new OwnTowerClient(options) : new LndTowerClient(options, this.revoked);
     const linked = { tower, alarms, link };
     this.#linked.set(tower.id, linked);
-    if (!tower.isOwn) this.#guestAt.add(tower.id);
+    if (!tower.isOwn) this.#thirdPartyIds.add(tower.id);
     return linked;
   }
 
   #forget({ tower, alarms }: Linked): void {
     this.#linked.delete(tower.id);
-    this.#guestAt.delete(tower.id);
+    this.#thirdPartyIds.delete(tower.id);
     this.#store.remove(tower.id);
     this.revoked.tidy();
     alarms.clear();
@@ -215,7 +215,7 @@ const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): Cove
     : new CoverError('tower_unreachable', `the tower is unreachable: ${problem}`);
 
 /** A tower may be offline or lagging for this long without an alarm, which is enough for a restart or an upgrade. */
-const TOWER_PATIENCE_MS = 5 * 60_000;
+const ALARM_DELAY_MS = 5 * 60_000;
 
 const CODES = ['tower_away', 'tower_behind', 'tower_refused', 'tower_check_failed'] as const satisfies AlarmCode[];
 
@@ -240,8 +240,8 @@ class TowerAlarms {
   }
 
   update({ state, problem, lag }: LinkStatus, check: TowerCheck | undefined): void {
-    this.#set('tower_away', 'is unreachable', state === 'away' ? problem : undefined, TOWER_PATIENCE_MS);
-    this.#set('tower_behind', 'is behind', lag, TOWER_PATIENCE_MS);
+    this.#set('tower_away', 'is unreachable', state === 'away' ? problem : undefined, ALARM_DELAY_MS);
+    this.#set('tower_behind', 'is behind', lag, ALARM_DELAY_MS);
     this.#set('tower_refused', 'refuses this node', state === 'refused' ? problem : undefined, 0);
     this.#set('tower_check_failed', 'has not shown that it would punish a breach', check?.failure, 0);
   }

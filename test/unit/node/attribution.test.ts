@@ -5,7 +5,7 @@ import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import { PresentTurn } from '../../../src/lightning/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
-import { Upstream } from '../../../src/lightning/payments/upstream.ts';
+import { HtlcResponder } from '../../../src/lightning/payments/upstream.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 
@@ -103,11 +103,11 @@ describe('attribution data', () => {
     const { mesh, carol, dave, begin, finish, middles, lessons } = await start();
     const paymentHash = await begin({});
     // Dave makes the failure, and carol is the first to pass it on.
-    const { passFailure } = Upstream.prototype;
-    const spy = vi.spyOn(Upstream.prototype, 'passFailure');
+    const { passFailure } = HtlcResponder.prototype;
+    const spy = vi.spyOn(HtlcResponder.prototype, 'passFailure');
     onTestFinished(() => spy.mockRestore());
     spy.mockImplementationOnce(passFailure).mockImplementationOnce(function (
-      this: Upstream,
+      this: HtlcResponder,
       htlc,
       secret,
       packet,

@@ -71,7 +71,7 @@ export interface ChannelOpenerOptions {
 export const GIVEN_UP = 'another channel in the same funding batch could not be opened';
 
 /** The callbacks and options of the caller that requested an open. */
-export interface Asker {
+export interface OpenCaller {
   readonly resolve: (channels: readonly LiveChannel[]) => void;
   readonly reject: (error: Error) => void;
   /** The peers have this long to answer (default `OPENING_TIMEOUT_MS`). */
@@ -83,7 +83,7 @@ export interface Asker {
 }
 
 /** Channels that share one funding transaction, and the caller that waits for them. */
-interface Batch extends Asker {
+interface Batch extends OpenCaller {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
   /** The effects of the last event, until they are performed. */
@@ -107,7 +107,7 @@ export class ChannelOpener {
    * Resolves with the channels, in request order, once the funding transaction is broadcast or is safe for an external
    * wallet to sign. Rejects with `OpenError`, which has each peer's reason.
    */
-  async open(asked: readonly OpenRequest[], fundOutside?: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
+  async open(asked: readonly OpenRequest[], fundOutside?: OpenCaller['fundOutside']): Promise<readonly LiveChannel[]> {
     const nodeIds = asked
       .map(({ nodeId }) => nodeId)
       .filter((nodeId) => this.#lastOpenings.has(nodeId) || this.#options.peers.canFundTogether(nodeId));
@@ -122,7 +122,7 @@ export class ChannelOpener {
     });
   }
 
-  #open(requests: readonly OpenRequest[], fundOutside: Asker['fundOutside']): Promise<readonly LiveChannel[]> {
+  #open(requests: readonly OpenRequest[], fundOutside: OpenCaller['fundOutside']): Promise<readonly LiveChannel[]> {
     return new Promise((resolve, reject) => {
       this.#options.dispatcher
         .inTurn((turn) => this.begin(requests, turn, { resolve, reject, fundOutside }))
@@ -131,11 +131,11 @@ export class ChannelOpener {
   }
 
   /** Begins an opening within a turn, and returns its channels. Throws `OpenError` if a peer is not connected. */
-  begin(requests: readonly OpenRequest[], turn: Turn, asker: Asker): readonly LiveChannel[] {
+  begin(requests: readonly OpenRequest[], turn: Turn, caller: OpenCaller): readonly LiveChannel[] {
     const offline = requests.flatMap(({ nodeId }) => (this.#options.peers.isUp(nodeId) ? [] : [nodeId]));
     if (offline.length > 0) throw offlineError(offline);
     const channels = requests.map((request) => this.#create(request));
-    this.#begin(channels, asker);
+    this.#begin(channels, caller);
     for (const [position, { index: channelIndex }] of channels.entries()) {
       const { pushMsat = 0n } = requests[position] ?? {};
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'open', pushMsat } });
@@ -230,12 +230,12 @@ export class ChannelOpener {
     });
   }
 
-  #begin(channels: readonly LiveChannel[], asker: Asker): void {
+  #begin(channels: readonly LiveChannel[], caller: OpenCaller): void {
     const effects: Batch['effects'] = [];
     const indexes = channels.map(({ index }) => index);
-    const data = newBatch(indexes, asker.fundOutside !== undefined);
+    const data = newBatch(indexes, caller.fundOutside !== undefined);
     const actor = createActor(batchMachine, { input: { data, emit: (effect) => void effects.push(effect) } });
-    const batch: Batch = { channels, actor, effects, cancelTimer: () => {}, ...asker };
+    const batch: Batch = { channels, actor, effects, cancelTimer: () => {}, ...caller };
     this.#awaitPeers(batch);
     actor.start();
     for (const { index } of channels) this.#batches.set(index, batch);

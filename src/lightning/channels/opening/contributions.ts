@@ -20,7 +20,7 @@ import type { PeerLog } from '../../peers/peer-log.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { ChannelStore } from '../channel-store.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import { dustLimitOf, holdsCoins, refused, spliceReference, takeCoins, withParents } from '../splicing/own-coins.ts';
+import { dustLimitOf, holdsCoins, refused, spliceReference, selectUtxos, withParents } from '../splicing/own-coins.ts';
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
 import { ContributionStore } from './contribution-store.ts';
 
@@ -122,7 +122,7 @@ export class Contributions {
     const amountSat = [
       allowedSat - this.#givenSat(({ nodeId }) => nodeId === channel.nodeId),
       totalOf(rule) - this.#givenSat(() => true),
-      this.#mostCapacitySat(channel) - openerSat,
+      this.#maxCapacitySat(channel) - openerSat,
       // An unlisted peer must lock up at least as much as we do.
       entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,
     ].reduce(minOf);
@@ -162,7 +162,7 @@ export class Contributions {
     );
   }
 
-  #mostCapacitySat({ data }: LiveChannel): Sat {
+  #maxCapacitySat({ data }: LiveChannel): Sat {
     const { maxFundingSatoshis } = this.#options.channelPolicy;
     return hasNegotiated(data, 'option_support_large_channel')
       ? maxFundingSatoshis
@@ -181,7 +181,7 @@ export class Contributions {
     if (!isLive()) throw refused('the open was aborted');
     try {
       const commonWeight = openingWeight(channel.data.isOpener);
-      const contribution = takeCoins(wallet, channel, { amountSat, feeratePerKw, commonWeight });
+      const contribution = selectUtxos(wallet, channel, { amountSat, feeratePerKw, commonWeight });
       taken?.();
       return await withParents(contribution, wallet, chain);
     } catch (error) {

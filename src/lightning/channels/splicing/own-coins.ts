@@ -46,7 +46,7 @@ export function holdsCoins(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnde
 export const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
   maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
 
-export interface CoinsRequest {
+export interface UtxoRequest {
   readonly amountSat: Sat;
   readonly feeratePerKw: number;
   /** The weight that we pay for in addition to our own inputs and outputs. */
@@ -54,7 +54,7 @@ export interface CoinsRequest {
 }
 
 /** Reserves UTXOs and chooses change as for a new channel. Throws `SpliceError` or `WalletError`. */
-export function takeCoins(wallet: Wallet, channel: LiveChannel, request: CoinsRequest): Contribution {
+export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoRequest): Contribution {
   const { amountSat, feeratePerKw, commonWeight } = request;
   const { local, remote } = negotiated(channel.data);
   const { scriptPubkey: script } = fundingOutput(local.fundingPubkey, remote.fundingPubkey);

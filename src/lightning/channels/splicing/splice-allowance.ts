@@ -8,7 +8,7 @@ import type { LiveChannel } from '../live-channel.ts';
 /** Enough for four attempts with maximum-size `prevtx` fields, or for about a thousand typical splices. */
 const BYTES_A_DAY = 4_000_000;
 /** The minimum charge per message, since even a short message needs a full journal entry. */
-const LEAST_BYTES = 500;
+const MIN_BYTES = 500;
 /** Messages of inbound dual-funded opens are charged this many times, since anybody can start such opens for free. */
 const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;
@@ -47,7 +47,7 @@ export class SpliceAllowance {
     const { index, nodeId, value, data } = channel;
     const factor = isOpeningTogether(data) && !data.isOpener ? OPENING_FACTOR : 1;
     // The key includes the peer, since the index of a failed open may be reused for another peer.
-    if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, LEAST_BYTES))) return undefined;
+    if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, MIN_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))
       return undefined;
     return `expected at most ${BYTES_A_DAY / factor} bytes a day for the ${attemptName(data)}s of a channel: try again in some hours`;

@@ -72,8 +72,8 @@ export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeat
  * Fee-bumps a splice-out of our whole balance. The output is reduced by the additional fee, since no balance is left to
  * pay it. The output is also reduced if the withdrawable amount has fallen since the last attempt.
  */
-export function replacementOfAll(before: Contribution, feeratePerKw: number, mostSat: Sat): Contribution {
-  const amountSat = maxOf(before.amountSat, -mostSat);
+export function replacementOfAll(before: Contribution, feeratePerKw: number, maxSat: Sat): Contribution {
+  const amountSat = maxOf(before.amountSat, -maxSat);
   const paidSat = -amountSat - feeOf(replacementOf(before, feeratePerKw, 0n));
   return { ...before, amountSat, outputs: before.outputs.map((output) => ({ ...output, amountSat: paidSat })) };
 }
@@ -90,9 +90,9 @@ export function replacementOf(
 ): Contribution {
   const weight = weightOf(before, commonWeight);
   // Only the initiator must pay the incremental relay fee of BIP 125.
-  const leastSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
+  const minSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
-  const moreSat = dueSat > leastSat ? dueSat : leastSat;
+  const moreSat = dueSat > minSat ? dueSat : minSat;
   const [change, ...others] = before.outputs.toSorted((a, b) => Number(b.amountSat - a.amountSat));
   if (before.inputs.length === 0 || change === undefined || change.amountSat - moreSat < dustLimitSat)
     return { ...before, amountSat: before.amountSat - moreSat };

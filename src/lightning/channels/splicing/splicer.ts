@@ -33,7 +33,7 @@ import {
   refused,
   SpliceError,
   spliceReference,
-  takeCoins,
+  selectUtxos,
   withParents,
 } from './own-coins.ts';
 import {
@@ -89,12 +89,12 @@ const UNDER_WAY = 'the funding transaction is being negotiated: try again in a m
 /** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent and unreserved. */
 export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
   const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
-  return coinsOf(data).every(({ txid, outputIndex }) =>
+  return utxosOf(data).every(({ txid, outputIndex }) =>
     free.some((coin) => coin.txid === txid && coin.outputIndex === outputIndex),
   );
 }
 
-const coinsOf = ({ splices }: ChannelData): Outpoint[] =>
+const utxosOf = ({ splices }: ChannelData): Outpoint[] =>
   (splices?.at(-1)?.contribution.inputs ?? []).map(({ txid, outputIndex }) => ({
     txid: displayTxid(txid),
     outputIndex,
@@ -162,8 +162,8 @@ export class Splicer {
     if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
     // If the fee reserve needs these UTXOs for pending HTLCs, do not sign yet. The peer retransmits `tx_signatures` on
     // every reconnect, so the splice can complete later.
-    if (!wallet.reserve.sparesHtlcs(coinsOf(channel.data), channelIndex)) return;
-    wallet.reserveCoins(coinsOf(channel.data), spliceReference(channelIndex));
+    if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
+    wallet.reserveCoins(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
     // Release the UTXOs again if the channel ignored `tx_signatures` because it came before `commitment_signed`.
     turn.afterCommit(() => {
@@ -202,7 +202,7 @@ export class Splicer {
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
     // An RBF attempt needs no timer, since the previous attempt already spends the same UTXOs.
-    if (data.splices?.length !== 1 || coinsOf(data).length === 0 || !holdsCoins(channel)) {
+    if (data.splices?.length !== 1 || utxosOf(data).length === 0 || !holdsCoins(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);
     } else if (cancel === undefined) {
@@ -227,7 +227,7 @@ export class Splicer {
       throw refused('a splice of this channel is pending, and has to be locked first');
     const contribution =
       order.kind === 'in'
-        ? takeCoins(this.#options.wallet, channel, { ...order, commonWeight: FUNDING_WEIGHT + SHARED_INPUT_WEIGHT })
+        ? selectUtxos(this.#options.wallet, channel, { ...order, commonWeight: FUNDING_WEIGHT + SHARED_INPUT_WEIGHT })
         : order.kind === 'out'
           ? {
               ...outOfChannel(channel, order.output, feeratePerKw),
@@ -271,13 +271,13 @@ function requireReady(channel: LiveChannel): void {
 }
 
 function outOfChannel(channel: LiveChannel, output: Output, feeratePerKw: number): Contribution {
-  const leastSat = leastOutputSat(channel, output);
-  if (output.amountSat < leastSat)
-    throw refused(`expected at least ${formatSat(leastSat)}, got ${formatSat(output.amountSat)}`);
+  const minSat = minOutputSat(channel, output);
+  if (output.amountSat < minSat)
+    throw refused(`expected at least ${formatSat(minSat)}, got ${formatSat(output.amountSat)}`);
   return spliceOut(output, feeratePerKw);
 }
 
-const leastOutputSat = (channel: LiveChannel, { script }: Output): Sat =>
+const minOutputSat = (channel: LiveChannel, { script }: Output): Sat =>
   maxOf(dustLimitOf(channel), isWitnessProgram(script) ? 0n : LEGACY_DUST_SAT);
 
 function replacing(
@@ -298,8 +298,8 @@ function replacing(
   if (isOpeningTogether(channel.data))
     return replacementOf(contribution, feeratePerKw, dustLimitOf(channel), openingWeight(true));
   if (contribution.isAll !== true) return replacementOf(contribution, feeratePerKw, dustLimitOf(channel));
-  const mostSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
-  const replacement = replacementOfAll(contribution, feeratePerKw, mostSat);
-  if (replacement.outputs.every((output) => output.amountSat >= leastOutputSat(channel, output))) return replacement;
+  const maxSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });
+  const replacement = replacementOfAll(contribution, feeratePerKw, maxSat);
+  if (replacement.outputs.every((output) => output.amountSat >= minOutputSat(channel, output))) return replacement;
   throw refused('the fee would consume the whole splice-out amount: choose a lower feerate');
 }

@@ -3,14 +3,14 @@ import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/unit
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../directory.ts';
 
 /** The channels of one blinded path, from the introduction node to this node. */
-export interface Approach {
+export interface InboundRoute {
   /** Empty for the path that begins at this node. */
   readonly channels: readonly InboundChannel[];
   /** The current inbound liquidity of the last channel. Undefined if it should not limit the path. */
   readonly receivableMsat: Msat | undefined;
 }
 
-export interface PathWish {
+export interface PathRequest {
   readonly self: NodeId;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
@@ -28,7 +28,7 @@ export type Hiding = 'required' | 'wanted' | 'useless';
 
 type Directory = Pick<ChannelDirectory, 'channels' | 'channelsInto' | 'hasRouteBlinding'>;
 
-interface Entrance {
+interface LastHop {
   readonly channel: InboundChannel;
   readonly own: OwnChannel;
 }
@@ -41,24 +41,24 @@ const PEER_LIMITS = { feeBaseMsat: 1e9, feeProportionalMillionths: 1e9, cltvExpi
 /**
  * A path is extended by a third party's channel only within these limits, since the payer cannot avoid that channel.
  */
-const STRANGER_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
+const THIRD_PARTY_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
 
 /** Selects the routes to this node. The result is empty only if hiding is required and no peer is suitable. */
-export function chooseApproaches(directory: Directory, wish: PathWish): Approach[] {
-  const { self, amountMsat, hiding } = wish;
-  const all = entrances(directory, amountMsat);
+export function chooseInboundRoutes(directory: Directory, request: PathRequest): InboundRoute[] {
+  const { self, amountMsat, hiding } = request;
+  const all = lastHops(directory, amountMsat);
   const isDirect = hiding === 'useless' && announcedRoomMsat(all) >= (amountMsat ?? 1n);
   const open = isDirect ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
-  if (open.length > 0) return approachesOver(directory, open, wish);
-  if (hiding === 'required') return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
+  if (open.length > 0) return routesOver(directory, open, request);
+  if (hiding === 'required') return routesOver(directory, all.slice(0, MAX_PATHS), request);
   // Payers cannot find unannounced channels in gossip, so these channels get paths, which act as route hints.
   const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
   // If we offer a path that starts at this node, lnd ignores all others. Without an announced channel, only our direct
   // peers could then pay.
   const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
-    return approachesOver(directory, all.slice(0, MAX_PATHS), wish);
-  return [{ channels: [], receivableMsat: undefined }, ...approachesOver(directory, unannounced, wish)];
+    return routesOver(directory, all.slice(0, MAX_PATHS), request);
+  return [{ channels: [], receivableMsat: undefined }, ...routesOver(directory, unannounced, request)];
 }
 
 /** Returns whether gossip shows the channel as usable for payments to us. */
@@ -68,38 +68,38 @@ const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabl
  * Returns the inbound liquidity of our announced channels, which limits a path that starts at this node. That path must
  * be able to carry the whole amount: lnd ignores all other paths, and Core Lightning's `pay` uses only the first.
  */
-const announcedRoomMsat = (entrances: readonly Entrance[]): Msat =>
-  sumOf(entrances.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
+const announcedRoomMsat = (lastHops: readonly LastHop[]): Msat =>
+  sumOf(lastHops.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
  * First adds paths that start at our peers until they cover the amount, since we know the liquidity of only our own
  * channels. Any further paths start one hop before a peer where possible.
  */
-function approachesOver(directory: Directory, entrances: readonly Entrance[], wish: PathWish): Approach[] {
-  let missingMsat = wish.amountMsat ?? 1n;
-  const needed = entrances.filter(({ own, channel }) => {
+function routesOver(directory: Directory, lastHops: readonly LastHop[], request: PathRequest): InboundRoute[] {
+  let missingMsat = request.amountMsat ?? 1n;
+  const needed = lastHops.filter(({ own, channel }) => {
     const isNeeded = missingMsat > 0n;
     missingMsat -= roundedDown(minOf(own.receivableMsat, channel.htlcMaximumMsat));
     return isNeeded;
   });
   // If we lack inbound liquidity, do not limit the paths by it, since more may arrive before the payment.
-  const over = ({ own }: Entrance, channels: readonly InboundChannel[]): Approach => ({
+  const over = ({ own }: LastHop, channels: readonly InboundChannel[]): InboundRoute => ({
     channels,
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
   });
-  const approaches = needed.map((entrance) => over(entrance, [entrance.channel]));
-  for (const entrance of [...entrances.slice(needed.length), ...needed]) {
-    if (approaches.length >= USUAL_PATHS) break;
-    const before = channelBefore(directory, entrance.own.peer, wish);
-    if (before !== undefined) approaches.push(over(entrance, [before, entrance.channel]));
-    else if (!needed.includes(entrance)) approaches.push(over(entrance, [entrance.channel]));
+  const routes = needed.map((lastHop) => over(lastHop, [lastHop.channel]));
+  for (const lastHop of [...lastHops.slice(needed.length), ...needed]) {
+    if (routes.length >= USUAL_PATHS) break;
+    const before = channelBefore(directory, lastHop.own.peer, request);
+    if (before !== undefined) routes.push(over(lastHop, [before, lastHop.channel]));
+    else if (!needed.includes(lastHop)) routes.push(over(lastHop, [lastHop.channel]));
   }
-  return approaches;
+  return routes;
 }
 
 /** Returns our channels that can be the last hop of a path: usable channels first, then by inbound liquidity. */
-function entrances(directory: Directory, amountMsat: Msat | undefined): Entrance[] {
-  const all = [...directory.channels()].flatMap((own): Entrance[] => {
+function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[] {
+  const all = [...directory.channels()].flatMap((own): LastHop[] => {
     const { peer, inbound, inboundLimits, isDisabled } = own;
     if (isDisabled || inbound === undefined || inboundLimits === undefined) return [];
     const channel = { from: peer, ...inbound, ...inboundLimits };
@@ -115,10 +115,14 @@ function entrances(directory: Directory, amountMsat: Msat | undefined): Entrance
  * Finds the largest channel into a peer that can be the first hop of a path. The choice is deterministic, since every
  * additional introduction node that a payer sees helps to locate this node.
  */
-function channelBefore(directory: Directory, peer: NodeId, { self, amountMsat }: PathWish): InboundChannel | undefined {
+function channelBefore(
+  directory: Directory,
+  peer: NodeId,
+  { self, amountMsat }: PathRequest,
+): InboundChannel | undefined {
   return directory
     .channelsInto(peer)
-    .filter((channel) => channel.from !== self && isFit(channel, STRANGER_LIMITS, amountMsat))
+    .filter((channel) => channel.from !== self && isFit(channel, THIRD_PARTY_LIMITS, amountMsat))
     .filter(({ htlcMaximumMsat }) => htlcMaximumMsat >= 2n * (amountMsat ?? 1n))
     .sort((a, b) => Number(b.htlcMaximumMsat - a.htlcMaximumMsat) || Number(a.shortChannelId - b.shortChannelId))
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));

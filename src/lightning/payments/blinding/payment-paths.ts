@@ -7,7 +7,7 @@ import { encodePadded, type PaymentRelay, type RecipientData } from '../../../..
 import { MAX_MSAT, maxOf, minOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
 import type { InboundChannel } from '../directory.ts';
-import { roundedDown, type Approach } from './path-choice.ts';
+import { roundedDown, type InboundRoute } from './path-choice.ts';
 
 export interface PathTerms {
   readonly self: NodeId;
@@ -33,8 +33,8 @@ const SECONDS_PER_FAST_BLOCK = 300;
 const FREE: PaymentRelay = { cltvExpiryDelta: 0, feeProportionalMillionths: 0, feeBaseMsat: 0n };
 
 /** Builds a blinded path for each route. The encrypted data of all hops is padded to the same length. */
-export function paymentPaths(approaches: readonly Approach[], terms: PathTerms, random: RandomBytes): PayablePath[] {
-  const planned = approaches.map((approach) => planPath(approach, terms));
+export function paymentPaths(routes: readonly InboundRoute[], terms: PathTerms, random: RandomBytes): PayablePath[] {
+  const planned = routes.map((route) => planPath(route, terms));
   const padded = encodePadded(planned.flatMap(({ hops }) => hops.map(({ data }) => data)));
   return planned.map(({ hops, payInfo }) => {
     const clear = hops.map(({ nodeId }) => ({ nodeId: bytesOf(nodeId), data: padded.shift() ?? new Uint8Array() }));
@@ -43,9 +43,9 @@ export function paymentPaths(approaches: readonly Approach[], terms: PathTerms, 
 }
 
 /** A path that starts at a peer gets a dummy hop at this node, so that it looks like a path over two channels. */
-function planPath(approach: Approach, terms: PathTerms): PlannedPath {
+function planPath(route: InboundRoute, terms: PathTerms): PlannedPath {
   const { self, pathId, blockHeight, expirySeconds } = terms;
-  const { channels } = approach;
+  const { channels } = route;
   const forwarders = [
     ...channels.map((channel) => ({
       nodeId: channel.from,
@@ -56,7 +56,7 @@ function planPath(approach: Approach, terms: PathTerms): PlannedPath {
   ];
   const finalDelta = terms.minFinalCltvExpiryDelta + TRAVEL_BLOCKS;
   const lastHeight = blockHeight + Math.ceil(expirySeconds / SECONDS_PER_FAST_BLOCK) + SHADOW_BLOCKS;
-  const htlcMinimumMsat = channels.reduce((most, channel) => maxOf(most, channel.htlcMinimumMsat), 1n);
+  const htlcMinimumMsat = channels.reduce((max, channel) => maxOf(max, channel.htlcMinimumMsat), 1n);
   const relayFrom = (index: number) => totalRelay(forwarders.slice(index).map(({ paymentRelay }) => paymentRelay));
   const constraintsAt = (index: number) => ({
     maxCltvExpiry: lastHeight + finalDelta + relayFrom(index).cltvExpiryDelta,
@@ -75,7 +75,7 @@ function planPath(approach: Approach, terms: PathTerms): PlannedPath {
       ...total,
       cltvExpiryDelta: total.cltvExpiryDelta + finalDelta,
       htlcMinimumMsat,
-      htlcMaximumMsat: maxOf(htlcMinimumMsat, maximumMsat(approach, terms.amountMsat)),
+      htlcMaximumMsat: maxOf(htlcMinimumMsat, maximumMsat(route, terms.amountMsat)),
       features: new Uint8Array(),
     },
   };
@@ -95,7 +95,7 @@ function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: In
 }
 
 /** Returns the largest HTLC that the path can deliver. An invoice accepts at most twice its amount. */
-function maximumMsat({ channels, receivableMsat }: Approach, amountMsat: Msat | undefined): Msat {
+function maximumMsat({ channels, receivableMsat }: InboundRoute, amountMsat: Msat | undefined): Msat {
   // Each node deducts its fee from the amount that it receives.
   const carriedMsat = channels.reduce(
     (before, channel) => minOf(relayedMsat(before, relayOf(channel)), channel.htlcMaximumMsat),

@@ -31,7 +31,7 @@ export interface TipsOptions {
   readonly payments: Pick<PaymentStore, 'get'>;
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
-  readonly presentTurn: PresentTurn;
+  readonly currentTurn: PresentTurn;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
   readonly plan: (request: KeysendRequest) => PaymentPlan;
@@ -72,7 +72,7 @@ export class Tips {
 
   /** Queues a tip, to be paid at the end of the current minute. Throws `PaymentError`. */
   add({ amountMsat, shares, subject, ts }: TipRequest): void {
-    const { store, clock, presentTurn } = this.#options;
+    const { store, clock, currentTurn } = this.#options;
     checkAmount(amountMsat);
     if (amountMsat > MAX_TIP_MSAT) {
       const message = `expected a tip of at most ${formatMsat(MAX_TIP_MSAT)}, got ${formatMsat(amountMsat)}`;
@@ -89,7 +89,7 @@ export class Tips {
       if (owedMsat === 0n) return;
       this.#changes.push(() => store.add({ nodeId, subject, ts, owedMsat, owedTotalMsat: amountMsat, dueMs }));
     });
-    presentTurn.afterCommit(() => this.#watch());
+    currentTurn.afterCommit(() => this.#watch());
   }
 
   /** Forgets the tips for a payee. A payment in flight goes on, and is not repeated if it fails. */
@@ -132,14 +132,14 @@ export class Tips {
   }
 
   #handleDue(): void {
-    const { store, clock, presentTurn } = this.#options;
+    const { store, clock, currentTurn } = this.#options;
     for (const tip of store.due(clock.now(), TIPS_PER_TURN)) {
       if (this.#handled.has(tip.id)) continue;
       this.#handled.add(tip.id);
       const after = this.#step(tip, { type: 'due' });
       this.#changes.push(() => store.update(tip, after));
     }
-    presentTurn.afterCommit(() => this.#watch());
+    currentTurn.afterCommit(() => this.#watch());
   }
 
   /** Sends an event to a tip's statechart, performs the effects, and feeds their results back as events. */
@@ -191,9 +191,9 @@ export class Tips {
     const route = router.findParts(whole.plan.search.request, 1);
     if (route.found) return whole;
     // Leave room for the routing fee, which is at most 10 % of the amount.
-    const mostMsat = ((route.sendable?.onePartMsat ?? 0n) * 10n) / 11n;
-    if (route.reason !== 'constrained' || mostMsat < 1n || mostMsat >= tip.owedMsat) return route;
-    const part = this.#plan(tip, mostMsat);
+    const maxMsat = ((route.sendable?.onePartMsat ?? 0n) * 10n) / 11n;
+    if (route.reason !== 'constrained' || maxMsat < 1n || maxMsat >= tip.owedMsat) return route;
+    const part = this.#plan(tip, maxMsat);
     return router.findParts(part.plan.search.request, 1).found ? part : route;
   }
 

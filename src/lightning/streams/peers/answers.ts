@@ -1,14 +1,14 @@
 import type { Clock } from '../../../common/runtime/clock.ts';
 
-interface Question<T> {
+interface PendingRequest<T> {
   readonly resolve: (answer: T) => void;
   readonly reject: (error: Error) => void;
 }
 
 /** The pending requests to one peer. Responses arrive in the order of the requests. */
-export class Answers<T> {
+export class PendingRequests<T> {
   readonly #clock: Clock;
-  readonly #questions = new Set<Question<T>>();
+  readonly #requests = new Set<PendingRequest<T>>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -17,32 +17,32 @@ export class Answers<T> {
   /** Resolves with the response, or rejects with the error of `onTimeout`. */
   next(timeoutMs: number, onTimeout: () => Error): Promise<T> {
     return new Promise((resolve, reject) => {
-      const cancel = this.#clock.setTimer(timeoutMs, () => question.reject(onTimeout()));
+      const cancel = this.#clock.setTimer(timeoutMs, () => request.reject(onTimeout()));
       const end = (): void => {
         cancel();
-        this.#questions.delete(question);
+        this.#requests.delete(request);
       };
-      const question: Question<T> = {
+      const request: PendingRequest<T> = {
         resolve: (answer) => (end(), resolve(answer)),
         reject: (error) => (end(), reject(error)),
       };
-      this.#questions.add(question);
+      this.#requests.add(request);
     });
   }
 
   answer(answer: T): void {
-    for (const { resolve } of this.#questions) return resolve(answer);
+    for (const { resolve } of this.#requests) return resolve(answer);
   }
 
   answerAll(answer: T): void {
-    for (const { resolve } of this.#questions) resolve(answer);
+    for (const { resolve } of this.#requests) resolve(answer);
   }
 
   refuse(error: Error): void {
-    for (const { reject } of this.#questions) return reject(error);
+    for (const { reject } of this.#requests) return reject(error);
   }
 
   refuseAll(error: Error): void {
-    for (const { reject } of this.#questions) reject(error);
+    for (const { reject } of this.#requests) reject(error);
   }
 }

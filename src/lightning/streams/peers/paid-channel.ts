@@ -6,7 +6,7 @@ import { formatMsat } from '../../../common/amounts.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { StreamError } from '../errors.ts';
 import { VoucherSigner } from '../voucher-signer.ts';
-import { Answers } from './answers.ts';
+import { PendingRequests } from './answers.ts';
 import type { PeerLink } from './peer-link.ts';
 
 interface Unanswered {
@@ -34,7 +34,7 @@ export class PaidChannel {
   readonly nodeId: NodeId;
   readonly #options: PaidChannelOptions;
   readonly #signer: VoucherSigner;
-  readonly #closings: Answers<void>;
+  readonly #closings: PendingRequests<void>;
   /** Unacknowledged payments, oldest first. They are retransmitted after a reconnect. */
   #unanswered: Unanswered[] = [];
   #status: 'silent' | 'waiting' | 'open' | 'closing' = 'silent';
@@ -45,7 +45,7 @@ export class PaidChannel {
     this.nodeId = options.nodeId;
     this.#options = options;
     this.#signer = new VoucherSigner(options.terms, options.payerSecret);
-    this.#closings = new Answers(options.clock);
+    this.#closings = new PendingRequests(options.clock);
   }
 
   hasSigned(voucher: Voucher): boolean {

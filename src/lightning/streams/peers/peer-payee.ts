@@ -48,7 +48,7 @@ export interface PeerPayeeOptions {
 export const MAX_CHANNELS_OF_PEER = 20;
 const SALT_BYTES = 16;
 /** Rate-limits requests for terms and channel offers, which cost us a key derivation or a chain query. */
-const QUESTIONS = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
+const REQUEST_RATE = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
 const MAX_ASKING_PEERS = 1_000;
 
 /**
@@ -63,12 +63,12 @@ export class PeerPayee {
 
   constructor(options: PeerPayeeOptions) {
     this.#options = options;
-    this.#questions = new RateLimiter(options.clock, QUESTIONS, MAX_ASKING_PEERS);
+    this.#questions = new RateLimiter(options.clock, REQUEST_RATE, MAX_ASKING_PEERS);
   }
 
-  tellTerms(nodeId: NodeId): void {
+  sendTerms(nodeId: NodeId): void {
     const { streams, accepter, signer, link, randomBytes } = this.#options;
-    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, NO_CHANNEL, TOO_MANY_QUESTIONS);
+    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, NO_CHANNEL, TOO_MANY_REQUESTS);
     const { refusal } = accepter;
     if (refusal !== undefined) return link.refuse(nodeId, NO_CHANNEL, refusal.message);
     const { minCapacitySat: minCapacitySatoshis, leastBlocks, mostBlocks } = streams.steps.margins;
@@ -88,12 +88,12 @@ export class PeerPayee {
       // Recover a total only for a closing channel. Otherwise the payer retransmits the payments, with their texts.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
       // Accept only one late total, since each can cost us the fee of a new closing transaction.
-      if (!isBehind || known.lateMsat !== undefined) return this.tellTotal(known);
-      if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
-      return this.tellTotal(await accepter.recover(known, voucher));
+      if (!isBehind || known.lateMsat !== undefined) return this.sendTotal(known);
+      if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_REQUESTS);
+      return this.sendTotal(await accepter.recover(known, voucher));
     }
     if (this.#offered.has(channel)) return;
-    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_QUESTIONS);
+    if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_REQUESTS);
     if (this.#channelsOf(nodeId) >= MAX_CHANNELS_OF_PEER)
       return link.refuse(nodeId, outpoint, `expected at most ${MAX_CHANNELS_OF_PEER} channels of one peer`);
     this.#offered.set(channel, nodeId);
@@ -101,7 +101,7 @@ export class PeerPayee {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
       // A non-zero total in a new offer means that we accepted this channel before and have lost its record.
       const isServed = totalMsat > 0n;
-      this.tellTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
+      this.sendTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
       if (!(error instanceof RunnelError)) throw error;
       peerLog(nodeId)?.info({ peer: nodeId, channel, code: error.code }, 'a stream channel was refused');
@@ -125,7 +125,7 @@ export class PeerPayee {
   }
 
   /** Sends the payer our stored total, and whether we accept further payments. */
-  tellTotal(stream: PayeeStream): void {
+  sendTotal(stream: PayeeStream): void {
     const { terms, voucher, shop } = stream;
     const status = STREAM_STATUS[this.#statusOf(stream)];
     this.#options.link.send(shop, { type: 'stream_total', outpoint: terms.outpoint, status, ...voucher });
@@ -136,7 +136,7 @@ export class PeerPayee {
    * carries the new status instead. An earlier message would make the payer think that they were rejected.
    */
   stateChanged(stream: PayeeStream): void {
-    if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.tellTotal(stream);
+    if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.sendTotal(stream);
   }
 
   ended({ terms }: PayeeStream): void {
@@ -155,7 +155,7 @@ export class PeerPayee {
     const pays = (stream: PayeeStream): boolean =>
       this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
     const isPayment = pays(before);
-    if (!isPayment && !close) return this.tellTotal(before);
+    if (!isPayment && !close) return this.sendTotal(before);
     if (isPayment && !isSigned(before.terms, voucher))
       return link.refuse(nodeId, before.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
     try {
@@ -172,7 +172,7 @@ export class PeerPayee {
       if (after === undefined) return;
       if (raisedFromMsat !== undefined) this.#announce(channel, nodeId, batch, raisedFromMsat);
       // Another part of the node may have closed the channel in the same turn.
-      this.tellTotal(streams.payeeOf(channel) ?? after);
+      this.sendTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
       // Nothing was stored. The payer retransmits after a reconnect, and its next total includes these payments too.
       peerLog(nodeId)?.warn(
@@ -205,7 +205,7 @@ export class PeerPayee {
   }
 }
 
-const TOO_MANY_QUESTIONS = 'too many requests: try again in a minute';
+const TOO_MANY_REQUESTS = 'too many requests: try again in a minute';
 
 /** A payment or close request received from the payer. */
 export interface Arrived extends Voucher {

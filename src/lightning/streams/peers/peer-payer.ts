@@ -17,7 +17,7 @@ import { isLocked, payerAnnounced } from '../payer-steps.ts';
 import type { StreamFunder } from '../stream-funder.ts';
 import type { PayerStream } from '../stream.ts';
 import type { Streams } from '../streams.ts';
-import { Answers } from './answers.ts';
+import { PendingRequests } from './answers.ts';
 import { PaidChannel } from './paid-channel.ts';
 import { isNodeId, NO_CHANNEL, type PeerLink } from './peer-link.ts';
 
@@ -47,7 +47,7 @@ const TERMS_TIMEOUT_MS = 15_000;
 export class PeerPayer {
   readonly #options: PeerPayerOptions;
   readonly #channels = new Map<string, PaidChannel>();
-  readonly #questions = new Map<NodeId, Answers<MessageOf<'stream_terms'>>>();
+  readonly #questions = new Map<NodeId, PendingRequests<MessageOf<'stream_terms'>>>();
 
   constructor(options: PeerPayerOptions) {
     this.#options = options;
@@ -175,7 +175,7 @@ export class PeerPayer {
 
   #askTerms(nodeId: NodeId): Promise<MessageOf<'stream_terms'>> {
     const { clock, link } = this.#options;
-    const question = this.#questions.get(nodeId) ?? new Answers(clock);
+    const question = this.#questions.get(nodeId) ?? new PendingRequests(clock);
     this.#questions.set(nodeId, question);
     link.send(nodeId, { type: 'ask_stream_terms' });
     return question.next(

@@ -71,7 +71,7 @@ export class PeerStreams {
       logger.warn({ peer: nodeId, err: error }, `${message.type} could not be handled`);
     switch (message.type) {
       case 'ask_stream_terms':
-        return payee.tellTerms(nodeId);
+        return payee.sendTerms(nodeId);
       case 'offer_stream':
         return void payee.takeOffer(nodeId, message).catch(failed);
       case 'stream_payment':

@@ -12,7 +12,7 @@ const CHECKED_SESSIONS = 16;
 const DELETED_AT_ONCE = 100;
 
 /** The result of querying a batch of sessions. */
-interface Answers {
+interface QueryResult {
   readonly sessions: readonly Session[];
   /** Set if the tower has lost one of the sessions and refused to create it again. */
   readonly refusal: string | undefined;
@@ -25,7 +25,7 @@ interface Answers {
 export class ClosedSessions {
   readonly #options: LndOptions;
   #tasks: Promise<unknown> = Promise.resolve();
-  #isAskingDoubted = false;
+  #isQueryingUnverified = false;
   #abort: ((failure: Failure) => void) | undefined;
   /** Every task ends with this failure after `stop`. */
   #stopped: Failure | undefined;
@@ -35,15 +35,15 @@ export class ClosedSessions {
   }
 
   /** Queries the least recently checked sessions. Returns the result, or the reason why the query failed. */
-  check(): Promise<Answers | Failure> {
+  check(): Promise<QueryResult | Failure> {
     return this.#inOrder(() => this.#ask(this.#options.sessions.toCheck(CHECKED_SESSIONS)));
   }
 
   /** After the tower has lost a session, queries all other closed sessions. Stops if the tower fails to respond. */
-  checkDoubted(): void {
-    if (this.#isAskingDoubted) return;
-    this.#isAskingDoubted = true;
-    void this.#askDoubted().finally(() => (this.#isAskingDoubted = false));
+  checkUnverified(): void {
+    if (this.#isQueryingUnverified) return;
+    this.#isQueryingUnverified = true;
+    void this.#queryUnverified().finally(() => (this.#isQueryingUnverified = false));
   }
 
   /** Deletes the sessions whose channels are all closed. Returns the failure, if any. */
@@ -72,16 +72,16 @@ export class ClosedSessions {
   }
 
   /** Each batch is a separate task, so that a check or a removal does not wait for all of them. */
-  async #askDoubted(): Promise<void> {
+  async #queryUnverified(): Promise<void> {
     for (;;) {
-      const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.doubted(CHECKED_SESSIONS)));
+      const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.unverified(CHECKED_SESSIONS)));
       if ('problem' in answers || answers.sessions.length === 0) return;
       // Querying a lost session creates an empty session, which counts against our quota, so delete it.
       await this.deleteEnded();
     }
   }
 
-  async #ask(asked: readonly Session[]): Promise<Answers | Failure> {
+  async #ask(asked: readonly Session[]): Promise<QueryResult | Failure> {
     const { sessions, clock, onLoss } = this.#options;
     let refusal: string | undefined;
     for (const session of asked) {

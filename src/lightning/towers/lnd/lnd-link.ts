@@ -4,12 +4,12 @@ import { Tasks } from '../../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import { checkDelayMs, CHECK_AGAIN_MS } from '../check-times.ts';
 import type { LinkOptions } from '../cover-options.ts';
-import type { LinkStatus, TowerGaps, TowerLink } from '../tower-link.ts';
+import type { LinkStatus, TowerGaps, TowerClient } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { ClosedSessions } from './closed-sessions.ts';
 import type { LndOptions } from './lnd-options.ts';
 import type { RevokedStates } from './revoked-states.ts';
-import { PORTION, SessionRunner } from './session-runner.ts';
+import { BATCH_SIZE, SessionRunner } from './session-runner.ts';
 import { SessionStore } from './session-store.ts';
 
 /** A tower counts as lagging once a state has been unacknowledged for this long. */
@@ -23,7 +23,7 @@ const LEAVE_MS = 25_000;
  * The client for a third-party tower, using lnd's watchtower protocol. The tower receives a signed and encrypted
  * penalty for each revoked state, but no keys.
  */
-export class LndLink implements TowerLink {
+export class LndTowerClient implements TowerClient {
   readonly #options: LndOptions;
   readonly #revoked: RevokedStates;
   readonly #runners: readonly SessionRunner[];
@@ -42,13 +42,13 @@ export class LndLink implements TowerLink {
     );
     this.#closed = new ClosedSessions(this.#options);
     this.#planCheck(this.#checkDelayMs(store.lastCheck(tower.id)));
-    void this.reach().then(() => this.#closed.checkDoubted());
+    void this.reach().then(() => this.#closed.checkUnverified());
   }
 
   get status(): LinkStatus {
     const troubles = this.#runners.flatMap(({ trouble }) => trouble ?? []);
     const trouble = troubles.find(({ isRefused }) => isRefused) ?? troubles[0];
-    const heard = this.#runners.flatMap(({ heardAtMs }) => heardAtMs ?? []);
+    const heard = this.#runners.flatMap(({ respondedAtMs }) => respondedAtMs ?? []);
     const lackedSinceMs = Math.min(...this.#runners.flatMap((runner) => runner.waiting(1)[0]?.dueAtMs ?? []));
     const coveredAtMs = heard.length === 0 ? undefined : Math.min(Math.max(...heard), lackedSinceMs);
     if (trouble !== undefined)
@@ -98,7 +98,7 @@ export class LndLink implements TowerLink {
     // A tower that refuses new sessions still responds to queries for existing sessions.
     const asked = state === 'away' && problem !== undefined ? { problem } : await this.#closed.check();
     if ('problem' in asked) return failed(asked.problem);
-    this.#closed.checkDoubted();
+    this.#closed.checkUnverified();
     if (problem !== undefined && asked.refusal === undefined) return failed(problem);
     const used = [...asked.sessions, ...this.#runners.flatMap(({ session }) => (session?.applied ? session : []))];
     const indexes = new Set(used.flatMap((session) => sessions.channelsOf(session)));
@@ -128,7 +128,7 @@ export class LndLink implements TowerLink {
   /** Describes the tower's lag. Age alone is not enough, since a deferred state starts aging only when it is queued. */
   #lagText(behindMs: number): string | undefined {
     if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;
-    if (this.#runners.some(({ isBehind }) => isBehind)) return `it lacks more than ${PORTION} states`;
+    if (this.#runners.some(({ isBehind }) => isBehind)) return `it lacks more than ${BATCH_SIZE} states`;
     return this.#revoked.hasOverdue ? 'it lacks states that were held back' : undefined;
   }
 
@@ -142,7 +142,7 @@ export class LndLink implements TowerLink {
     const { logger, tower } = this.#options;
     logger.warn(`the tower ${tower.name} has lost updates: those that this node still has are sent again`);
     for (const runner of this.#runners) runner.changed();
-    this.#closed.checkDoubted();
+    this.#closed.checkUnverified();
     const { lostChannels } = this.gaps;
     if (lostChannels > 0) this.#saveCheck(lostChannels);
   }

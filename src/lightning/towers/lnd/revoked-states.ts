@@ -32,8 +32,8 @@ export class RevokedStates {
   /** For each channel, the first commitment number whose state could not be captured in this turn. */
   readonly #missed = new Map<LiveChannel, number>();
   /** The rows of these channels may have to be queued or deleted. */
-  readonly #untidy = new Set<number>();
-  #cancelTidying: (() => void) | undefined;
+  readonly #awaitingCleanup = new Set<number>();
+  #cancelCleanup: (() => void) | undefined;
 
   constructor(options: RevokedStatesOptions) {
     this.#options = options;
@@ -88,20 +88,20 @@ export class RevokedStates {
    * Schedules a cleanup of these channels: deletes states that no tower needs, and queues deferred states that are due.
    */
   tidy(channelIndexes: Iterable<number> = this.store.channels()): void {
-    for (const index of channelIndexes) this.#untidy.add(index);
-    if (this.#untidy.size > 0) this.#tidyAfter(PAUSE_MS);
+    for (const index of channelIndexes) this.#awaitingCleanup.add(index);
+    if (this.#awaitingCleanup.size > 0) this.#cleanUpAfter(PAUSE_MS);
   }
 
   /** Whether any deferred state is due but not queued yet. Only channels that await cleanup can have such states. */
   get hasOverdue(): boolean {
-    const channels = [...this.#untidy].flatMap((index) => this.#options.channels.get(index) ?? []);
+    const channels = [...this.#awaitingCleanup].flatMap((index) => this.#options.channels.get(index) ?? []);
     return channels.some((channel) => this.#isOverdue(channel));
   }
 
   /** Queues a final batch, which the tower clients can still send before shutdown. */
   stop(): void {
-    if (this.#untidy.size > 0) this.#tidyPortion();
-    this.#cancelTidying?.();
+    if (this.#awaitingCleanup.size > 0) this.#cleanUpBatch();
+    this.#cancelCleanup?.();
   }
 
   #revoked(): (readonly [LiveChannel, StateAtStake])[] {
@@ -123,29 +123,29 @@ export class RevokedStates {
     return this.store.holds(channel.index, this.#dueWorthSat(channel));
   }
 
-  #tidyAfter(delayMs: number): void {
-    this.#cancelTidying ??= this.#options.clock.setTimer(delayMs, () => {
-      this.#cancelTidying = undefined;
-      this.#tidyPortion();
+  #cleanUpAfter(delayMs: number): void {
+    this.#cancelCleanup ??= this.#options.clock.setTimer(delayMs, () => {
+      this.#cancelCleanup = undefined;
+      this.#cleanUpBatch();
     });
   }
 
-  #tidyPortion(): void {
+  #cleanUpBatch(): void {
     const { database, logger, onQueued } = this.#options;
     try {
-      if (!database.transaction(() => this.#changePortion())) return;
+      if (!database.transaction(() => this.#processBatch())) return;
     } catch (error) {
       logger.warn({ err: error }, 'the revoked states for towers could not be cleaned up');
-      return this.#tidyAfter(RETRY_MS);
+      return this.#cleanUpAfter(RETRY_MS);
     }
     SESSION_FEERATES_PER_KW.forEach((feeratePerKw) => onQueued(feeratePerKw));
-    this.#tidyAfter(PAUSE_MS);
+    this.#cleanUpAfter(PAUSE_MS);
   }
 
   /** Returns whether there was anything to do. */
-  #changePortion(): boolean {
+  #processBatch(): boolean {
     const { channels, clock, isWanted } = this.#options;
-    for (const index of this.#untidy) {
+    for (const index of this.#awaitingCleanup) {
       const channel = channels.get(index);
       if (channel === undefined || !isWanted()) {
         if (this.store.dropChannel(index)) return true;
@@ -153,7 +153,7 @@ export class RevokedStates {
         this.store.release(index, this.#dueWorthSat(channel), clock.now());
         return true;
       }
-      this.#untidy.delete(index);
+      this.#awaitingCleanup.delete(index);
     }
     return SESSION_FEERATES_PER_KW.some((feeratePerKw) => this.store.dropConfirmed(feeratePerKw));
   }

@@ -17,13 +17,13 @@ import { SESSION_UPDATES, type Session } from './session-store.ts';
 import type { QueuedState } from './state-store.ts';
 
 /** The maximum number of penalties signed in one batch. The next batch waits for the tower's acknowledgments. */
-export const PORTION = 32;
+export const BATCH_SIZE = 32;
 
 /** Runs the statechart for one tower's sessions at one feerate, and performs its effects. */
 export class SessionRunner {
   readonly feeratePerKw: number;
   /** The time of the tower's last valid response. */
-  heardAtMs: number | undefined;
+  respondedAtMs: number | undefined;
   readonly #options: LndOptions;
   readonly #actor: Actor<typeof clientSessionMachine>;
   readonly #effects: ClientSessionEffect[] = [];
@@ -65,7 +65,7 @@ export class SessionRunner {
   /** Whether the backlog exceeds one batch. */
   get isBehind(): boolean {
     const { states, sessions } = this.#options;
-    return states.exceeds(this.feeratePerKw, sessions.cursor(this.feeratePerKw), PORTION);
+    return states.exceeds(this.feeratePerKw, sessions.cursor(this.feeratePerKw), BATCH_SIZE);
   }
 
   lacks({ index }: LiveChannel): boolean {
@@ -96,7 +96,7 @@ export class SessionRunner {
   stop(): void {
     this.#actor.send({ type: 'stop' });
     this.#cancelTimer();
-    this.#hangUp();
+    this.#disconnect();
   }
 
   #send(event: ClientSessionEvent): void {
@@ -138,7 +138,7 @@ export class SessionRunner {
         this.#cancelTimer = this.#options.clock.setTimer(effect.delayMs, () => this.#send({ type: 'timer' }));
         return;
       case 'hangUp':
-        return this.#hangUp();
+        return this.#disconnect();
       case 'ask':
         return this.#ask();
       case 'sendPortion':
@@ -154,7 +154,7 @@ export class SessionRunner {
     return (this.#session ??= sessions.add(this.feeratePerKw, randomSecretKey(randomBytes)));
   }
 
-  #hangUp(): void {
+  #disconnect(): void {
     this.#connection?.close();
     this.#connection = undefined;
   }
@@ -173,7 +173,7 @@ export class SessionRunner {
   #compare(session: Session, reply: LndMessage): void {
     const { sessions, clock, onLoss } = this.#options;
     // The tower disconnects after this reply.
-    this.#hangUp();
+    this.#disconnect();
     const applied = appliedOf(reply);
     if (typeof applied !== 'number') return this.#send(applied);
     const sent = session.applied + session.pendingIds.length;
@@ -193,13 +193,13 @@ export class SessionRunner {
       });
     }
     this.#session = sessions.confirm(session, applied);
-    this.heardAtMs = clock.now();
+    this.respondedAtMs = clock.now();
     this.#send({ type: 'agreed', hasAdvanced: applied > session.applied, ...this.#outlook(this.#session) });
   }
 
   #sendPortion(session: Session): void {
     const { sessions, channels } = this.#options;
-    const states = this.waiting(Math.min(PORTION, SESSION_UPDATES - session.applied));
+    const states = this.waiting(Math.min(BATCH_SIZE, SESSION_UPDATES - session.applied));
     // Stop at the first state of a closed channel, since its rows are about to be deleted.
     const ended = states.findIndex(({ channelIndex }) => channels.get(channelIndex) === undefined);
     const portion = ended === -1 ? states : states.slice(0, ended);
@@ -237,14 +237,14 @@ export class SessionRunner {
       return this.#send({ type: 'rejected', problem: `it confirms update ${reply.lastApplied} instead of ${number}` });
     if (this.#answered < session.pendingIds.length) return;
     this.#session = this.#options.sessions.confirm(session, number);
-    this.heardAtMs = this.#options.clock.now();
+    this.respondedAtMs = this.#options.clock.now();
     this.#send({ type: 'confirmed', ...this.#outlook(this.#session) });
   }
 
   #outlook(session: Session): { readonly backlog: Backlog; readonly isOver: boolean } {
-    const { length } = this.waiting(PORTION);
+    const { length } = this.waiting(BATCH_SIZE);
     return {
-      backlog: length === 0 ? 'none' : length < PORTION ? 'short' : 'long',
+      backlog: length === 0 ? 'none' : length < BATCH_SIZE ? 'short' : 'long',
       isOver: session.applied >= SESSION_UPDATES || this.#hasEnded(session),
     };
   }

@@ -89,7 +89,7 @@ export class SessionStore {
   }
 
   /** Returns closed sessions that have not been verified since the tower lost another session. */
-  doubted(limit: number): Session[] {
+  unverified(limit: number): Session[] {
     return this.#sessions(
       'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',
       limit,

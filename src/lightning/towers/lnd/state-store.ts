@@ -53,17 +53,17 @@ export class StateStore {
     this.#database.run(sql, channelIndex);
   }
 
-  holds(channelIndex: number, leastWorthSat: Sat): boolean {
+  holds(channelIndex: number, minWorthSat: Sat): boolean {
     const sql = 'SELECT 1 AS found FROM held_states WHERE channel_index = ? AND worth_sat >= ? LIMIT 1';
-    return this.#database.get(sql, channelIndex, leastWorthSat) !== undefined;
+    return this.#database.get(sql, channelIndex, minWorthSat) !== undefined;
   }
 
-  /** Queues a batch of deferred states worth at least `leastWorthSat`, highest first. Call this in a transaction. */
-  release(channelIndex: number, leastWorthSat: Sat, nowMs: number): void {
+  /** Queues a batch of deferred states worth at least `minWorthSat`, highest first. Call this in a transaction. */
+  release(channelIndex: number, minWorthSat: Sat, nowMs: number): void {
     const rows = this.#database.all<StateRow & { worth_sat: Sat }>(
       `SELECT * FROM held_states WHERE channel_index = ? AND worth_sat >= ? ORDER BY worth_sat DESC LIMIT ${MAX_ROWS}`,
       channelIndex,
-      leastWorthSat,
+      minWorthSat,
     );
     for (const row of rows) {
       this.queue(channelIndex, stateOf(row), nowMs);

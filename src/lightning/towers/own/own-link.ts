@@ -22,7 +22,7 @@ import { messageOf } from '../../network/errors.ts';
 import type { ConnectionTaker, TowerConnection } from '../../network/tower-transport.ts';
 import { checkDelayMs } from '../check-times.ts';
 import type { LinkOptions } from '../cover-options.ts';
-import type { LinkStatus, TowerLink } from '../tower-link.ts';
+import type { LinkStatus, TowerClient } from '../tower-link.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { drillCommitment, drillFailure, LAG_BLOCKS } from './drill.ts';
 import { addStandings, helloOf, nodeKeyOf } from './greeting.ts';
@@ -43,7 +43,7 @@ interface Attempt {
 }
 
 /** The client for a tower that the node's owner runs. It runs the connection's statechart and performs its effects. */
-export class OwnLink implements TowerLink {
+export class OwnTowerClient implements TowerClient {
   readonly #options: LinkOptions;
   readonly #knowledge: TowerKnowledge;
   readonly #actor: Actor<typeof towerLinkMachine>;
@@ -106,7 +106,7 @@ export class OwnLink implements TowerLink {
 
   async leave(): Promise<boolean> {
     await this.#end();
-    return sayFarewell(this.#options);
+    return requestDeletion(this.#options);
   }
 
   #is(state: Parameters<Snapshot['matches']>[0]): boolean {
@@ -134,7 +134,7 @@ export class OwnLink implements TowerLink {
       case 'dial':
         return this.#dial();
       case 'hangUp':
-        return void this.#hangUp();
+        return void this.#disconnect();
       case 'sendHello':
         return this.#say([helloOf(this.#options)]);
       case 'sendCover':
@@ -160,7 +160,7 @@ export class OwnLink implements TowerLink {
     );
   }
 
-  async #hangUp(): Promise<void> {
+  async #disconnect(): Promise<void> {
     const attempt = this.#attempt;
     this.#attempt = undefined;
     attempt?.ending.abort();
@@ -173,7 +173,7 @@ export class OwnLink implements TowerLink {
     this.#cancelTimer();
     this.#cancelDrillTimer();
     this.#warnOfUnknown([]);
-    await this.#hangUp();
+    await this.#disconnect();
   }
 
   #say(messages: readonly OwnMessage[]): void {
@@ -202,12 +202,12 @@ export class OwnLink implements TowerLink {
     this.#send({ type: 'compared' });
   }
 
-  #warnOfUnknown(fundings: readonly Funding[]): void {
+  #warnOfUnknown(outpoints: readonly Funding[]): void {
     const { alarms, tower } = this.#options;
     const key = `tower-${tower.id}`;
-    if (fundings.length === 0) return alarms.clear('state_lost', key);
-    const some = fundings.slice(0, 3).map(outpointKey).join(', ');
-    const message = `the tower ${tower.name} watches channels that this node's database lacks (${fundings.length}, such as ${some}): the database is stale, and only a restore from a newer channel backup can recover their funds (docs/operating/backup.md)`;
+    if (outpoints.length === 0) return alarms.clear('state_lost', key);
+    const some = outpoints.slice(0, 3).map(outpointKey).join(', ');
+    const message = `the tower ${tower.name} watches channels that this node's database lacks (${outpoints.length}, such as ${some}): the database is stale, and only a restore from a newer channel backup can recover their funds (docs/operating/backup.md)`;
     alarms.raise('state_lost', key, { message });
   }
 
@@ -272,7 +272,7 @@ export class OwnLink implements TowerLink {
  * Asks a tower to delete our channels, and returns whether it confirmed. This uses a separate connection, so that it
  * works even if the tower rejects all our updates.
  */
-async function sayFarewell(options: LinkOptions): Promise<boolean> {
+async function requestDeletion(options: LinkOptions): Promise<boolean> {
   const { transport, tower, clock } = options;
   const ending = new AbortController();
   const standings: ChannelStanding[] = [];

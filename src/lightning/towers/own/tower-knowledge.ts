@@ -28,7 +28,7 @@ export interface Batch {
 }
 
 /** The result of comparing the tower with our database. If the tower knows more, the database is stale. */
-export interface Excess {
+export interface TowerComparison {
   /** The tower has later states of these channels. */
   readonly outdated: readonly LiveChannel[];
   /** The channels whose state at the tower matches ours. */
@@ -57,7 +57,7 @@ export class TowerKnowledge {
   }
 
   /** Replaces our view of the tower by the state that it reports on connecting, and compares that with our channels. */
-  compare(standings: readonly ChannelStanding[]): Excess {
+  compare(standings: readonly ChannelStanding[]): TowerComparison {
     const { channels } = this.#options;
     const live = byKey([...channels.all()].map(({ data }) => data));
     const onDisk = standings.every((standing) => live.has(keyOf(standing))) ? live : byKey(channels.known());
@@ -87,7 +87,9 @@ export class TowerKnowledge {
 
   /** Returns how many revoked commitments the tower can punish, as the minimum over the channel's funding outputs. */
   revocationsOf(channel: LiveChannel): number {
-    const counts = this.#fundingsOf(channel).map((funding) => this.#find(channel.index, funding)?.revocations ?? 0);
+    const counts = this.#fundingOutputsOf(channel).map(
+      (funding) => this.#find(channel.index, funding)?.revocations ?? 0,
+    );
     return counts.length === 0 ? 0 : Math.min(...counts);
   }
 
@@ -124,7 +126,7 @@ export class TowerKnowledge {
   }
 
   /** Returns the funding outputs that the tower should watch. Once the channel closes on chain, the set is fixed. */
-  #fundingsOf({ index, data }: LiveChannel): Funding[] {
+  #fundingOutputsOf({ index, data }: LiveChannel): Funding[] {
     if (isWatchable(data)) return fundingsToCover(data, this.#options.blockHeight());
     return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
   }
@@ -133,14 +135,16 @@ export class TowerKnowledge {
     const { index, data } = channel;
     if (this.#ahead.has(index)) return [];
     const progress = progressOf(data);
-    return this.#fundingsOf(channel).filter((funding) => isBeyond(progress, this.#find(index, funding) ?? NOTHING));
+    return this.#fundingOutputsOf(channel).filter((funding) =>
+      isBeyond(progress, this.#find(index, funding) ?? NOTHING),
+    );
   }
 
   /** Returns the funding outputs that the tower may forget, each with the index of its channel. */
   #needless(): [number, Funding][] {
     return [...this.#known].flatMap(([index, known]) => {
       const channel = this.#options.channels.get(index);
-      const wanted = channel === undefined ? [] : this.#fundingsOf(channel);
+      const wanted = channel === undefined ? [] : this.#fundingOutputsOf(channel);
       return known
         .filter(({ funding }) => !wanted.some((each) => isSameOutpoint(each, funding)))
         .map(({ funding }): [number, Funding] => [index, funding]);

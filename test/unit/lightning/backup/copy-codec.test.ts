@@ -5,10 +5,10 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import {
-  COPY_BYTES,
-  copyFor,
-  decodeCopy,
-  encodeCopy,
+  PEER_BACKUP_BYTES,
+  peerBackupFor,
+  decodePeerBackup,
+  encodePeerBackup,
   withoutUnfunded,
 } from '../../../../src/lightning/backup/copy-codec.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
@@ -17,28 +17,30 @@ const KEYS = ['fundingPubkey', 'revocationBasepoint', 'paymentBasepoint', 'delay
 const alice = ownerOf('alice');
 const [bob, carol] = [hexOf(signerOf('bob').node.nodeId), hexOf(signerOf('carol').node.nodeId)];
 const content = contentOf('alice', [backupChannel('alice', 0), backupChannel('alice', 1)]);
-const blob = encodeCopy(content, alice, bob, nonce);
+const blob = encodePeerBackup(content, alice, bob, nonce);
 
 describe('a copy of the backup for a peer', () => {
   it('fills a message, whatever it holds, and comes back as it was', () => {
     expect(encodeMessage({ type: 'peer_storage', blob })).toHaveLength(65_535);
-    expect(encodeCopy(contentOf('alice', []), alice, bob, nonce)).toHaveLength(COPY_BYTES);
-    expect(decodeCopy(blob, alice, bob)).toEqual(content);
+    expect(encodePeerBackup(contentOf('alice', []), alice, bob, nonce)).toHaveLength(PEER_BACKUP_BYTES);
+    expect(decodePeerBackup(blob, alice, bob)).toEqual(content);
   });
 
   it('is foreign with another seed, network or holder, and when altered', () => {
-    const altered = [0, 30, COPY_BYTES - 1].map((at) => blob.map((byte, index) => (index === at ? byte ^ 1 : byte)));
+    const altered = [0, 30, PEER_BACKUP_BYTES - 1].map((at) =>
+      blob.map((byte, index) => (index === at ? byte ^ 1 : byte)),
+    );
     expect([
-      decodeCopy(blob, ownerOf('carol'), bob),
-      decodeCopy(blob, ownerOf('alice', 'signet'), bob),
-      decodeCopy(blob, alice, carol),
-      ...[...altered, blob.subarray(1), new Uint8Array()].map((each) => decodeCopy(each, alice, bob)),
+      decodePeerBackup(blob, ownerOf('carol'), bob),
+      decodePeerBackup(blob, ownerOf('alice', 'signet'), bob),
+      decodePeerBackup(blob, alice, carol),
+      ...[...altered, blob.subarray(1), new Uint8Array()].map((each) => decodePeerBackup(each, alice, bob)),
     ]).toEqual(Array.from({ length: 8 }, () => 'foreign'));
   });
 
   it('is unreadable, and not foreign, with fields of a later version', () => {
     const later = { ...content, splices: [] };
-    expect(decodeCopy(encodeCopy(later, alice, bob, nonce), alice, bob)).toBe('unreadable');
+    expect(decodePeerBackup(encodePeerBackup(later, alice, bob, nonce), alice, bob)).toBe('unreadable');
   });
 
   it('leaves out what a peer opened until a block confirms it', () => {
@@ -65,7 +67,7 @@ describe('a copy of the backup for a peer', () => {
     });
     const all = { ...contentOf('alice', channels), nextChannelIndex: channels.length };
     const peersAt = (holder: string): string[] => {
-      const copy = decodeCopy(encodeCopy(copyFor(all, holder), alice, holder, nonce), alice, holder);
+      const copy = decodePeerBackup(encodePeerBackup(peerBackupFor(all, holder), alice, holder, nonce), alice, holder);
       return typeof copy === 'string' ? [] : copy.channels.map(({ remoteNodeId }) => hexOf(remoteNodeId));
     };
     const ids = channels.map(({ remoteNodeId }) => hexOf(remoteNodeId)).sort();

@@ -5,9 +5,9 @@ import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { decodeCopy, encodeCopy } from '../../../../src/lightning/backup/copy-codec.ts';
+import { decodePeerBackup, encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
 import { CopyStore } from '../../../../src/lightning/backup/copy-store.ts';
-import { PeerCopies } from '../../../../src/lightning/backup/peer-copies.ts';
+import { PeerBackupSender } from '../../../../src/lightning/backup/peer-copies.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
 import { fake, fakeLogger, filled, type Fake } from '../../../harness/fakes.ts';
 
@@ -29,10 +29,10 @@ function setUp() {
     features: () => encodeFeatures(world.stores ? { option_provide_storage: 'optional' } : {}),
     isWanted: () => world.isWanted,
     isUp: () => world.isUp,
-    send: (to, [bytes]) => sent.push(decodeCopy(fake(decodeMessage(bytes)).blob, owner, to)),
+    send: (to, [bytes]) => sent.push(decodePeerBackup(fake(decodeMessage(bytes)).blob, owner, to)),
   });
   const backups = { owner, content: () => world.content };
-  const copies = new PeerCopies(
+  const copies = new PeerBackupSender(
     fake({
       clock,
       store,
@@ -45,7 +45,7 @@ function setUp() {
       tried: (use) => use(),
     }),
   );
-  const returns = (content: Fake) => copies.returned(peer, encodeCopy(content, owner, peer, nonce));
+  const returns = (content: Fake) => copies.returned(peer, encodePeerBackup(content, owner, peer, nonce));
   const sentAfter = (delayMs: number) => {
     clock.advance(delayMs);
     return sent.splice(0).map(({ createdAtMs }) => createdAtMs);

@@ -7,7 +7,7 @@ import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-cl
 import { encodeBackup } from '../../../../src/lightning/backup/backup-codec.ts';
 import { Backups } from '../../../../src/lightning/backup/backups.ts';
 import { birthdayOf, firstHeightOfSeed } from '../../../../src/lightning/backup/birthday.ts';
-import { encodeCopy } from '../../../../src/lightning/backup/copy-codec.ts';
+import { encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
 import { CopyRestorer } from '../../../../src/lightning/backup/copy-restorer.ts';
 import { CopyStore } from '../../../../src/lightning/backup/copy-store.ts';
 import { backupChannel, contentOf, FakeBackupFile, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
@@ -252,7 +252,7 @@ describe('the restore from peer storage', () => {
     };
     const restorer = new CopyRestorer(options);
     const take = async (from = peer, backup = content) => {
-      const isNeeded = restorer.take(from, backup, encodeCopy(backup, owner, from, nonce));
+      const isNeeded = restorer.take(from, backup, encodePeerBackup(backup, owner, from, nonce));
       await settled();
       return isNeeded;
     };

@@ -144,7 +144,7 @@ describe('quiescence', () => {
   const ldk = encodeFeatures({});
   const paused = (stage: string) => ({
     isPaused: true,
-    isPausedBriefly: true,
+    isBrieflyUnavailable: true,
     value: { quiescence: { paused: stage } },
   });
   const steps: Fake = {
@@ -181,7 +181,7 @@ describe('quiescence', () => {
       const channel = fake({ isAwaited: false });
       for (const name of names.split(' '))
         watch.changed(
-          Object.assign(channel, fakeChannel(1, { isPaused: false, isPausedBriefly: false, ...steps[name] })),
+          Object.assign(channel, fakeChannel(1, { isPaused: false, isBrieflyUnavailable: false, ...steps[name] })),
         );
       expect(channel.isAwaited).toBe(isAwaited);
       clock.advance(60_000);

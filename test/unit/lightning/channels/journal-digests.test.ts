@@ -27,10 +27,10 @@ async function holding() {
 
 it('a stand-in has the length and the digest of its packet, and stands in for itself', () => {
   const packet = Uint8Array.from({ length: 292 }, (_, at) => at);
-  const standIn = toStandIn(packet.slice());
-  expect([standIn.length, digestOf(standIn)]).toEqual([292, sha256(packet)]);
-  expect(toStandIn(standIn.slice())).toEqual(standIn);
-  expect([standIn, packet, new Uint8Array(292)].map(isStandIn)).toEqual([true, false, false]);
+  const placeholder = toStandIn(packet.slice());
+  expect([placeholder.length, digestOf(placeholder)]).toEqual([292, sha256(packet)]);
+  expect(toStandIn(placeholder.slice())).toEqual(placeholder);
+  expect([placeholder, packet, new Uint8Array(292)].map(isStandIn)).toEqual([true, false, false]);
   expect(toStandIn(packet.slice(0, 50))).toEqual(packet.slice(0, 50));
 });
 

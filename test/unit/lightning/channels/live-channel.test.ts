@@ -14,7 +14,16 @@ function changed(channel: LiveChannel, { data, value }: Fake): LiveChannel {
   return channel;
 }
 const flagsOf = (channel: LiveChannel): string =>
-  (['isUsable', 'isPaused', 'isPausedBriefly', 'takesPayments', 'awaitsFundingSigned', 'awaitsCommitment'] as const)
+  (
+    [
+      'isUsable',
+      'isPaused',
+      'isBrieflyUnavailable',
+      'takesPayments',
+      'awaitsFundingSigned',
+      'awaitsCommitment',
+    ] as const
+  )
     .filter((flag) => channel[flag])
     .join(' ');
 const entriesOf = (channel: LiveChannel) =>
@@ -26,9 +35,9 @@ describe('what a channel is good for', () => {
     ['opening.awaitingSignature', 'awaitsFundingSigned'],
     ['normal', 'isUsable takesPayments'],
     ['offline', ''],
-    ['paused.responder', 'isPaused isPausedBriefly takesPayments'],
-    ['negotiating.requested', 'isPaused isPausedBriefly takesPayments'],
-    ['aborting', 'isPaused isPausedBriefly takesPayments'],
+    ['paused.responder', 'isPaused isBrieflyUnavailable takesPayments'],
+    ['negotiating.requested', 'isPaused isBrieflyUnavailable takesPayments'],
+    ['aborting', 'isPaused isBrieflyUnavailable takesPayments'],
     ['shuttingDown.sent', ''],
     ['failed', 'awaitsCommitment'],
   ])('in the state %s is: %s', (scene, flags) => {
@@ -39,7 +48,7 @@ describe('what a channel is good for', () => {
     'payments wait for an open, offline channel that %s',
     (why) => {
       const awaited = (channel: LiveChannel) => flagsOf(Object.assign(channel, { [why]: true }));
-      expect(awaited(liveAt('offline'))).toBe('isPausedBriefly takesPayments');
+      expect(awaited(liveAt('offline'))).toBe('isBrieflyUnavailable takesPayments');
       expect(awaited(liveAt('normal'))).toBe('isUsable takesPayments');
       expect(awaited(changed(liveAt('shuttingDown.sent'), { value: { connection: 'offline' } }))).toBe('');
     },
@@ -57,7 +66,7 @@ describe('what a channel is good for', () => {
     const channels = ['normal', 'paused.responder'].map((scene) =>
       changed(liveAt(scene), { data: { confirmation: undefined } }),
     );
-    expect(channels.map(flagsOf)).toEqual(['', 'isPaused isPausedBriefly']);
+    expect(channels.map(flagsOf)).toEqual(['', 'isPaused isBrieflyUnavailable']);
   });
 
   it('takes no HTLC while the lock of a splice is deferred', () => {

@@ -35,7 +35,7 @@ function setUp(slots = 483) {
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
   store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
-  store.failedOver = (_: number, id: bigint) =>
+  store.failedByOutgoingHtlc = (_: number, id: bigint) =>
     store.inStates('failed').find(({ data }: Fake) => data.outgoing.id === id);
   const offers: Fake[] = [];
   const circuits = new Circuits(
@@ -47,7 +47,7 @@ function setUp(slots = 483) {
       publish: (notice) => notices.push(notice),
       onUnexpected: ({ event }) => done.push(`unexpected ${event}`),
       awaitsPeer: (index) => world.awaited.includes(index),
-      presentTurn: {
+      currentTurn: {
         afterCommit: turn.afterCommit,
         offerHtlc(index: number, offer: Fake) {
           offers.push(offer);

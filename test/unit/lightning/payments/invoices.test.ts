@@ -4,7 +4,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { Invoices } from '../../../../src/lightning/payments/invoices.ts';
+import { InvoiceRegistry } from '../../../../src/lightning/payments/invoices.ts';
 import { fake, fakeRows, fakeTurn, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
 
 const preimage = filled(8);
@@ -30,7 +30,7 @@ function setUp() {
   });
   const done: string[] = [];
   let count = 0;
-  const invoices = new Invoices(
+  const invoices = new InvoiceRegistry(
     fake({
       clock,
       store,
@@ -38,7 +38,7 @@ function setUp() {
       signer: signerOf('alice').node,
       randomBytes: (size) => filled(++count + 100, size),
       later: (work) => work(),
-      presentTurn: turn,
+      currentTurn: turn,
       jit: () => ({ allowedFeeMsat: () => 100n, invoiceChanged: () => {} }),
       publish: ({ invoice, amountMsat }) => done.push(invoice?.status ?? `loss of ${amountMsat}`),
       onMoney: ({ type, amountMsat = '' }) => done.push(`${type} ${amountMsat}`.trim()),

@@ -13,7 +13,7 @@ import { Budgets, costOf } from '../../../../src/lightning/payments/budgets.ts';
 import { Purchases } from '../../../../src/lightning/payments/http-records/purchases.ts';
 import { checkAmount } from '../../../../src/lightning/payments/invoice-maker.ts';
 import { invoiceChange, paymentChange } from '../../../../src/lightning/payments/money-changes.ts';
-import { OnionsSeen } from '../../../../src/lightning/payments/onions-seen.ts';
+import { OnionReplayLog } from '../../../../src/lightning/payments/onions-seen.ts';
 import { planInvoice, planKeysend } from '../../../../src/lightning/payments/payment-request.ts';
 import { checkRebalancing, planRebalancing } from '../../../../src/lightning/payments/rebalancing.ts';
 import { Refunds } from '../../../../src/lightning/payments/refunds.ts';
@@ -434,7 +434,7 @@ describe('a tip', () => {
       fake({
         clock,
         store: new TipStore(newDatabase()),
-        presentTurn: turn,
+        currentTurn: turn,
         payments: { get: () => world.payment },
         later(work) {
           world.before?.();
@@ -542,7 +542,7 @@ describe('a tip', () => {
 it('an onion is accepted again only for its own HTLC, after a discarded turn, or after its expiry', () => {
   const database = newDatabase();
   database.migrate('payments', paymentsMigrations);
-  const seen = new OnionsSeen(database);
+  const seen = new OnionReplayLog(database);
   const accept = (channelIndex: number, id: bigint) =>
     seen.accept({ replayKey: filled(1), channelIndex, id, cltvExpiry: 700 });
   accept(9, 9n);

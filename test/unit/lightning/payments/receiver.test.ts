@@ -3,9 +3,9 @@ import { encodePayload } from '../../../../protocols/onion/payload.ts';
 import { createOnion } from '../../../../protocols/onion/sphinx.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { HtlcKeeper } from '../../../../src/lightning/payments/htlc-keeper.ts';
+import { HtlcInterceptor } from '../../../../src/lightning/payments/htlc-keeper.ts';
 import { MaskedFailures } from '../../../../src/lightning/payments/masked-failures.ts';
-import { Receiver } from '../../../../src/lightning/payments/receiver.ts';
+import { IncomingHtlcs } from '../../../../src/lightning/payments/receiver.ts';
 import { fake, fakeTurn, filled, type Fake } from '../../../harness/fakes.ts';
 
 const signer = signerOf('alice').node;
@@ -26,17 +26,17 @@ function setUp(given: Fake = {}) {
   const done: string[] = [];
   const note = (what: string) => void done.push(clock.now() === 0 ? what : `${what} at ${clock.now()}`);
   const knows = (who: string) => () => world.knownTo === who;
-  const receiver = new Receiver(
+  const receiver = new IncomingHtlcs(
     fake({
       signer,
       clock,
-      presentTurn: turn,
+      currentTurn: turn,
       async command(work) {
         if (world.discards-- > 0) throw new Error('discarded');
         work();
         turn.commit();
       },
-      onionsSeen: { accept: () => world.isNew },
+      replayLog: { accept: () => world.isNew },
       circuits: {
         received: knows('circuits'),
         forward: () => note('forward'),
@@ -44,7 +44,11 @@ function setUp(given: Fake = {}) {
       },
       invoices: { received: knows('invoices'), arrived: () => note('invoice') },
       maskedFailures: { has: knows('maskedFailures') },
-      keeper: { has: knows('keeper'), wants: () => world.isKept, keep: (_index, _htlc, giveBack) => giveBack() },
+      interceptor: {
+        has: knows('interceptor'),
+        wants: () => world.isKept,
+        keep: (_index, _htlc, giveBack) => giveBack(),
+      },
       upstream: { received: () => {}, fail: (_htlc, _secret, { type }) => note(type) },
       jit: () =>
         fake({
@@ -74,7 +78,7 @@ describe('a received HTLC', () => {
   const unknown = 'incorrect_or_unknown_payment_details';
   it.each<Fake[]>([
     [{}, ['invoice'], ['forward']],
-    ...['circuits', 'invoices', 'maskedFailures', 'keeper'].map((knownTo) => [{ knownTo }, [], []]),
+    ...['circuits', 'invoices', 'maskedFailures', 'interceptor'].map((knownTo) => [{ knownTo }, [], []]),
     [{ isNew: false }, ['temporary_node_failure'], ['temporary_node_failure']],
     [{ unwelcome: 'payment' }, ['temporary_node_failure'], ['forward']],
     [{ unwelcome: 'forward' }, ['invoice'], ['temporary_channel_failure']],
@@ -131,7 +135,7 @@ describe('the failure of an introduction node', () => {
   it('comes once, after a random part of a second, and again if its turn is discarded', () => {
     const [clock, turn, fail] = [new VirtualClock(), fakeTurn(), vi.fn()];
     const masked = new MaskedFailures(
-      fake({ clock, presentTurn: turn, upstream: { fail }, randomBytes: () => [128, 200], later: (work) => work() }),
+      fake({ clock, currentTurn: turn, upstream: { fail }, randomBytes: () => [128, 200], later: (work) => work() }),
     );
     masked.fail(location, filled(1), filled(2));
     expect([masked.has(location), clock.pending]).toEqual([false, 0]);
@@ -162,18 +166,18 @@ describe('a node that jams in a test mesh', () => {
 
   function keeping(terms: Fake, ids = [0]) {
     const [clock, turn, fail] = [new VirtualClock(1_000), fakeTurn(), vi.fn()];
-    const keeper = new HtlcKeeper(
-      fake({ clock, presentTurn: turn, directory: { blockHeight: () => 500 }, later: (work) => work() }),
+    const interceptor = new HtlcInterceptor(
+      fake({ clock, currentTurn: turn, directory: { blockHeight: () => 500 }, later: (work) => work() }),
     );
-    keeper.set({ share: 1, ...terms });
-    for (const id of ids) keeper.keep(1, htlc(id), fail);
+    interceptor.set({ share: 1, ...terms });
+    for (const id of ids) interceptor.keep(1, htlc(id), fail);
     turn.commit();
-    return { keeper, clock, turn, fail };
+    return { interceptor, clock, turn, fail };
   }
 
   it('keeps its share of payment hashes', () => {
-    const { keeper } = keeping({ share: 0.5 + 1 / 65_536 });
-    expect([keeper.wants(htlc(0, 128, 0)), keeper.wants(htlc(0, 128, 1))]).toEqual([true, false]);
+    const { interceptor } = keeping({ share: 0.5 + 1 / 65_536 });
+    expect([interceptor.wants(htlc(0, 128, 0)), interceptor.wants(htlc(0, 128, 1))]).toEqual([true, false]);
   });
 
   it.each<Fake[]>([
@@ -181,39 +185,39 @@ describe('a node that jams in a test mesh', () => {
     [{ untilBlocks: 10 }, 510],
     [{ untilBlocks: 200, pastExpiry: true }, 700],
   ])('with the terms %j fails an HTLC once, at block %i', (terms, height) => {
-    const { keeper, fail, turn } = keeping(terms);
-    keeper.blockHeight(height - 1);
-    expect([fail.mock.calls.length, keeper.has(location), keeper.has({ ...location, id: 1n })]).toEqual([
+    const { interceptor, fail, turn } = keeping(terms);
+    interceptor.blockHeight(height - 1);
+    expect([fail.mock.calls.length, interceptor.has(location), interceptor.has({ ...location, id: 1n })]).toEqual([
       0,
       true,
       false,
     ]);
-    keeper.blockHeight(height);
-    keeper.blockHeight(height);
+    interceptor.blockHeight(height);
+    interceptor.blockHeight(height);
     turn.commit();
-    expect([fail.mock.calls.length, keeper.has(location)]).toEqual([1, false]);
+    expect([fail.mock.calls.length, interceptor.has(location)]).toEqual([1, false]);
   });
 
   it('fails it after its seconds, and again if that turn is discarded', () => {
-    const { keeper, fail, turn, clock } = keeping({ seconds: 5 });
+    const { interceptor, fail, turn, clock } = keeping({ seconds: 5 });
     expect(clock.nextDueMs).toBe(6_000);
     clock.advance(5_000);
     turn.discard();
-    keeper.reset();
+    interceptor.reset();
     clock.advance(0);
     expect(fail).toHaveBeenCalledTimes(2);
   });
 
   it('applies new terms to the HTLCs that it keeps, and forgets those that have ended', () => {
-    const { keeper, fail, turn, clock } = keeping({ seconds: 5 }, [0, 1, 2]);
-    keeper.ended(location);
+    const { interceptor, fail, turn, clock } = keeping({ seconds: 5 }, [0, 1, 2]);
+    interceptor.ended(location);
     turn.commit();
-    expect([clock.pending, keeper.set({ share: 1 }), clock.pending]).toEqual([
+    expect([clock.pending, interceptor.set({ share: 1 }), clock.pending]).toEqual([
       2,
       { numHtlcs: 2, amountMsat: 2_000n },
       0,
     ]);
-    keeper.set({ share: 0 });
+    interceptor.set({ share: 0 });
     expect(fail).toHaveBeenCalledTimes(2);
   });
 });

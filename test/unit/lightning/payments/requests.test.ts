@@ -5,20 +5,20 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { Circuits } from '../../../../src/lightning/payments/circuits.ts';
 import { PaymentError } from '../../../../src/lightning/payments/errors.ts';
 import { ForwardQueue } from '../../../../src/lightning/payments/forward-queue.ts';
-import { HtlcKeeper } from '../../../../src/lightning/payments/htlc-keeper.ts';
+import { HtlcInterceptor } from '../../../../src/lightning/payments/htlc-keeper.ts';
 import { PaymentHub } from '../../../../src/lightning/payments/hub.ts';
 import { InvoiceStore } from '../../../../src/lightning/payments/invoice-store.ts';
-import { Invoices } from '../../../../src/lightning/payments/invoices.ts';
+import { InvoiceRegistry } from '../../../../src/lightning/payments/invoices.ts';
 import { Labels } from '../../../../src/lightning/payments/labels.ts';
 import { MaskedFailures } from '../../../../src/lightning/payments/masked-failures.ts';
-import { OnionsSeen } from '../../../../src/lightning/payments/onions-seen.ts';
-import { PaymentKeys } from '../../../../src/lightning/payments/payment-keys.ts';
+import { OnionReplayLog } from '../../../../src/lightning/payments/onions-seen.ts';
+import { IdempotencyKeys } from '../../../../src/lightning/payments/payment-keys.ts';
 import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
-import { Payments } from '../../../../src/lightning/payments/payments.ts';
-import { Receiver } from '../../../../src/lightning/payments/receiver.ts';
+import { PaymentSender } from '../../../../src/lightning/payments/payments.ts';
+import { IncomingHtlcs } from '../../../../src/lightning/payments/receiver.ts';
 import { Refunds } from '../../../../src/lightning/payments/refunds.ts';
 import { Tips } from '../../../../src/lightning/payments/tips/tips.ts';
-import { Upstream } from '../../../../src/lightning/payments/upstream.ts';
+import { HtlcResponder } from '../../../../src/lightning/payments/upstream.ts';
 import { fake, fakeTurn, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
 import { FakeNet } from '../../../harness/payments/fixtures.ts';
 import { after } from '../../../harness/payments/nets.ts';
@@ -47,9 +47,9 @@ const keysend = (members: object = {}) =>
 
 /** No payment is sent. Each one has this state. */
 function paymentsIn(state: string | undefined) {
-  vi.spyOn(Payments.prototype, 'stateOf').mockReturnValue(fake(state));
+  vi.spyOn(PaymentSender.prototype, 'stateOf').mockReturnValue(fake(state));
   vi.spyOn(hub, 'getPayment').mockImplementation((paymentHash) => fake({ paymentHash }));
-  return vi.spyOn(Payments.prototype, 'pay').mockImplementation(fake(() => {}));
+  return vi.spyOn(PaymentSender.prototype, 'pay').mockImplementation(fake(() => {}));
 }
 
 describe('an idempotency key', () => {
@@ -158,7 +158,7 @@ describe('a refusal', () => {
       throw new PaymentError('payment_in_flight', 'refused');
     });
     vi.spyOn(hub.desk, 'plan').mockReturnValue(fake({ paymentHash: filled(1), search: { request: { circular } } }));
-    const withdraw = vi.spyOn(Invoices.prototype, 'withdraw').mockImplementation(() => {});
+    const withdraw = vi.spyOn(InvoiceRegistry.prototype, 'withdraw').mockImplementation(() => {});
     expect([await codeOf(hub.pay({ invoice: '' })), withdraw.mock.calls.length]).toEqual([
       'payment_in_flight',
       Number(circular),
@@ -202,16 +202,16 @@ describe('the actors', () => {
   const parts = {
     Circuits,
     ForwardQueue,
-    HtlcKeeper,
-    Invoices,
+    HtlcInterceptor,
+    InvoiceRegistry,
     Labels,
     MaskedFailures,
-    OnionsSeen,
-    PaymentKeys,
-    Payments,
-    Receiver,
+    OnionReplayLog,
+    IdempotencyKeys,
+    PaymentSender,
+    IncomingHtlcs,
     Tips,
-    Upstream,
+    HtlcResponder,
   };
 
   /** Replaces this method of every part, and returns the names of those that `work` calls. */
@@ -232,16 +232,16 @@ describe('the actors', () => {
 
   it('are all written, reset and stopped together, and all that have deadlines hear of blocks', () => {
     expect(reached('persist', () => hub.persist())).toBe(
-      'Circuits Invoices Labels OnionsSeen PaymentKeys Payments Tips',
+      'Circuits IdempotencyKeys InvoiceRegistry Labels OnionReplayLog PaymentSender Tips',
     );
     expect(reached('reset', () => hub.reset())).toBe(
-      'Circuits HtlcKeeper Invoices Labels MaskedFailures OnionsSeen PaymentKeys Payments Tips',
+      'Circuits HtlcInterceptor IdempotencyKeys InvoiceRegistry Labels MaskedFailures OnionReplayLog PaymentSender Tips',
     );
     expect(reached('blockHeight', () => hub.handle({ type: 'blockHeight', height: 501 }, fakeTurn()))).toBe(
-      'Circuits HtlcKeeper Invoices OnionsSeen',
+      'Circuits HtlcInterceptor InvoiceRegistry OnionReplayLog',
     );
     expect(reached('stop', () => hub.stop())).toBe(
-      'Circuits HtlcKeeper Invoices MaskedFailures Payments Receiver Tips',
+      'Circuits HtlcInterceptor IncomingHtlcs InvoiceRegistry MaskedFailures PaymentSender Tips',
     );
   });
 
@@ -250,18 +250,18 @@ describe('the actors', () => {
       hub.handle({ type: 'htlcNotice', channelIndex: 10, notice: fake({ type, htlc: { id: 1n } }) }, fakeTurn());
     for (const name of ['Offered', 'Refused', 'Fulfilled', 'Failed', 'Returned']) {
       const hearers = [true, false].map((isForward) => reached(name.toLowerCase(), notify(`htlc${name}`), isForward));
-      expect(hearers).toEqual(['Circuits', 'Circuits Payments']);
+      expect(hearers).toEqual(['Circuits', 'Circuits PaymentSender']);
     }
     expect([true, false].map((isForward) => reached('ended', notify('htlcEnded'), isForward))).toEqual([
-      'Circuits HtlcKeeper Receiver Upstream',
-      'Circuits HtlcKeeper Invoices Receiver Upstream',
+      'Circuits HtlcInterceptor HtlcResponder IncomingHtlcs',
+      'Circuits HtlcInterceptor HtlcResponder IncomingHtlcs InvoiceRegistry',
     ]);
   });
 
   it('settle open requests once in each turn, and repeat their warnings at the start', async () => {
     const turn = fakeTurn();
     const work = () => hub.handle({ type: 'continueQueued' }, turn);
-    expect([reached('reconcile', work), reached('reconcile', work)]).toEqual(['Circuits Payments', '']);
+    expect([reached('reconcile', work), reached('reconcile', work)]).toEqual(['Circuits PaymentSender', '']);
     expect(reached('continuePaused', work)).toBe('ForwardQueue');
     const repeat = vi.spyOn(Circuits.prototype, 'repeatWarnings');
     await done(hub.start());
@@ -275,13 +275,13 @@ describe('the actors', () => {
       return turn.events.length;
     };
     const atEnd = (payments: boolean, forwards: boolean) => {
-      vi.spyOn(Payments.prototype, 'hasQueued', 'get').mockReturnValue(payments);
+      vi.spyOn(PaymentSender.prototype, 'hasQueued', 'get').mockReturnValue(payments);
       vi.spyOn(ForwardQueue.prototype, 'waitsForPause', 'get').mockReturnValue(forwards);
       return eventsOf((turn) => hub.endTurn(turn));
     };
     expect([atEnd(false, false), atEnd(true, false), atEnd(false, true)]).toEqual([0, 1, 1]);
     const again = [true, false].map((hasSent) => {
-      vi.spyOn(Payments.prototype, 'continueQueued').mockReturnValue(hasSent);
+      vi.spyOn(PaymentSender.prototype, 'continueQueued').mockReturnValue(hasSent);
       return eventsOf((turn) => hub.handle({ type: 'continueQueued' }, turn));
     });
     expect(again).toEqual([1, 0]);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { InvoiceStore } from '../../../../src/lightning/payments/invoice-store.ts';
-import { OnionsSeen } from '../../../../src/lightning/payments/onions-seen.ts';
+import { OnionReplayLog } from '../../../../src/lightning/payments/onions-seen.ts';
 import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
 import { paymentsMigrations } from '../../../../src/lightning/payments/schema.ts';
 
@@ -105,6 +105,6 @@ it('keeps parts, channels of invoices and seen onions that were ordered by hash'
   expect([7, 8].map((channelIndex) => payments.list({ channelIndex }).total)).toEqual([1, 0]);
   expect([7, 8].map((channelIndex) => new InvoiceStore(database).list({ channelIndex }).total)).toEqual([1, 0]);
   const onion = { replayKey: Uint8Array.of(4), channelIndex: 7, cltvExpiry: 500 };
-  expect([2n, 1n].map((id) => new OnionsSeen(database).accept({ id, ...onion }))).toEqual([false, true]);
+  expect([2n, 1n].map((id) => new OnionReplayLog(database).accept({ id, ...onion }))).toEqual([false, true]);
   database.close();
 });

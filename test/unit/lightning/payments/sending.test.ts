@@ -7,7 +7,7 @@ import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { PaymentQueue } from '../../../../src/lightning/payments/payment-queue.ts';
 import { probeRecord } from '../../../../src/lightning/payments/payment-record.ts';
 import { planKeysend } from '../../../../src/lightning/payments/payment-request.ts';
-import { Payments } from '../../../../src/lightning/payments/payments.ts';
+import { PaymentSender } from '../../../../src/lightning/payments/payments.ts';
 import { requestBeside, searchRoutes } from '../../../../src/lightning/payments/search-routes.ts';
 import { fake, fakeRows, fakeTurn, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
 
@@ -62,7 +62,7 @@ function setUp() {
     onRebalancingFailed: vi.fn(),
     isGraphLoading: () => world.isGraphLoading,
     purchases: { buyerOf: () => undefined, resume: vi.fn(), reset: vi.fn() },
-    presentTurn: { afterCommit: turn.afterCommit, offerHtlc: (_: number, offer: Fake) => offers.push(offer) },
+    currentTurn: { afterCommit: turn.afterCommit, offerHtlc: (_: number, offer: Fake) => offers.push(offer) },
     router: {
       findParts: () => world.result,
       reportOutcome: vi.fn(() => ({ retry: world.retry, exclude: {}, findings: [] })),
@@ -77,7 +77,7 @@ function setUp() {
       offeredHtlcs: () => world.offered,
     },
   });
-  const payments = new Payments(options);
+  const payments = new PaymentSender(options);
   const commit = () => {
     payments.persist();
     turn.commit();

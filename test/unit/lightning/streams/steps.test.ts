@@ -9,7 +9,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { budgetSat } from '../../../../src/bitcoin/sweep/fee-policy.ts';
 import { outpointKey } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { isBackedUp } from '../../../../src/lightning/streams/backup.ts';
-import { newsOf } from '../../../../src/lightning/streams/block-news.ts';
+import { blockEventsOf } from '../../../../src/lightning/streams/block-news.ts';
 import { claimsOf } from '../../../../src/lightning/streams/claims.ts';
 import { chargeOf, leftMsat, owedMsat, paidMsat, streamTotals } from '../../../../src/lightning/streams/money.ts';
 import {
@@ -324,7 +324,7 @@ describe('a block', () => {
     if (script) transaction.addOutput(script, 60_000n);
     return transaction;
   }
-  const newsFor = (row, transaction) => newsOf([row], [transaction]).get(row);
+  const newsFor = (row, transaction) => blockEventsOf([row], [transaction]).get(row);
 
   it.each([
     ['the output paired with its input', [1], returnOutput, false, 60_000n],

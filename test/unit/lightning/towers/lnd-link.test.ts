@@ -6,7 +6,7 @@ import { TOWER_FEATURES } from '../../../../protocols/watchtower/lnd-messages.ts
 import { encodeOwnMessage } from '../../../../protocols/watchtower/own-messages.ts';
 import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { LndLink } from '../../../../src/lightning/towers/lnd/lnd-link.ts';
+import { LndTowerClient } from '../../../../src/lightning/towers/lnd/lnd-link.ts';
 import { RevokedStates } from '../../../../src/lightning/towers/lnd/revoked-states.ts';
 import { SessionStore } from '../../../../src/lightning/towers/lnd/session-store.ts';
 import { TowerStore } from '../../../../src/lightning/towers/tower-store.ts';
@@ -53,7 +53,8 @@ function setUp(minGainSat = 0n) {
     revoked,
     sessions,
     numbers,
-    start: () => (parts.link = new LndLink({ ...options, tower: record, store, onStatus: parts.onStatus }, revoked)),
+    start: () =>
+      (parts.link = new LndTowerClient({ ...options, tower: record, store, onStatus: parts.onStatus }, revoked)),
     waiting: (feerate = HIGH) => revoked.store.next(feerate, 0, 1_000).length,
     queue(count, feerate = HIGH, channelIndex = 0) {
       for (let i = 0; i < count; i++) revoked.store.queue(channelIndex, stateAt(feerate), clock.now());
@@ -288,7 +289,7 @@ describe('the cover of a channel', () => {
       channelWith({}, { index: 3 }),
     );
     const tower = store.add({ name: 'late', address: addressOf(2), isOwn: false });
-    const late = new LndLink({ ...options, tower, store, onStatus() {} }, revoked);
+    const late = new LndTowerClient({ ...options, tower, store, onStatus() {} }, revoked);
     live.pop();
     expect(live.map((channel) => late.covers(channel))).toEqual([false, true, false]);
     revoked.store.noteMissed(1);
@@ -345,7 +346,7 @@ describe('the cover of a channel', () => {
     await link.reach();
     expect(store.lastCheck(1)).toMatchObject({ channels: 1, failure: expect.stringContaining('states of 1 of') });
     await pass(10_000);
-    expect([link.gaps.lostChannels, sessions.doubted(99), tower.count('delete_session')]).toEqual([2, [], 2]);
+    expect([link.gaps.lostChannels, sessions.unverified(99), tower.count('delete_session')]).toEqual([2, [], 2]);
     expect(tower.count('create_session')).toBe(3 + 18);
   });
 });

@@ -7,7 +7,7 @@ import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts'
 import { checkDelayMs } from '../../../../src/lightning/towers/check-times.ts';
 import { drillCommitment, drillFailure } from '../../../../src/lightning/towers/own/drill.ts';
 import { addStandings } from '../../../../src/lightning/towers/own/greeting.ts';
-import { OwnLink } from '../../../../src/lightning/towers/own/own-link.ts';
+import { OwnTowerClient } from '../../../../src/lightning/towers/own/own-link.ts';
 import { TowerKnowledge } from '../../../../src/lightning/towers/own/tower-knowledge.ts';
 import {
   addressOf,
@@ -163,7 +163,7 @@ describe("the link to the owner's tower", () => {
     const store = { lastCheck: () => ({ atMs: client.clock.now() }), saveCheck: vi.fn() };
     const [onStatus, onAgreed] = [vi.fn(), vi.fn()];
     prepare({ tower, client, store });
-    const link = new OwnLink({
+    const link = new OwnTowerClient({
       ...client.options,
       tower: { id: 1, name: 'attic', address: addressOf(1) },
       store,

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { unblind } from '../../../../../protocols/onion/blinding.ts';
 import { signerOf } from '../../../../../src/devnet/testing/simulated/signers.ts';
-import { chooseApproaches } from '../../../../../src/lightning/payments/blinding/path-choice.ts';
+import { chooseInboundRoutes } from '../../../../../src/lightning/payments/blinding/path-choice.ts';
 import { paymentPaths } from '../../../../../src/lightning/payments/blinding/payment-paths.ts';
 import { fake, filled, type Fake } from '../../../../harness/fakes.ts';
 import { DEFAULT_POLICY } from '../../../../harness/payments/fixtures.ts';
@@ -28,7 +28,7 @@ function chosen(channels: Fake[], { into, ...wish }: Fake = {}) {
       ...each,
     }));
   const directory = fake({ channels: () => channels, hasRouteBlinding: () => true, channelsInto });
-  return chooseApproaches(directory, { self: 'self', amountMsat: 1_000n, hiding: 'wanted', ...wish }).map(
+  return chooseInboundRoutes(directory, { self: 'self', amountMsat: 1_000n, hiding: 'wanted', ...wish }).map(
     (each) => each.channels.map(({ from }) => from).join('>') || 'self',
   );
 }

@@ -60,18 +60,18 @@ const TOO_MANY = 'too many requests: try again in a minute';
 
 it('tells its terms, or why it has none', async () => {
   const { payee, sent } = paid();
-  payee.tellTerms(PEER);
+  payee.sendTerms(PEER);
   expect(sent).toMatchObject([
     { payeeKey: TERMS.payeeKey, payeeSalt: SALT, minCapacitySatoshis: 20_000n, leastBlocks: 432, mostBlocks: 2_100 },
   ]);
   const light = paid({ refusal: new Error('é'.repeat(501)) });
-  light.payee.tellTerms(PEER);
+  light.payee.sendTerms(PEER);
   expect(await light.answers()).toEqual(['?'.repeat(500)]);
 });
 
 it('answers 40 questions of a peer at once, offers and late totals among them', async () => {
   const { payee, offer, answers } = paid({ rows: [payeeRow({ state: 'closing' })] });
-  for (let i = 0; i < 41; i++) payee.tellTerms(PEER);
+  for (let i = 0; i < 41; i++) payee.sendTerms(PEER);
   await offer(6_000n);
   await offer(0n, PEER, { outpoint: outpointAt(1) });
   await offer(5_000n);
