@@ -254,7 +254,7 @@ export class ChannelReplay {
     const due = repeatedSignature(this.data, this.htlcs);
     expect(
       signed.length === (due === undefined ? 0 : 1),
-      'expected the checkpoint to contain exactly our latest signature',
+      'the checkpoint does not contain exactly our latest signature',
     );
     const repeated = due === undefined ? [] : signed.map((bytes) => this.#signed(due, bytes));
     expectLatestSigned(this.data, this.htlcs, pointOf);

@@ -10,8 +10,8 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
-import { sumOf, toMsat, toSatFloor, type Msat, type Sat } from '../../../../protocols/units.ts';
-import { formatSat } from '../../../common/amounts.ts';
+import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
+import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
@@ -33,7 +33,7 @@ export const exposureMsat = ({ data, htlcs }: Channel): Msat =>
 export function exposureFault(channel: Channel, limitSat: Sat): string | undefined {
   const gotMsat = exposureMsat(channel);
   return gotMsat > toMsat(limitSat)
-    ? `expected at most ${formatSat(limitSat)} in HTLCs during a splice, got ${formatSat(toSatFloor(gotMsat))}: try again when they are resolved`
+    ? `expected at most ${formatSat(limitSat)} in HTLCs during a splice, got ${formatMsat(gotMsat)}: try again when they are resolved`
     : undefined;
 }
 

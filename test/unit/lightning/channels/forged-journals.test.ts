@@ -59,7 +59,7 @@ describe('the replay of a journal', () => {
     ['expected the transitions', added, { transitions: { connection: 'offline' } }],
     ['expected 1 signed messages, got 0', signed, { signed: [] }],
     [
-      'expected another revoke_and_ack',
+      'the recorded revoke_and_ack differs',
       signed,
       { signed: [journal[signed].signed[0].with(2, journal[signed].signed[0][2] ^ 1)] },
     ],

@@ -359,7 +359,7 @@ describe('the alarms', () => {
     [earned(1_000_000n), 3_000, /^stream_late .* can now reclaim/],
     [earned(999_999n), 3_000, undefined],
     [earned(1_000_000n, { data: { spentHeight: 2_990 } }), 3_000, undefined],
-    [earned(1_000_000n, { state: 'lost' }), 3_001, /^stream_lost lost 1000 sat/],
+    [earned(1_000_000n, { state: 'lost' }), 3_001, /^stream_lost lost 1\u202f000 sat/],
     [payerRow({ signedMsat: 1_000_000n }), 3_000, undefined],
   ])('begin at 1,000 sat and 36 blocks before the expiry, and end with the channel (%#)', (row, height, text) => {
     const raised = new Map();

@@ -74,7 +74,7 @@ describe('the limit on HTLCs during a splice', () => {
       exposureFault(fakeChannel(1, { rows: [htlcRow('offered', 0, amountMsat), htlcRow('offered', 1, 5n)] }), 1_000n);
     expect([faultAt(1_000_000n), faultAt(1_000_001n)]).toEqual([
       undefined,
-      expect.stringContaining('at most 1000 sat'),
+      expect.stringContaining('at most 1\u202f000 sat'),
     ]);
   });
 });
@@ -204,7 +204,7 @@ describe('a pending splice', () => {
 
   it.each<Fake[]>([
     ['it can', {}, { data: { splices: attempts(10) } }],
-    ['10 replacements', {}, { data: { splices: attempts(11) } }],
+    ['10 RBF attempts', {}, { data: { splices: attempts(11) } }],
     ['block 120', { confirmation }, {}],
     ['the peer initiated it', { isInitiator: false }, {}],
     ['being closed', {}, { lifecycle: 'shuttingDown' }],
@@ -221,7 +221,7 @@ describe('a pending splice', () => {
 
   it.each<Fake[]>([
     ['it can', {}, { openingAttempts: attempts(10) }, {}],
-    ['10 replacements', {}, { openingAttempts: attempts(11) }, {}],
+    ['10 RBF attempts', {}, { openingAttempts: attempts(11) }, {}],
     ['block 120', {}, { confirmation }, {}],
     ['inputs belong to the peer', { contribution: { inputs: [] } }, {}, {}],
     ['abandoned', {}, {}, { lifecycle: 'failed' }],
