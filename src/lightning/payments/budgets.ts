@@ -56,7 +56,7 @@ export class Budgets {
 
   /**
    * Throws `PaymentError` `budget_exceeded` if the payment may cost more than its token may spend now, and `TokenError`
-   * if the token is no longer valid. The admin token has no budget.
+   * if the token is no longer valid. The full-access token has no budget.
    */
   check(payment: LivePayment): void {
     if (payment.tokenId !== undefined) this.#require(payment.tokenId, liveCharge(payment), 'the payment');

@@ -28,7 +28,7 @@ export interface StoredInvoice {
   readonly descriptionHash?: Uint8Array | undefined;
   readonly price?: Conversion | undefined;
   readonly createdAtMs: number;
-  /** The restricted token that made the invoice, or undefined for the admin token. */
+  /** The restricted token that made the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   /** The invoice is deleted `TEMPORARY_KEPT_MS` after its expiry, unless it is paid. */
   readonly isTemporary: boolean;

@@ -64,7 +64,7 @@ export interface PaymentPlan {
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat;
   readonly payee: NodeId;
-  /** The restricted token that pays, or undefined for the admin token. */
+  /** The restricted token that pays, or undefined for the full-access token. */
   readonly tokenId?: number | undefined;
   /** The HTTP resource that this payment buys, if the client specified one. */
   readonly purchase?: PurchaseTerms | undefined;

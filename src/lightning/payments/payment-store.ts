@@ -42,7 +42,7 @@ export interface StoredPayment {
   readonly state: PaymentState;
   readonly data: PaymentData;
   readonly payee: NodeId;
-  /** The restricted token that made the payment, or undefined for the admin token. */
+  /** The restricted token that made the payment, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly isKeysend: boolean;
   /** For a refund, the payment hash of the refunded invoice. */

@@ -20,7 +20,7 @@ export interface OwnNode {
 /** Throws `PaymentError` `circle_invalid` if no rebalance is possible between these channels. */
 export function checkRebalancing({ from, to }: RebalanceRequest, { channels }: OwnNode): void {
   if (from === undefined && to === undefined)
-    throw invalid('expected an outgoing channel (--from), an incoming channel (--to), ' + 'or both');
+    throw invalid('expected an outgoing channel (--from), an incoming channel (--to), or both');
   if (from === to) throw invalid('expected two different channels, got the same one twice');
   if (channels.length < 2) throw invalid(`rebalancing needs two open channels, and this node has ${channels.length}`);
 }

@@ -26,7 +26,7 @@ export interface PaymentRecord {
   readonly label?: string;
   readonly status: PaymentStatus;
   readonly payee: NodeId;
-  /** The restricted token that made the payment, or undefined for the admin token. */
+  /** The restricted token that made the payment, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly amountMsat: Msat;
   /** The fees of the parts that succeeded or are in flight. */
@@ -95,7 +95,7 @@ export interface InvoiceRecord {
   readonly description: string | undefined;
   /** The invoice carries this hash in place of the description. */
   readonly descriptionHash?: Uint8Array | undefined;
-  /** The restricted token that made the invoice, or undefined for the admin token. */
+  /** The restricted token that made the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly isTemporary: boolean;
   /** Set for an invoice with blinded paths. False if we are the introduction node of a path, which reveals our id. */

@@ -277,7 +277,9 @@ describe('a channel with a pending splice', () => {
     const isAdded = () => [...lastOf(carol).htlcs.rows()].some(({ removal }) => removal !== undefined);
     void mesh.pay(bob, carol, 250_001_000n);
     await mesh.runFor(2_000);
-    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(/got 250001: .* or raise channel.max_unbacked_sat/);
+    await expect(mesh.outcome(splice(bob, OUT))).rejects.toThrow(
+      /got 250\u202f001 sat: .* or raise channel.max_unbacked_sat/,
+    );
   });
 
   it('does not come about either if the peer asks for it while more is in flight', async () => {

@@ -77,5 +77,5 @@ export class Allowances {
   }
 }
 
-/** The admin token is stored as -1, since a UNIQUE constraint in SQLite treats all NULLs as distinct. */
+/** The full-access token is stored as -1, since a UNIQUE constraint in SQLite treats all NULLs as distinct. */
 const keyOf = (tokenId: number | undefined): number => tokenId ?? -1;

@@ -24,7 +24,7 @@ export interface PurchaseTerms {
 
 /** The token and host whose daily limits a purchase is charged to. */
 export interface Buyer {
-  /** The restricted token that pays, or undefined for the admin token. */
+  /** The restricted token that pays, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly host: string;
 }
