@@ -314,7 +314,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
       return pause;
     },
     onGossip: (message, from) => gossip.onGossip(message, from),
-    onGossipDistrusted: (nodeId) => keepsLiar(parts, nodeId),
+    onGossipDistrusted: (nodeId) => keepsMisbehavingPeer(parts, nodeId),
     isKept,
     isSought: (nodeId) => peers.isSought(nodeId),
     onSyncRequest: (from, request) => gossip.onSyncRequest(from, request),
@@ -328,7 +328,7 @@ const both = (one: Promise<void> | undefined, other: Promise<void> | undefined):
  * BOLT 7 lets a node close the connection to a peer that sends forged gossip. A peer with a channel is kept, since
  * money is at stake in the channel.
  */
-function keepsLiar({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
+function keepsMisbehavingPeer({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
   gossip.peerDistrusted(nodeId);
   const isKept = [...channels.all()].some(({ data }) => hexOf(data.remoteNodeId) === nodeId);
   if (!isKept) peerLog(nodeId)?.warn({ nodeId }, 'closing the connection to a peer that sent forged gossip');

@@ -14,7 +14,7 @@ import { openScratch } from './database-file.ts';
 
 /** The tables that the node can repopulate: the network graph, liquidity estimates and exchange rates. */
 const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
-const MOST_FINDINGS = 1_000_000;
+const MAX_FINDINGS = 1_000_000;
 
 export interface Damage {
   /** SQLite's first finding. */
@@ -26,7 +26,7 @@ export interface Damage {
 /** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
 export function damageOf(database: Database): Damage | undefined {
   // Read only the first result row, which has all findings about pages. Reading later rows may fail.
-  const findings = firstAnswer(database, `PRAGMA integrity_check(${MOST_FINDINGS})`)
+  const findings = firstAnswer(database, `PRAGMA integrity_check(${MAX_FINDINGS})`)
     .split('\n')
     .filter((line) => !line.startsWith('***'));
   const [finding = 'ok'] = findings;

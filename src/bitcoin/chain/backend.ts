@@ -14,7 +14,7 @@ import { checkIdentity, type WantedChain } from './identity.ts';
 import { takesZeroFee } from './zero-fee-policy.ts';
 
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
-const LEAST_VERSION = 280_000;
+const MIN_VERSION = 280_000;
 const RETRY_MS = 1_000;
 /** A message that has not changed is repeated at this interval. */
 const REPEAT_MS = 60_000;
@@ -56,7 +56,7 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
       onLack?.(place);
       await wait('behind', `bitcoind is still downloading the chain, and is at ${place}`);
     } catch (error) {
-      if (!mayPass(error)) throw error;
+      if (!isTransient(error)) throw error;
       onLack?.(error.message);
       await wait(error.message, error.message);
     }
@@ -72,7 +72,7 @@ export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promi
   try {
     await checkBackend(rpc, wanted);
   } catch (error) {
-    if (error instanceof ChainLoginError || !mayPass(error)) throw error;
+    if (error instanceof ChainLoginError || !isTransient(error)) throw error;
   }
 }
 
@@ -84,7 +84,7 @@ export async function checkBackend(
   wanted: WantedChain,
 ): Promise<z.infer<typeof answers.progress> & { readonly program: z.infer<typeof answers.networkInfo> }> {
   const program = await ask(rpc, answers.networkInfo, 'getnetworkinfo');
-  if (program.version < LEAST_VERSION) throw new BackendTooOldError(program.version, LEAST_VERSION);
+  if (program.version < MIN_VERSION) throw new BackendTooOldError(program.version, MIN_VERSION);
   const progress = await ask(rpc, answers.progress, 'getblockchaininfo');
   if (progress.chain !== wanted.network) throw new WrongNetworkError(wanted.network, progress.chain);
   await checkIdentity(rpc, wanted, program, progress);
@@ -106,7 +106,7 @@ export function persistentChain(
         signal.throwIfAborted();
         return answer;
       } catch (error) {
-        if (!mayPass(error)) throw error;
+        if (!isTransient(error)) throw error;
         await sleep(clock, RETRY_MS, signal);
         signal.throwIfAborted();
       }
@@ -116,5 +116,5 @@ export function persistentChain(
 }
 
 /** Returns true if an error may be transient: the backend is unreachable, or a proxy has responded in its place. */
-const mayPass = (error: unknown): error is Error =>
+const isTransient = (error: unknown): error is Error =>
   error instanceof ChainUnavailableError || error instanceof ChainAnswerError;

@@ -4,7 +4,7 @@ import { answers, ask } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
-const LOOK_INTERVAL_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 const METHOD_NOT_FOUND = -32_601;
 /** Probes with an invalid transaction. If the call is allowed, bitcoind just returns a decoding error. */
 const TRIALS = { sendrawtransaction: ['00'], submitpackage: [['00']] };
@@ -31,18 +31,18 @@ export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefi
   return undefined;
 }
 
-/** Passes the result of `broadcastProblemOf` to `onLook`, now and every ten seconds. Resolves after the first check. */
+/** Passes the result of `broadcastProblemOf` to `onCheck`, now and every ten seconds. Resolves after the first check. */
 export async function watchBroadcasts(
   options: { readonly rpc: ChainRpc; readonly clock: Clock; readonly signal: AbortSignal },
-  onLook: (problem: string | undefined) => void,
+  onCheck: (problem: string | undefined) => void,
 ): Promise<void> {
   const { rpc, clock, signal } = options;
   let cancel = (): void => {};
   signal.addEventListener('abort', () => cancel(), { once: true });
-  const look = async (): Promise<void> => {
+  const poll = async (): Promise<void> => {
     // Ignore errors, since the chain follower already reports an unreachable backend.
-    await broadcastProblemOf(rpc).then(onLook, () => {});
-    if (!signal.aborted) cancel = clock.setTimer(LOOK_INTERVAL_MS, () => void look());
+    await broadcastProblemOf(rpc).then(onCheck, () => {});
+    if (!signal.aborted) cancel = clock.setTimer(POLL_INTERVAL_MS, () => void poll());
   };
-  await look();
+  await poll();
 }

@@ -175,7 +175,7 @@ class Follower {
     while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
       // The header is that of the block's parent, which has two confirmations if the block is the tip.
-      await this.#tell({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
+      await this.#notify({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // A reorg may have happened while the block was handled.
       header = await this.#rewind();
     }
@@ -195,13 +195,13 @@ class Follower {
     }
     for (const [i, block] of left.entries()) {
       const below = left[i + 1] ?? { height: header.height, hash: header.hash };
-      await this.#tell({ type: 'blockDisconnected', block, below }, below);
+      await this.#notify({ type: 'blockDisconnected', block, below }, below);
     }
     return header;
   }
 
   /** Passes an event to the handler. `current` is the handler's chain tip after the event. */
-  async #tell(event: ChainEvent, current: BlockRef): Promise<void> {
+  async #notify(event: ChainEvent, current: BlockRef): Promise<void> {
     if (this.#tasks.isStopped) return;
     try {
       await this.#onEvent(event);

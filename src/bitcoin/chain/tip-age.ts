@@ -12,7 +12,7 @@ const MINUTE_MS = 60_000;
 export const OLDEST_TIP_MS = 120 * MINUTE_MS;
 /** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
-const LOOK_INTERVAL_MS = MINUTE_MS;
+const POLL_INTERVAL_MS = MINUTE_MS;
 /** The shorter polling interval after a system sleep, when payments are waiting for a fresh tip. */
 const EAGER_INTERVAL_MS = 2_000;
 
@@ -52,7 +52,7 @@ export class TipAge {
   /** Checks the tip now and once a minute from then on. Resolves after the first check. */
   async start(): Promise<void> {
     this.#hasStarted = true;
-    await this.#look();
+    await this.#poll();
   }
 
   stop(): void {
@@ -63,7 +63,7 @@ export class TipAge {
   refresh(): void {
     if (!this.#hasStarted) return;
     this.#isEager = true;
-    void this.#look();
+    void this.#poll();
   }
 
   /** True if the tip is so old that bitcoind must have missed a block. */
@@ -76,7 +76,7 @@ export class TipAge {
     return this.#connections === undefined || this.#connections === 0;
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { rpc, onChange } = this.#options;
     try {
       const { time } = await ask(rpc, answers.blockTime, 'getblockchaininfo');
@@ -94,7 +94,7 @@ export class TipAge {
     if (problem !== this.#said) onChange(problem);
     this.#said = problem;
     this.#isEager &&= problem !== undefined;
-    this.#tasks.after(this.#isEager ? EAGER_INTERVAL_MS : LOOK_INTERVAL_MS, () => void this.#look(), 'look');
+    this.#tasks.after(this.#isEager ? EAGER_INTERVAL_MS : POLL_INTERVAL_MS, () => void this.#poll(), 'poll');
   }
 
   #reason(): string {

@@ -8,7 +8,7 @@ import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
 /** Bitcoin Core 29 is the first to relay a parent without a fee whose anchor is dust. */
-const LEAST_VERSION = 290_000;
+const MIN_VERSION = 290_000;
 
 /**
  * Returns true if the backend relays zero-fee commitments. Bitcoin Knots relays them only with `-corepolicy`, so we
@@ -18,7 +18,7 @@ export async function takesZeroFee(
   rpc: ChainRpc,
   { version, subversion = '' }: z.infer<typeof answers.networkInfo>,
 ): Promise<boolean> {
-  if (version < LEAST_VERSION) return false;
+  if (version < MIN_VERSION) return false;
   if (!/knots/i.test(subversion)) return true;
   try {
     if ((await ask(rpc, answers.trucPolicy, 'getmempoolinfo')).truc_policy !== 'enforce') return false;

@@ -17,16 +17,16 @@ import type { Payment } from '../wallet/coin-selection.ts';
 import { asVersion0 } from './psbt-version-2.ts';
 
 /** A UTXO of the external wallet. */
-export interface OutsideCoin extends Payment {
+export interface ExternalUtxo extends Payment {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
-  readonly leastWitnessWeight: number;
+  readonly minWitnessWeight: number;
 }
 
 export interface UnsignedPsbt {
   readonly bytes: Uint8Array;
   readonly transaction: Transaction;
-  readonly coins: readonly OutsideCoin[];
+  readonly coins: readonly ExternalUtxo[];
   readonly feeSat: Sat;
 }
 
@@ -55,7 +55,7 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   const transaction = Transaction.fromBuffer(data.getTransaction());
   if (transaction.ins.length === 0)
     throw psbtError('the PSBT has no inputs: let the wallet select UTXOs, as `walletcreatefundedpsbt` does');
-  const coins = transaction.ins.map(({ hash, index: outputIndex }, place): OutsideCoin => {
+  const coins = transaction.ins.map(({ hash, index: outputIndex }, place): ExternalUtxo => {
     const input = data.inputs[place] ?? {};
     const txid = displayTxid(hash);
     const name = `input ${txid}:${outputIndex}`;
@@ -70,8 +70,8 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
       throw psbtError(`the PSBT does not say what ${name} spends: make it in the wallet that owns the UTXO`);
     if (!isNativeSegwit(output.script))
       throw psbtError(`${name} is not native segwit, so its signature would change the txid: choose other UTXOs`);
-    const leastWitnessWeight = output.script[0] === 0 ? witnessWeight(input.witnessScript) : TAPROOT_WITNESS_WEIGHT;
-    return { txid, outputIndex, script: output.script, amountSat: output.value, leastWitnessWeight };
+    const minWitnessWeight = output.script[0] === 0 ? witnessWeight(input.witnessScript) : TAPROOT_WITNESS_WEIGHT;
+    return { txid, outputIndex, script: output.script, amountSat: output.value, minWitnessWeight };
   });
   const feeSat = sumOf(coins.map(({ amountSat }) => amountSat)) - sumOf(transaction.outs.map(({ value }) => value));
   if (feeSat < 0n) throw psbtError(`the PSBT pays ${formatSat(-feeSat)} more than its inputs have`);
@@ -100,7 +100,7 @@ export function placesIn(
 /** Returns the minimum weight of the signed funding transaction, with funding outputs at the indexes `places`. */
 export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
-  const witnesses = coins.map(({ leastWitnessWeight }) => leastWitnessWeight);
+  const witnesses = coins.map(({ minWitnessWeight }) => minWitnessWeight);
   // The segwit marker and flag weigh 2.
   return [...grown, ...witnesses].reduce((sum, weight) => sum + weight, transaction.weight() + 2);
 }
@@ -148,9 +148,9 @@ export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, U
  * Returns true if an input's script contains `OP_CHECKSEQUENCEVERIFY` (BIP 112), or is a P2WSH script that the PSBT
  * omits.
  */
-function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, coin: OutsideCoin | undefined): boolean {
+function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, utxo: ExternalUtxo | undefined): boolean {
   const { witnessScript, tapLeafScript = [] } = input ?? {};
-  if (witnessScript === undefined && coin?.script[0] === 0) return coin.script.length === FUNDING_SCRIPT_LENGTH;
+  if (witnessScript === undefined && utxo?.script[0] === 0) return utxo.script.length === FUNDING_SCRIPT_LENGTH;
   const scripts = witnessScript === undefined ? tapLeafScript.map(({ script }) => script) : [witnessScript];
   return scripts.some((script) => bitcoinScript.decompile(script)?.includes(opcodes.OP_CHECKSEQUENCEVERIFY) ?? true);
 }
@@ -173,10 +173,10 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
 }
 
 /** The last byte of a signature is its sighash type. A taproot signature omits that 65th byte for the default type. */
-function sighashesIn(witness: readonly Uint8Array[], coin: OutsideCoin | undefined): number[] {
+function sighashesIn(witness: readonly Uint8Array[], utxo: ExternalUtxo | undefined): number[] {
   // A witness of several items ends with a key or a script, and for taproot with a script and a control block.
   const signatures =
-    coin?.script[0] === 0
+    utxo?.script[0] === 0
       ? witness.slice(0, -1).filter((item) => bitcoinScript.isCanonicalScriptSignature(item))
       : witness.slice(0, Math.max(1, witness.length - 2)).filter(({ length }) => length === 65);
   return signatures.flatMap((signature) => signature.at(-1) ?? []);

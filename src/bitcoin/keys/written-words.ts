@@ -106,9 +106,9 @@ const MAX_SUGGESTIONS = 3;
 function similarWords(misspelt: string, list: readonly string[]): readonly string[] {
   if (misspelt.length > MAX_LETTERS) return [];
   const distances = list.map((word) => ({ word, distance: distanceBetween(misspelt, word) }));
-  const least = Math.min(...distances.map(({ distance }) => distance));
-  if (least > MAX_DISTANCE) return [];
-  const closest = distances.filter(({ distance }) => distance === least);
+  const minDistance = Math.min(...distances.map(({ distance }) => distance));
+  if (minDistance > MAX_DISTANCE) return [];
+  const closest = distances.filter(({ distance }) => distance === minDistance);
   return closest.slice(0, MAX_SUGGESTIONS).map(({ word }) => word);
 }
 

@@ -19,7 +19,7 @@ export interface Rejection {
    * True if a mempool transaction already spends one of the wallet UTXOs of this CPFP transaction. BIP 125, rule 2,
    * then forbids the replacement at any fee.
    */
-  readonly isCoinTaken?: boolean;
+  readonly hasUtxoConflict?: boolean;
   /** The reason, in bitcoind's words if it gave one. */
   readonly reason: string;
   /** The height at which the transaction was first refused. */
@@ -134,17 +134,17 @@ export class Broadcaster {
 
   #reject(offers: readonly Offer[], error: unknown, height: number): void {
     const reason = error instanceof Error ? error.message : String(error);
-    const child = offers.at(-1);
+    const cpfp = offers.at(-1);
     const txid = error instanceof BroadcastRejectedError ? error.txid : undefined;
-    const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? child;
+    const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? cpfp;
     // The peer's commitment may be in the mempool and conflict with ours. A higher CPFP fee cannot replace it.
-    const isRival = refused === child && reason.includes(REPLACEMENT_REASON);
+    const isRival = refused === cpfp && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
-    const name = (kind === 'fee' ? child : refused)?.name ?? '';
+    const name = (kind === 'fee' ? cpfp : refused)?.name ?? '';
     // Forget any earlier rejection of the CPFP transaction, which would otherwise keep raising its fee.
-    if (child !== undefined && child.name !== name) this.#rejections.delete(child.name);
+    if (cpfp !== undefined && cpfp.name !== name) this.#rejections.delete(cpfp.name);
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
-    this.#note(name, txid, { kind, isOutbid, isCoinTaken: reason.includes(NEW_INPUT_REASON), reason }, height);
+    this.#note(name, txid, { kind, isOutbid, hasUtxoConflict: reason.includes(NEW_INPUT_REASON), reason }, height);
   }
 
   #note(name: string, txid: string | undefined, rejection: Omit<Rejection, 'sinceHeight'>, height: number): void {

@@ -7,7 +7,7 @@ import { keptFunds } from './kept-funds.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
-import { coinsOf, outpointKey } from './sweep.ts';
+import { walletInputsOf, outpointKey } from './sweep.ts';
 
 /** All empty channels together get at most this subsidy within a day. */
 const DAILY_SUBSIDY_SAT = 5_000n;
@@ -62,13 +62,13 @@ export class EmptyCloses {
     const fits =
       amountSat + sumOf(others.map((each) => each.amount_sat)) <= DAILY_SUBSIDY_SAT &&
       !others.some((each) => this.#isWaiting(each.anchor)) &&
-      this.#canSpare(coinsOf({ transaction, claimed: job.claims }));
+      this.#canSpare(walletInputsOf({ transaction, claimed: job.claims }));
     if (!fits) throw new BudgetExceededError(feeSat, ownBudgetSat);
     this.#database.run('INSERT OR REPLACE INTO subsidies VALUES (?, ?, ?)', anchor, amountSat, height);
   }
 
   /** Returns true if the remaining confirmed UTXOs cover the fee reserve and are at least half of the wallet. */
-  #canSpare(utxos: ReturnType<typeof coinsOf>): boolean {
+  #canSpare(utxos: ReturnType<typeof walletInputsOf>): boolean {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);
     const takenSat = sumOf(utxos.map((utxo) => wallet.coinSat(utxo)));

@@ -16,7 +16,7 @@ export const MAX_FEERATE_PER_KW = 250_000;
 export const URGENT_BLOCKS = 18;
 
 /** The minimum number of blocks over which a fee ramps up, even if the deadline is near or already missed. */
-export const LEAST_GROWTH_BLOCKS = 4;
+export const MIN_RAMP_BLOCKS = 4;
 
 /**
  * The confirmation targets, in blocks, for which we request estimates. The last is for transactions without a deadline.
@@ -50,12 +50,12 @@ export function estimateFor(estimates: FeeEstimates, blocks: number | undefined)
 /**
  * Returns the feerate for a transaction without a deadline. Like every estimate, it is at least the mempool minimum.
  */
-export function leastFeerate(estimates: FeeEstimates): number {
+export function minFeerate(estimates: FeeEstimates): number {
   return Math.min(...ESTIMATE_TARGETS.map((target) => bounded(estimates[target])));
 }
 
 /** How urgent a transaction is. */
-export interface Haste {
+export interface DeadlineTiming {
   /** The height of the last block. */
   readonly height: number;
   /** The transaction must confirm below this height. Undefined if nothing is lost by waiting. */
@@ -73,7 +73,7 @@ export interface FeerateLimits {
 }
 
 /** Returns the number of blocks in which the transaction can still confirm in time. Below 1, the deadline is missed. */
-export function blocksLeft({ height, deadline }: Pick<Haste, 'height' | 'deadline'>): number | undefined {
+export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' | 'deadline'>): number | undefined {
   return deadline === undefined ? undefined : deadline - 1 - height;
 }
 
@@ -84,14 +84,18 @@ export function blocksLeft({ height, deadline }: Pick<Haste, 'height' | 'deadlin
  * with the cube of the time since that broadcast, so most of the budget is spent only at the very end. The result is
  * capped by the limits and by `MAX_FEERATE_PER_KW`, so it may be below the estimate.
  */
-export function wantedFeerate(estimates: FeeEstimates, haste: Haste, { most, inHaste }: FeerateLimits): number {
-  const estimate = Math.min(estimateFor(estimates, blocksLeft(haste)), most);
+export function wantedFeerate(
+  estimates: FeeEstimates,
+  timing: DeadlineTiming,
+  { most, inHaste }: FeerateLimits,
+): number {
+  const estimate = Math.min(estimateFor(estimates, blocksLeft(timing)), most);
   const limit = Math.min(most, inHaste, MAX_FEERATE_PER_KW);
-  if (haste.deadline === undefined || limit <= estimate) return estimate;
-  const end = haste.deadline - 1;
-  const start = Math.max(haste.sinceHeight, end - URGENT_BLOCKS);
-  const span = Math.max(end - start, LEAST_GROWTH_BLOCKS);
-  const gone = Math.min(Math.max(haste.height - start, 0), span);
+  if (timing.deadline === undefined || limit <= estimate) return estimate;
+  const end = timing.deadline - 1;
+  const start = Math.max(timing.sinceHeight, end - URGENT_BLOCKS);
+  const span = Math.max(end - start, MIN_RAMP_BLOCKS);
+  const gone = Math.min(Math.max(timing.height - start, 0), span);
   return estimate + Number((BigInt(limit - estimate) * BigInt(gone) ** 3n) / BigInt(span) ** 3n);
 }
 

@@ -1,5 +1,5 @@
 import type { Rejection } from './broadcaster.ts';
-import { LEAST_GROWTH_BLOCKS } from './fee-policy.ts';
+import { MIN_RAMP_BLOCKS } from './fee-policy.ts';
 import { isUrgent } from './grouping.ts';
 import type { Job } from './job.ts';
 import type { Round } from './round.ts';
@@ -37,7 +37,7 @@ export class FirstBroadcasts {
   refused(job: Job, { kind, sinceHeight }: Rejection, height: number): void {
     const { deadline } = job;
     if (kind !== 'other' || deadline === undefined || !isUrgent(deadline, height)) return;
-    const latest = Math.min(height, deadline - 1 - LEAST_GROWTH_BLOCKS);
+    const latest = Math.min(height, deadline - 1 - MIN_RAMP_BLOCKS);
     for (const name of this.#namesOf(job)) {
       const first = this.#heights.get(name) ?? height;
       if (sinceHeight <= first) this.#heights.set(name, Math.max(first, latest));

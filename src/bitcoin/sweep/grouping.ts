@@ -31,21 +31,21 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
  * While only the revocation key can spend an output, a conflict must be a penalty from this node or its watchtowers. A
  * conflicting spend of a shared anchor fee-bumps the same commitment.
  */
-export const hasOnlyAllies = (claims: readonly ChannelClaim[], height: number): boolean =>
+export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
     ({ claim }) =>
       ['revoked_delayed', 'shared_anchor'].includes(claim.witness.kind) && !isUrgent(claim.deadline, height),
   );
 
 /** The inputs to batching, other than the claims themselves. */
-export interface Situation {
+export interface BatchContext {
   readonly height: number;
   /** The claims that share no transaction with others, by `outpointKey`. */
   readonly apart: ReadonlySet<string>;
   /**
    * The maximum batch size for each claim, by `outpointKey`. It is set once a peer has invalidated the claim's batch.
    */
-  readonly most: ReadonlyMap<string, number>;
+  readonly maxBatchSizes: ReadonlyMap<string, number>;
   /** The feerate for a transaction without a deadline. */
   readonly feeratePerKw: number;
 }
@@ -68,31 +68,31 @@ export interface Situation {
  * - A claim in `maxBatchSizes` gets a small batch. The peer has spent one input of its earlier batch, and could do so
  *   again in each block.
  */
-export function groupClaims(claims: readonly ChannelClaim[], situation: Situation): ChannelClaim[][] {
+export function groupClaims(claims: readonly ChannelClaim[], batchContext: BatchContext): ChannelClaim[][] {
   const groups = new Map<string, ChannelClaim[]>();
-  for (const each of [...claims].sort(byHaste)) {
-    const name = groupOf(each, situation);
+  for (const each of [...claims].sort(byDeadline)) {
+    const name = groupOf(each, batchContext);
     groups.set(name, [...(groups.get(name) ?? []), each]);
   }
-  return [...groups.values()].flatMap((group) => bounded(group, situation));
+  return [...groups.values()].flatMap((group) => bounded(group, batchContext));
 }
 
 /** Whether an existing group would still be formed now that its deadline is nearer. */
-export function mayStayTogether(claims: readonly ChannelClaim[], situation: Situation): boolean {
-  return new Set(claims.map((each) => groupOf(each, situation))).size <= 1;
+export function mayStayTogether(claims: readonly ChannelClaim[], batchContext: BatchContext): boolean {
+  return new Set(claims.map((each) => groupOf(each, batchContext))).size <= 1;
 }
 
 /** Sorts by deadline, then by amount, the largest first, then by outpoint. The order of the input does not matter. */
-export function byHaste(a: ChannelClaim, b: ChannelClaim): number {
-  const haste = (a.claim.deadline ?? Infinity) - (b.claim.deadline ?? Infinity);
-  if (haste < 0 || haste > 0) return haste;
+export function byDeadline(a: ChannelClaim, b: ChannelClaim): number {
+  const timing = (a.claim.deadline ?? Infinity) - (b.claim.deadline ?? Infinity);
+  if (timing < 0 || timing > 0) return timing;
   if (a.claim.amountSat !== b.claim.amountSat) return a.claim.amountSat > b.claim.amountSat ? -1 : 1;
   return outpointKey(a.claim.outpoint) < outpointKey(b.claim.outpoint) ? -1 : 1;
 }
 
 function groupOf(
   { channelIndex, claim, isApart, payoutScript }: ChannelClaim,
-  { height, apart, feeratePerKw }: Situation,
+  { height, apart, feeratePerKw }: BatchContext,
 ): string {
   const key = outpointKey(claim.outpoint);
   const { deadline, isContested } = claim;
@@ -113,12 +113,12 @@ function groupOf(
   return isAlone ? `alone ${key}` : `contested ${channelIndex} ${claim.witness.kind}`;
 }
 
-function bounded(claims: readonly ChannelClaim[], { most }: Situation): ChannelClaim[][] {
+function bounded(claims: readonly ChannelClaim[], { maxBatchSizes }: BatchContext): ChannelClaim[][] {
   const groups: ChannelClaim[][] = [];
   let weight = Infinity;
   let room = 0;
   for (const each of claims) {
-    const share = most.get(outpointKey(each.claim.outpoint)) ?? MAX_CLAIMS;
+    const share = maxBatchSizes.get(outpointKey(each.claim.outpoint)) ?? MAX_CLAIMS;
     const { pairedOutput, version } = each.claim;
     const maxWeight = version === TRUC_VERSION ? MAX_TRUC_GROUP_WEIGHT : MAX_WEIGHT;
     const added = claimInputWeight(each.claim) + (pairedOutput === undefined ? 0 : outputWeight(pairedOutput.script));

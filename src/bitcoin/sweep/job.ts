@@ -31,13 +31,13 @@ export interface Job {
   readonly deadline: number | undefined;
   /** The maximum fee overall, and the maximum to which an approaching deadline may raise the fee. */
   readonly budgetSat: Sat;
-  readonly hasteBudgetSat: Sat;
+  readonly urgencyBudgetSat: Sat;
   /**
    * The part of `budgetSat` that pays for a peer's padding of the commitment and for a pin, at the estimated feerate.
    */
   readonly paddingBudgetSat: Sat;
   /**
-   * The cost of the current padding. It is added to `hasteBudgetSat`, so that padding cannot stop the fee from rising.
+   * The cost of the current padding. It is added to `urgencyBudgetSat`, so that padding cannot stop the fee from rising.
    */
   readonly presentPaddingSat?: Sat;
   /** The part of `budgetSat` that our funds in the channel do not justify. `EmptyCloses` limits its use. */
@@ -56,11 +56,11 @@ export interface Moment {
 }
 
 /** The weight of a P2WPKH input. */
-const COIN_WEIGHT = 272;
+const FEE_INPUT_WEIGHT = 272;
 /** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;
 /** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
-const LEAST_BUDGET_PER_KW = 300;
+const MIN_BUDGET_PER_KW = 300;
 /**
  * After a peer fails a zero-fee channel, we wait this many blocks for it to fee-bump its own commitment, in which our
  * output has no delay.
@@ -70,7 +70,7 @@ const PEERS_TURN_BLOCKS = 3;
  * We pay up to this much to confirm our zero-fee commitment, however small our balance is. A peer with data loss has no
  * other way to recover its funds. `EmptyCloses` limits the total over all channels.
  */
-const LEAST_ZERO_FEE_BUDGET_SAT = 2_500n;
+const MIN_ZERO_FEE_BUDGET_SAT = 2_500n;
 
 /** Returns the job that sweeps these claims. Claims with a paired output must come first. */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
@@ -80,11 +80,11 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
     parent: undefined,
     deadline: earliest(claims.map(({ claim }) => claim.deadline)),
     budgetSat: claimsBudgetSat(all),
-    hasteBudgetSat: claimsBudgetSat(all, isPenalty),
+    urgencyBudgetSat: claimsBudgetSat(all, isPenalty),
     paddingBudgetSat: 0n,
     isFunded: claims.some(({ claim }) => isFundedByWallet(claim)),
   };
-  return all.every(holdsUpClose) ? withLeastBudget(job) : job;
+  return all.every(holdsUpClose) ? withMinBudget(job) : job;
 }
 
 /** Returns the job that sweeps the more valuable half of a job's claims. */
@@ -98,11 +98,11 @@ export function largerHalf({ claims }: Job): Job {
  * Raises a job's budget to cover at least the minimum feerate. Otherwise an output near the dust limit would never be
  * swept, and its channel and payment would stay unresolved (BOLT 5, "HTLC Output Handling").
  */
-function withLeastBudget(job: Job): Job {
-  const leastSat = (each: Job): Sat => feeOf(jobWeight(each), LEAST_BUDGET_PER_KW);
-  if (job.budgetSat >= leastSat(job)) return job;
+function withMinBudget(job: Job): Job {
+  const minSat = (each: Job): Sat => feeOf(jobWeight(each), MIN_BUDGET_PER_KW);
+  if (job.budgetSat >= minSat(job)) return job;
   const funded = { ...job, isFunded: true };
-  return { ...funded, budgetSat: minOf(leastSat(funded), worthSat(job)) };
+  return { ...funded, budgetSat: minOf(minSat(funded), worthSat(job)) };
 }
 
 /**
@@ -112,8 +112,8 @@ function withLeastBudget(job: Job): Job {
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
 
-const leastBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
-  commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? LEAST_ZERO_FEE_BUDGET_SAT : 0n;
+const minBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
+  commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? MIN_ZERO_FEE_BUDGET_SAT : 0n;
 
 /** Returns the job that fee-bumps a commitment through its anchor. */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height, estimates }: Moment): Job {
@@ -123,7 +123,7 @@ export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height
     parent,
     deadline,
     budgetSat: splice?.hasPeerPart ? obstacleBudgetSat(parent, height) : budgetSat(ownSat - unearnedSat, false),
-    hasteBudgetSat: budgetSat(parent.valueAtStakeSat, false),
+    urgencyBudgetSat: budgetSat(parent.valueAtStakeSat, false),
     paddingBudgetSat: 0n,
     isFunded: true,
   };
@@ -132,9 +132,9 @@ export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height
 }
 
 function withSubsidy(job: Job, parent: CommitmentBump): Job {
-  const missingSat = leastBudgetSat(parent) - job.budgetSat;
+  const missingSat = minBudgetSat(parent) - job.budgetSat;
   if (missingSat <= 0n) return job;
-  return { ...job, budgetSat: leastBudgetSat(parent), maxSubsidySat: parent.isOwnersClose ? undefined : missingSat };
+  return { ...job, budgetSat: minBudgetSat(parent), maxSubsidySat: parent.isOwnersClose ? undefined : missingSat };
 }
 
 /**
@@ -148,7 +148,7 @@ function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   const format = commitment.version === TRUC_VERSION ? 'zero_fee' : 'anchors';
   const terms = [format, commitment.weight(), valueAtStakeSat, estimate] as const;
   const padded = { ...job, paddingBudgetSat: paddingBudgetSat(...terms), presentPaddingSat: paddingSat(...terms) };
-  const raisedSat = maxOf(job.budgetSat, job.hasteBudgetSat + padded.paddingBudgetSat);
+  const raisedSat = maxOf(job.budgetSat, job.urgencyBudgetSat + padded.paddingBudgetSat);
   return costSat(job, estimate) > raisedSat ? job : { ...padded, budgetSat: raisedSat };
 }
 
@@ -170,7 +170,7 @@ export const isDivisible = ({ claims, parent }: Job): boolean => parent === unde
 
 /** Returns the total value that depends on the transaction, which is the maximum fee of a manual fee bump. */
 export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
-  if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, leastBudgetSat(parent));
+  if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, minBudgetSat(parent));
   return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
@@ -178,12 +178,12 @@ export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
 function jobWeight({ claims, isFunded, parent }: Job): number {
   const all = claims.map(({ claim }) => claim);
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
-  return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? COIN_WEIGHT : 0);
+  return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? FEE_INPUT_WEIGHT : 0);
 }
 
 /** Returns the cost of the commitment's HTLC transactions at this feerate, capped by their budget. */
-export const followingSat = ({ parent, hasteBudgetSat }: Job, feeratePerKw: number): Sat =>
-  minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), hasteBudgetSat);
+export const followingSat = ({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat =>
+  minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), urgencyBudgetSat);
 
 /** Returns the approximate fee of the job's transaction at this feerate. */
 export const costSat = (job: Job, feeratePerKw: number): Sat =>
@@ -226,16 +226,16 @@ export function paysForObstacle(job: Job, feeratePerKw: number): boolean {
 }
 
 /** Returns true if the job's commitment reaches this feerate without CPFP. */
-export const needsNoChild = (job: Job, feeratePerKw: number): boolean =>
+export const needsNoCpfp = (job: Job, feeratePerKw: number): boolean =>
   job.parent !== undefined && parentFeerate(job.parent) >= feeratePerKw && displacingFeerate(job) === 0;
 
 /** Returns the budgets as feerates. */
 export function budgetFeerates(job: Job): FeerateLimits {
-  const { parent, budgetSat, hasteBudgetSat, presentPaddingSat = 0n } = job;
+  const { parent, budgetSat, urgencyBudgetSat, presentPaddingSat = 0n } = job;
   const weight = jobWeight(job);
   const feerateFor = (feeSat: Sat): number =>
     parent === undefined ? feerateOf(feeSat, weight) : parentFeerate(parent, feeSat, weight);
-  return { most: feerateFor(budgetSat), inHaste: feerateFor(hasteBudgetSat + presentPaddingSat) };
+  return { most: feerateFor(budgetSat), inHaste: feerateFor(urgencyBudgetSat + presentPaddingSat) };
 }
 
 /**

@@ -5,7 +5,7 @@ import { isUrgent } from './grouping.ts';
 import { highestBid, type Job } from './job.ts';
 import { jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
-import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
+import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 
 export type RejectionOf = (name: string) => Rejection | undefined;
 
@@ -28,7 +28,7 @@ export async function freeRefused(
   round: Round,
 ): Promise<void> {
   const refused = book.active().filter((sweep) => {
-    if (coinsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
+    if (walletInputsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
     // Keep a rejected split while any job is urgent. It may still confirm, since the wallet rebroadcasts it in a
     // package with its unconfirmed parent.
     if (sweep.claimed.length === 0) return rejectionOf(sweep.txid) !== undefined && !hasUrgentClaim(round);
@@ -38,12 +38,13 @@ export async function freeRefused(
   });
   if (refused.length === 0) return;
   const txids = refused.map(({ txid }) => txid);
-  const spends = await chain.mempoolSpends(refused.flatMap(coinsOf), txids);
+  const spends = await chain.mempoolSpends(refused.flatMap(walletInputsOf), txids);
   const keyOf = ({ hash, index }: Sweep['transaction']['ins'][number]): string =>
     outpointKey({ txid: hash, outputIndex: index });
   const spent = new Set(spends.flatMap(({ ins }) => ins.map(keyOf)));
   for (const sweep of refused)
-    if (!coinsOf(sweep).some(({ txid, outputIndex }) => spent.has(`${txid}:${outputIndex}`))) book.suspend(sweep);
+    if (!walletInputsOf(sweep).some(({ txid, outputIndex }) => spent.has(`${txid}:${outputIndex}`)))
+      book.suspend(sweep);
 }
 
 const hasUrgentClaim = ({ claims, height }: Round): boolean =>

@@ -1,7 +1,7 @@
 import type { CommitmentBump } from '../../../machines/onchain/claim.ts';
 import type { Sat } from '../../../protocols/units.ts';
 import type { FeeEstimates } from './fee-policy.ts';
-import { byHaste, isUrgent } from './grouping.ts';
+import { byDeadline, isUrgent } from './grouping.ts';
 import { anchorJob, claimJob, type Job, type Moment } from './job.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
 
@@ -62,8 +62,10 @@ export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
  * peer cannot tie up the UTXOs with small HTLCs that expire slightly sooner. Other jobs are ordered by deadline.
  */
 export function byPriority(a: Job, b: Job, height: number): number {
-  const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.hasteBudgetSat : -1n);
+  const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.urgencyBudgetSat : -1n);
   const [first] = a.claims;
   const [second] = b.claims;
-  return Number(stakeOf(b) - stakeOf(a)) || (first === undefined || second === undefined ? 0 : byHaste(first, second));
+  return (
+    Number(stakeOf(b) - stakeOf(a)) || (first === undefined || second === undefined ? 0 : byDeadline(first, second))
+  );
 }

@@ -6,7 +6,7 @@ import { BudgetExceededError } from './errors.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { SweepStore } from './sweep-store.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
-import { coinsOf, type Sweep } from './sweep.ts';
+import { walletInputsOf, type Sweep } from './sweep.ts';
 
 /**
  * The number of blocks for which a transaction is remembered after its claims are gone. A reorg may bring them back.
@@ -43,7 +43,7 @@ export class SweepBook {
     return [...this.#sweeps.values()].filter(({ endedHeight }) => endedHeight === undefined);
   }
 
-  /** The unconfirmed split that `CoinSupply` created, if any. It is the only sweep without claims. */
+  /** The unconfirmed split that `UtxoSupply` created, if any. It is the only sweep without claims. */
   get split(): Sweep | undefined {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }
@@ -120,7 +120,7 @@ export class SweepBook {
   resume(sweep: Sweep, check: () => void): boolean {
     const free = this.#wallet && confirmedUtxos(this.#wallet);
     try {
-      if (without(coinsOf(sweep), free ?? []).length === 0) {
+      if (without(walletInputsOf(sweep), free ?? []).length === 0) {
         this.#database.transaction(() => {
           check();
           this.#wallet?.recordTransaction(sweep.transaction);
@@ -157,7 +157,7 @@ export class SweepBook {
         // If only some of the sweep's inputs are gone, another transaction has spent them, so the sweep can never
         // confirm.
         if (wanted === 0) this.#setEnded(sweep, height);
-        else if (!isWhole || this.#hasLostCoins(sweep)) this.drop(sweep);
+        else if (!isWhole || this.#hasLostUtxos(sweep)) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
         this.#setEnded(sweep, undefined);
       } else if (height >= endedHeight + ENDED_BLOCKS) {
@@ -173,22 +173,24 @@ export class SweepBook {
   /**
    * Returns true if a wallet input was double-spent in a block, or if the input's parent was replaced after a reorg.
    */
-  #hasLostCoins(sweep: Sweep): boolean {
+  #hasLostUtxos(sweep: Sweep): boolean {
     const wallet = this.#wallet;
     if (wallet === undefined) return false;
     return (
-      wallet.conflictHeight(sweep.txid) !== undefined || coinsOf(sweep).some((coin) => wallet.coinSat(coin) === 0n)
+      wallet.conflictHeight(sweep.txid) !== undefined ||
+      walletInputsOf(sweep).some((utxo) => wallet.coinSat(utxo) === 0n)
     );
   }
 
   #utxosSat(sweep: Sweep): Sat {
-    const sat = this.#valuesSat.get(sweep) ?? sumOf(coinsOf(sweep).map((utxo) => this.#wallet?.coinSat(utxo) ?? 0n));
+    const sat =
+      this.#valuesSat.get(sweep) ?? sumOf(walletInputsOf(sweep).map((utxo) => this.#wallet?.coinSat(utxo) ?? 0n));
     this.#valuesSat.set(sweep, sat);
     return sat;
   }
 
   #lacksUtxos(sweep: Sweep): boolean {
-    return sweep.claimed.length > 0 && coinsOf(sweep).length > 0 && this.#wallet?.expects(sweep.txid) !== true;
+    return sweep.claimed.length > 0 && walletInputsOf(sweep).length > 0 && this.#wallet?.expects(sweep.txid) !== true;
   }
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {

@@ -18,7 +18,6 @@ import { formatSat } from '../../common/amounts.ts';
 import { dustLimit } from '../wallet/coin-selection.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { ClaimSigner } from './claim-signer.ts';
-import { checkKeptCoins } from './coin-supply.ts';
 import { MAX_TRUC_CHILD_WEIGHT } from './enforcement.ts';
 import { BudgetExceededError } from './errors.ts';
 import { feeOf, replacementFee } from './fee-policy.ts';
@@ -26,7 +25,8 @@ import { displacingFeerate, type Job, parentGapSat } from './job.ts';
 import { keptFunds, type KeptFunds } from './kept-funds.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
-import { coinsOf, type Sweep } from './sweep.ts';
+import { walletInputsOf, type Sweep } from './sweep.ts';
+import { checkKeptFunds } from './utxo-supply.ts';
 
 /** The weight that rounding may add, since nodes count whole virtual bytes. */
 const ROUNDING_WEIGHT = 3;
@@ -88,11 +88,11 @@ export class SweepBuilder {
    * as spent.
    */
   check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep, kept?: KeptFunds): void {
-    const coins = coinsOf({ transaction, claimed: job.claims });
-    if (coins.length === 0) return;
+    const utxos = walletInputsOf({ transaction, claimed: job.claims });
+    if (utxos.length === 0) return;
     // Count only the change from wallet UTXOs. The value of the claims does not belong to the wallet yet.
-    const changeSat = sumOf(coins.map((coin) => this.#wallet.coinSat(coin))) - feeSat;
-    checkKeptCoins(this.#wallet, job, { coins, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
+    const changeSat = sumOf(utxos.map((utxo) => this.#wallet.coinSat(utxo))) - feeSat;
+    checkKeptFunds(this.#wallet, job, { utxos, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
   }
 
   #kept({ claims }: Job, replaced?: Sweep): KeptFunds {
@@ -106,7 +106,7 @@ export class SweepBuilder {
     const script = job.claims[0]?.payoutScript ?? this.#wallet.payoutScript();
     const paired = pairedOutputs(claims);
     const weight = claimTransactionWeight(claims, [...paired.map((output) => output.script), script]);
-    const feeSat = maxOf(feeOf(weight, feeratePerKw), leastFeeAfter(replaced)(weight));
+    const feeSat = maxOf(feeOf(weight, feeratePerKw), minRbfFee(replaced)(weight));
     const totalSat = claims.reduce((sum, claim) => sum + remainderSat(claim), 0n);
     const spendableSat = totalSat - dustLimit(script);
     if (feeSat > spendableSat) throw new BudgetExceededError(feeSat, spendableSat);
@@ -121,7 +121,7 @@ export class SweepBuilder {
     feeratePerKw: number,
     replaced: Sweep | undefined,
     kept: KeptFunds,
-    keep = replaced ? coinsOf(replaced) : [],
+    keep = replaced ? walletInputsOf(replaced) : [],
   ): BuiltSweep {
     const all = job.claims.map(({ claim }) => claim);
     const funded = this.#wallet.addFunds({
@@ -136,7 +136,7 @@ export class SweepBuilder {
       lockTime: claimLockTime(all),
       feeratePerKw,
       extraFeeSat: parentGapSat(job, feeratePerKw) + feeOf(ROUNDING_WEIGHT, feeratePerKw),
-      leastFeeSat: leastFeeAfter(replaced),
+      minFeeSat: minRbfFee(replaced),
       keep,
       singlesSat: kept.singlesSat,
     });
@@ -144,15 +144,15 @@ export class SweepBuilder {
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
     // Select again without the replaced transaction's UTXOs, since fewer inputs may suffice. Each input uses up budget,
     // and makes it more expensive to exceed the feerate of a tiny pin.
-    if (funded.coins.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
+    if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
-    const message = `the fee needs ${funded.coins.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;
+    const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;
     throw new WalletError('insufficient_funds', message, { neededSat: funded.feeSat });
   }
 }
 
 /** Returns a function that gives the minimum fee for replacing `replaced` with a transaction of a given weight. */
-function leastFeeAfter(replaced: Sweep | undefined): (weight: number) => Sat {
+function minRbfFee(replaced: Sweep | undefined): (weight: number) => Sat {
   const old = replaced && { feeSat: replaced.feeSat, weight: replaced.transaction.weight() };
   return (weight) => (old ? replacementFee(old, weight) : 0n);
 }

@@ -5,7 +5,6 @@ import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
-import type { CoinSupply, Shortage } from './coin-supply.ts';
 import type { EmptyCloses } from './empty-closes.ts';
 import { BudgetExceededError, FeeTooLowError } from './errors.ts';
 import {
@@ -13,11 +12,18 @@ import {
   estimateFor,
   type FeeEstimates,
   isWorthReplacing,
-  leastFeerate,
+  minFeerate,
   wantedFeerate,
 } from './fee-policy.ts';
 import { FirstBroadcasts } from './first-broadcasts.ts';
-import { byHaste, groupClaims, hasOnlyAllies, isUrgent, mayStayTogether, type Situation } from './grouping.ts';
+import {
+  byDeadline,
+  groupClaims,
+  hasOnlyBenignConflicts,
+  isUrgent,
+  mayStayTogether,
+  type BatchContext,
+} from './grouping.ts';
 import {
   anchorJob,
   budgetFeerates,
@@ -28,7 +34,7 @@ import {
   isDivisible,
   isTooEarly,
   largerHalf,
-  needsNoChild,
+  needsNoCpfp,
   parentFeerate,
   paysItself,
   worthSat,
@@ -39,13 +45,14 @@ import { byPriority, isWanted, jobOf, jobOfSweep, roundOf, type Round } from './
 import type { SweepBook } from './sweep-book.ts';
 import type { BuiltSweep, SweepBuilder } from './sweep-builder.ts';
 import { outpointKey, type ChannelClaim, type RaisedFee, type Sweep, type SweepRequest } from './sweep.ts';
+import type { UtxoSupply, Shortage } from './utxo-supply.ts';
 import { isEconomical, isOutpaid } from './worth.ts';
 
 export interface SweepPlannerOptions {
   readonly book: SweepBook;
   readonly builder: SweepBuilder;
   /** Undefined in a watchtower, which has no wallet. */
-  readonly supply: CoinSupply | undefined;
+  readonly supply: UtxoSupply | undefined;
   readonly emptyCloses: EmptyCloses | undefined;
   /** Looks up a rejection by broadcast name, which is a commitment's txid or the key of a sweep's first claim. */
   readonly rejectionOf: RejectionOf;
@@ -66,9 +73,9 @@ export interface RaiseEstimate extends BuiltSweep {
   readonly amountSat: Sat;
 }
 
-type Outcome = 'made' | 'no_coins' | 'too_expensive' | 'failed';
+type Outcome = 'made' | 'no_utxos' | 'too_expensive' | 'failed';
 
-const mayHaveRival = (rejection?: Rejection): boolean =>
+const mayHaveConflict = (rejection?: Rejection): boolean =>
   rejection?.isOutbid === true || rejection?.kind === 'unrelayed';
 const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || claim.deadline !== undefined;
 
@@ -81,7 +88,7 @@ export class SweepPlanner {
    * The maximum batch size for each claim. It is set when a confirmed transaction invalidates the claim's batch by
    * spending another of its inputs.
    */
-  readonly #most = new Map<string, number>();
+  readonly #maxBatchSizes = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
   /** The jobs of this round that lack UTXOs, keyed by their first claim. */
   readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
@@ -114,9 +121,9 @@ export class SweepPlanner {
     const rejection = this.#options.rejectionOf(name);
     const round = this.#round;
     const sweep = this.#options.book.takerOf(name);
-    if (!mayHaveRival(rejection) || round === undefined || sweep === undefined) return rejection;
+    if (!mayHaveConflict(rejection) || round === undefined || sweep === undefined) return rejection;
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    return hasOnlyAllies(claims, round.height) ? undefined : rejection;
+    return hasOnlyBenignConflicts(claims, round.height) ? undefined : rejection;
   }
 
   /** Runs a round synchronously. On return, every transaction that the round created is on disk. */
@@ -146,11 +153,11 @@ export class SweepPlanner {
       return parent === undefined ? [] : [anchorJob(anchor, parent, round)];
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
-    const jobs = [...anchors, ...groupClaims(others, this.#situation(round)).map(claimJob)];
+    const jobs = [...anchors, ...groupClaims(others, this.#batchContext(round)).map(claimJob)];
     for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
     for (const sweep of last) this.#improve(sweep, round);
     this.#options.supply?.provide([...this.#shortages.values()], round, (sweep, perKw) =>
-      this.#hasten(sweep, perKw, round),
+      this.#bumpSweep(sweep, perKw, round),
     );
     this.#watchDeadlines(round);
   }
@@ -186,7 +193,7 @@ export class SweepPlanner {
     const claims = keys.flatMap((key) => round.claims.get(key) ?? []);
     if (claims.length === 0) return undefined;
     const job = jobOf(claims, round);
-    const paid = replaced?.feeratePerKw ?? (job.parent && needsNoChild(job, 0) ? parentFeerate(job.parent) : 0);
+    const paid = replaced?.feeratePerKw ?? (job.parent && needsNoCpfp(job, 0) ? parentFeerate(job.parent) : 0);
     if (feeratePerKw <= paid) throw new FeeTooLowError(txid, paid + INCREMENTAL_FEERATE_PER_KW);
     return { job: { ...job, budgetSat: worthSat(job), maxSubsidySat: undefined }, replaced };
   }
@@ -196,11 +203,11 @@ export class SweepPlanner {
    * and so delay the other claims past their deadlines. Halving the batch each time limits that delay to a few blocks.
    */
   #divideBroken(claims: Round['claims']): void {
-    for (const key of this.#most.keys()) if (!claims.has(key)) this.#most.delete(key);
+    for (const key of this.#maxBatchSizes.keys()) if (!claims.has(key)) this.#maxBatchSizes.delete(key);
     for (const { claimed } of this.#options.book.active()) {
       const left = claimed.filter(({ key }) => claims.has(key));
       if (left.length === claimed.length) continue;
-      for (const { key } of left) this.#most.set(key, Math.ceil(left.length / 2));
+      for (const { key } of left) this.#maxBatchSizes.set(key, Math.ceil(left.length / 2));
     }
   }
 
@@ -212,7 +219,7 @@ export class SweepPlanner {
     if (refusal !== undefined) this.#since.refused(job, refusal, round.height);
     if (book.isSuspended(sweep) && !this.#resume(sweep, job, round)) return this.#start(job, round);
     const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
-    if (rejection?.isCoinTaken === true && supply?.reclaimCoin(sweep, job, round) === true) return;
+    if (rejection?.hasUtxoConflict === true && supply?.reclaimUtxo(sweep, job, round) === true) return;
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
       if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);
@@ -221,11 +228,11 @@ export class SweepPlanner {
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
     // Misbehaving Bitcoin peers can make any transaction look unrelayed. So an unrelayed sweep is fee-bumped only for
     // its deadline, and its batch is broken up only if somebody else can spend one of the outputs.
-    const isRivalled = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
-    if (isRivalled && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
+    const hasConflict = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
+    if (hasConflict && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
     }
-    if (!mayStayTogether(claims, this.#situation(round)) && this.#split(sweep, claims, round)) return;
+    if (!mayStayTogether(claims, this.#batchContext(round)) && this.#split(sweep, claims, round)) return;
     const wanted = this.#wanted(job, round);
     this.#watchBudget(job, round);
     if (rejection?.kind === 'fee') {
@@ -241,7 +248,7 @@ export class SweepPlanner {
     }
   }
 
-  #hasten(sweep: Sweep, feeratePerKw: number, round: Round): boolean {
+  #bumpSweep(sweep: Sweep, feeratePerKw: number, round: Round): boolean {
     const job = jobOfSweep(sweep, round);
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined && !isBidding(sweep, job, refusal, round.height)) return false;
@@ -263,16 +270,16 @@ export class SweepPlanner {
    * again.
    */
   #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
-    const [first = []] = groupClaims(claims, this.#situation(round));
-    const half = [...claims].sort(byHaste).slice(0, Math.ceil(claims.length / 2));
+    const [first = []] = groupClaims(claims, this.#batchContext(round));
+    const half = [...claims].sort(byDeadline).slice(0, Math.ceil(claims.length / 2));
     return [first, half].some((part) => {
       const job = claimJob(part);
       return this.#make(job, this.#wanted(job, round), round, sweep) === 'made';
     });
   }
 
-  #situation({ height, estimates }: Round): Situation {
-    return { height, apart: this.#apart, most: this.#most, feeratePerKw: leastFeerate(estimates) };
+  #batchContext({ height, estimates }: Round): BatchContext {
+    return { height, apart: this.#apart, maxBatchSizes: this.#maxBatchSizes, feeratePerKw: minFeerate(estimates) };
   }
 
   #start(job: Job, round: Round): void {
@@ -281,23 +288,23 @@ export class SweepPlanner {
     this.#watchBudget(job, round);
     if (parent !== undefined) {
       const isRefused = this.#options.rejectionOf(parent.commitment.getId())?.kind === 'fee';
-      if (!isRefused && needsNoChild(job, wanted)) return;
+      if (!isRefused && needsNoCpfp(job, wanted)) return;
       if (isTooEarly(parent, this.#since.of(job, round.height), round.height)) return;
     }
-    if (wanted < (parent === undefined ? leastFeerate(round.estimates) : FLOOR_FEERATE_PER_KW))
+    if (wanted < (parent === undefined ? minFeerate(round.estimates) : FLOOR_FEERATE_PER_KW))
       return this.#postpone(job);
     const outcome = this.#make(job, wanted, round, undefined);
     if (outcome !== 'failed' || !isDivisible(job)) return;
     // One of the claims cannot be signed. The others may work alone.
     for (const each of job.claims) {
-      if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_coins') return;
+      if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_utxos') return;
     }
   }
 
   /** Returns the feerate for a job now, within its budget. */
   #wanted(job: Job, { estimates, height }: Round): number {
-    const haste = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height) };
-    return Math.max(wantedFeerate(estimates, haste, budgetFeerates(job)), displacingFeerate(job));
+    const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height) };
+    return Math.max(wantedFeerate(estimates, timing, budgetFeerates(job)), displacingFeerate(job));
   }
 
   /**
@@ -305,17 +312,17 @@ export class SweepPlanner {
    * feerate.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
-    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_coins';
-    const floor = replaced?.feeratePerKw ?? leastFeerate(round.estimates);
-    const isShort = (outcome: Outcome): boolean => outcome === 'no_coins' || outcome === 'too_expensive';
+    if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_utxos';
+    const floor = replaced?.feeratePerKw ?? minFeerate(round.estimates);
+    const isShort = (outcome: Outcome): boolean => outcome === 'no_utxos' || outcome === 'too_expensive';
     let outcome = this.#try(job, feeratePerKw, round, replaced);
-    if (outcome === 'no_coins') {
+    if (outcome === 'no_utxos') {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
       // Confirming some of the claims is better than leaving all of them stuck in the mempool.
       if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
         outcome = this.#try(job, estimate, round, replaced);
-        if (outcome === 'no_coins') return this.#make(largerHalf(job), estimate, round, replaced);
+        if (outcome === 'no_utxos') return this.#make(largerHalf(job), estimate, round, replaced);
       }
     }
     for (let over = (feeratePerKw - floor) >> 1; isShort(outcome) && over > 0; over >>= 1) {
@@ -338,7 +345,7 @@ export class SweepPlanner {
           job,
           `not enough on-chain funds for the fees of a closed channel: ${error.message}`,
         );
-        return 'no_coins';
+        return 'no_utxos';
       }
       if (error instanceof BudgetExceededError) return 'too_expensive';
       logger.error(
@@ -370,7 +377,7 @@ export class SweepPlanner {
   }
 
   #isWorthIt(each: ChannelClaim, { estimates }: Round): boolean {
-    if (isEconomical(each.claim, leastFeerate(estimates))) return true;
+    if (isEconomical(each.claim, minFeerate(estimates))) return true;
     this.#postponed.add(outpointKey(each.claim.outpoint));
     return false;
   }

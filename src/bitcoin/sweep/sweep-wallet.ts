@@ -3,7 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Payment } from '../wallet/coin-selection.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { ReserveRule } from '../wallet/reserve-rule.ts';
-import type { FeeBump, UnspentCoin, Urgency, WaitingPackage } from '../wallet/types.ts';
+import type { FeeBump, ListedUtxo, Urgency, WaitingPackage } from '../wallet/types.ts';
 
 /** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
 export interface ForeignInput {
@@ -27,7 +27,7 @@ export interface FundsRequest {
   /** A fee beyond the feerate, which a CPFP transaction pays for its parent. */
   readonly extraFeeSat: Sat;
   /** Returns the minimum fee for an RBF attempt of this weight. */
-  readonly leastFeeSat?: (weight: number) => Sat;
+  readonly minFeeSat?: (weight: number) => Sat;
   /** The UTXOs of the transaction being replaced. They are selected first if they are still free. */
   readonly keep: readonly Outpoint[];
   /** Each of these amounts must remain in a single UTXO, which may be the change. */
@@ -45,18 +45,18 @@ export interface FundedInputs {
   /** The largest possible weight once signed. The fee was computed from it. */
   readonly weight: number;
   /** The wallet's own inputs, in their order. */
-  readonly coins: readonly Outpoint[];
+  readonly utxos: readonly Outpoint[];
 }
 
 /** Requests a transaction that splits one UTXO into equal outputs to the wallet. */
 export interface SplitRequest {
   /** The UTXO is confirmed, or it is the wallet's own change. */
-  readonly coin: Outpoint;
+  readonly utxo: Outpoint;
   readonly pieces: number;
   /** The transaction reaches this feerate together with its unconfirmed ancestors. */
   readonly feeratePerKw: number;
   /** Returns the minimum fee for an RBF attempt of this weight. */
-  readonly leastFeeSat: (weight: number) => Sat;
+  readonly minFeeSat: (weight: number) => Sat;
 }
 
 /**
@@ -88,7 +88,7 @@ export interface SweepWallet {
     'utxos' | 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat'
   >;
   balance(): { readonly confirmedSat: Sat };
-  listUnspent(): UnspentCoin[];
+  listUnspent(): ListedUtxo[];
   /** Returns the unconfirmed UTXOs whose transactions nobody else can double-spend. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
@@ -124,5 +124,5 @@ export interface SweepWallet {
 }
 
 /** Returns the confirmed UTXOs that no transaction spends or has reserved. */
-export const confirmedUtxos = (wallet: SweepWallet): UnspentCoin[] =>
+export const confirmedUtxos = (wallet: SweepWallet): ListedUtxo[] =>
   wallet.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);

@@ -44,7 +44,7 @@ export interface SweepRequest {
   readonly claims: readonly ChannelClaim[];
   /** The unconfirmed commitments. */
   readonly bumps: readonly ChannelBump[];
-  readonly fundings?: readonly FundingBump[];
+  readonly fundingBumps?: readonly FundingBump[];
 }
 
 /** A transaction of the sweeper, as it is stored. */
@@ -71,7 +71,7 @@ export interface RaisedFee {
 }
 
 /** Returns the wallet UTXOs that a sweep spends, which are the inputs after the claims. */
-export function coinsOf({
+export function walletInputsOf({
   transaction,
   claimed,
 }: Pick<Sweep, 'transaction'> & { readonly claimed: readonly unknown[] }): {

@@ -9,20 +9,20 @@ import type { Logger } from '../../common/logging.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
-import { CoinSupply } from './coin-supply.ts';
 import { EmptyCloses } from './empty-closes.ts';
-import { type FeeEstimates, feerateOf, leastFeerate } from './fee-policy.ts';
+import { type FeeEstimates, feerateOf, minFeerate } from './fee-policy.ts';
 import { FeeSource } from './fee-source.ts';
-import { FundingPayer } from './funding-payer.ts';
+import { FundingBumper } from './funding-bumper.ts';
 import { isUrgent } from './grouping.ts';
 import { parentFeerate, waitsForSplice } from './job.ts';
 import { freeRefused, type RejectionOf } from './refused-sweeps.ts';
 import { type Round, roundOf } from './round.ts';
+import { StrategyChooser } from './strategy-chooser.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
 import { type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
 import { outpointKey, type ChannelBump, type RaisedFee, type SweepRequest } from './sweep.ts';
-import { WayChooser } from './way-chooser.ts';
+import { UtxoSupply } from './utxo-supply.ts';
 
 export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
 
@@ -76,8 +76,8 @@ export class Sweeper {
   readonly #planner: SweepPlanner;
   readonly #broadcaster: Broadcaster;
   readonly #alarms: RoundAlarms;
-  readonly #ways: WayChooser;
-  readonly #fundings: FundingPayer | undefined;
+  readonly #strategies: StrategyChooser;
+  readonly #fundingBumper: FundingBumper | undefined;
   #next: SweepRequest | undefined;
   /**
    * The request of the last round, set once its transactions are built. Older requests may list outputs that are now
@@ -95,13 +95,13 @@ export class Sweeper {
     this.#broadcaster = new Broadcaster(chain, logger);
     this.#alarms = new RoundAlarms(alarms);
     const isLight = (): boolean => chain.light !== undefined;
-    const coinsSat = (): Sat => wallet?.reserve.availableSat() ?? 0n;
-    this.#ways = new WayChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight, coinsSat });
-    this.#fundings = wallet && new FundingPayer({ wallet, chain, alarms: this.#alarms, logger });
+    const utxosSat = (): Sat => wallet?.reserve.availableSat() ?? 0n;
+    this.#strategies = new StrategyChooser({ book: this.#book, broadcaster: this.#broadcaster, isLight, utxosSat });
+    this.#fundingBumper = wallet && new FundingBumper({ wallet, chain, alarms: this.#alarms, logger });
     this.#planner = new SweepPlanner({
       book: this.#book,
       builder: new SweepBuilder({ wallet, sign, book: this.#book }),
-      supply: wallet && new CoinSupply({ book: this.#book, wallet, logger }),
+      supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger }),
       emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
       alarms: this.#alarms,
@@ -136,7 +136,7 @@ export class Sweeper {
     if (raised === undefined) return undefined;
     const key = raised.sweep.claimed[0]?.key ?? '';
     await this.update(request);
-    const rejection = this.#ways.refusalOf(raised.sweep.txid) ?? this.#broadcaster.rejectionOf(key);
+    const rejection = this.#strategies.refusalOf(raised.sweep.txid) ?? this.#broadcaster.rejectionOf(key);
     await this.#raiseOther(request, key, feeratePerKw);
     // Whether the new transaction is relayed is not known yet.
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
@@ -185,7 +185,7 @@ export class Sweeper {
    * Returns a round that uses the cheapest strategy for the commitment `txid` at the feerate that the owner requested.
    */
   #askedRound(request: SweepRequest, estimates: FeeEstimates, txid: DisplayTxid, feeratePerKw: number): Round {
-    return roundOf(this.#ways.choose(request, estimates, { txid, feeratePerKw }), estimates);
+    return roundOf(this.#strategies.choose(request, estimates, { txid, feeratePerKw }), estimates);
   }
 
   /**
@@ -230,22 +230,22 @@ export class Sweeper {
 
   async #round(request: SweepRequest): Promise<void> {
     this.#last = undefined;
-    const { height, claims, bumps, fundings = [] } = request;
-    this.#fundings?.keepOnly(fundings);
-    if (claims.length + bumps.length + fundings.length === 0 && this.#book.isEmpty) return this.#alarms.settle();
+    const { height, claims, bumps, fundingBumps = [] } = request;
+    this.#fundingBumper?.keepOnly(fundingBumps);
+    if (claims.length + bumps.length + fundingBumps.length === 0 && this.#book.isEmpty) return this.#alarms.settle();
     const estimates = await this.#fees.estimates(height);
     if (estimates === undefined || this.#isStopped || this.#next !== undefined) return;
-    const chosen = this.#ways.choose(request, estimates);
+    const chosen = this.#strategies.choose(request, estimates);
     this.#planner.plan(chosen, estimates);
     this.#last = { request, estimates };
     // While the chain backend is unavailable, we cannot know whether the earlier rejections still apply.
     if (!(await this.#offer(chosen, estimates))) return;
-    if (this.#ways.review(request, chosen)) this.#next ??= request;
+    if (this.#strategies.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
     await freeRefused(this.#book, this.#chain, rejectionOf, roundOf(chosen, estimates)).catch((error: unknown) =>
       this.#logger.warn({ err: error }, 'the UTXOs of rejected transactions stay locked until the next round'),
     );
-    await this.#fundings?.pay(fundings, height, estimates, () => this.#isStopped);
+    await this.#fundingBumper?.pay(fundingBumps, height, estimates, () => this.#isStopped);
     this.#alarms.settle();
   }
 
@@ -274,16 +274,14 @@ export class Sweeper {
       const { commitment, isInMempool, anchor, deadline } = bump;
       const feeratePerKw = feerateOf(bump.feeSat, commitment.weight());
       const key = anchor === undefined ? '' : outpointKey(anchor.outpoint);
-      const child = this.#book.takerOf(key);
-      if (child !== undefined) children.add(child.txid);
-      const isHeldBack = child === undefined && !goesAlone(bump, estimates);
+      const cpfp = this.#book.takerOf(key);
+      if (cpfp !== undefined) children.add(cpfp.txid);
+      const isHeldBack = cpfp === undefined && !goesAlone(bump, estimates);
       // The peer may have exhausted the commitment's descendant limit. The CPFP carve-out then admits one more child,
       // but not as part of a package.
       const transactions = [
         ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
-        ...(child === undefined
-          ? []
-          : [{ name: key, transaction: child.transaction, feeratePerKw: child.feeratePerKw }]),
+        ...(cpfp === undefined ? [] : [{ name: key, transaction: cpfp.transaction, feeratePerKw: cpfp.feeratePerKw }]),
       ];
       return { channelIndex, transactions, isUrgent: isUrgent(deadline, height) };
     });
@@ -327,6 +325,6 @@ export class Sweeper {
 /** Returns true if a commitment is worth broadcasting without a CPFP transaction. */
 function goesAlone(bump: CommitmentBump, estimates: FeeEstimates): boolean {
   // Broadcasting a commitment on top of a stuck splice gains nothing, and makes the splice harder to replace.
-  if (bump.splice !== undefined) return !waitsForSplice(bump) && parentFeerate(bump) >= leastFeerate(estimates);
+  if (bump.splice !== undefined) return !waitsForSplice(bump) && parentFeerate(bump) >= minFeerate(estimates);
   return bump.commitment.version !== TRUC_VERSION || parentFeerate(bump) >= FLOOR_FEERATE_PER_KW;
 }

@@ -2,7 +2,7 @@ import coinSelect from 'coinselect';
 import { toMsat, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { WalletError } from './errors.ts';
-import type { Coin } from './records.ts';
+import type { Utxo } from './records.ts';
 
 export interface Payment {
   readonly script: Uint8Array;
@@ -10,7 +10,7 @@ export interface Payment {
 }
 
 export interface Selection {
-  readonly coins: readonly Coin[];
+  readonly utxos: readonly Utxo[];
   readonly feeSat: Sat;
   /** The change, or 0 if a change output would be dust. The fee then includes it. */
   readonly changeSat: Sat;
@@ -60,31 +60,31 @@ export function dustLimit(script: Uint8Array): Sat {
  * Selects UTXOs for the payments and their fee. Throws `WalletError` `insufficient_funds` (details `neededSat`,
  * `availableSat`), `transaction_too_large`, or `invalid_amount` for amounts that cannot be counted exactly.
  */
-export function selectCoins(coins: readonly Coin[], payments: readonly Payment[], feeratePerKw: number): Selection {
+export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[], feeratePerKw: number): Selection {
   const lengths = payments.map(({ script }) => script.length);
   const amountSat = sumOf(payments);
   // coinselect needs integers. We pass sizes in weight units and values in msat, which makes the feerate an integer
   // too.
   const { inputs } = coinSelect(
-    coins.map((coin) => ({ coin, value: toMsatNumber(coin.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
+    utxos.map((utxo) => ({ utxo, value: toMsatNumber(utxo.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
     payments.map((payment, index) => ({
       value: toMsatNumber(payment.amountSat),
       script: {
         length:
-          outputWeight(payment.script.length) - 9 + (index === 0 ? fixedWeight(coins.length, payments.length) - 10 : 0),
+          outputWeight(payment.script.length) - 9 + (index === 0 ? fixedWeight(utxos.length, payments.length) - 10 : 0),
       },
     })),
     feeratePerKw,
   );
-  if (inputs === undefined) throw insufficientFunds(coins, amountSat, lengths, feeratePerKw);
-  const most = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
-  if (inputs.length > most) {
+  if (inputs === undefined) throw insufficientFunds(utxos, amountSat, lengths, feeratePerKw);
+  const max = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
+  if (inputs.length > max) {
     // To avoid change, coinselect may select many small UTXOs where fewer large ones would fit.
-    const largest = largestFirst(coins).slice(0, most);
-    if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectCoins(largest, payments, feeratePerKw);
+    const largest = largestFirst(utxos).slice(0, max);
+    if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectUtxos(largest, payments, feeratePerKw);
   }
   return complete(
-    inputs.map(({ coin }) => coin),
+    inputs.map(({ utxo }) => utxo),
     amountSat,
     lengths,
     feeratePerKw,
@@ -93,25 +93,25 @@ export function selectCoins(coins: readonly Coin[], payments: readonly Payment[]
 
 /**
  * Selects all UTXOs that are worth their own fee, and pays them to one script. `keptSat` is left as change: 0, or an
- * amount above dust. Throws as `selectCoins` does.
+ * amount above dust. Throws as `selectUtxos` does.
  */
-export function selectAll(coins: readonly Coin[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
-  const worthy = worthyCoins(coins, feeratePerKw);
+export function selectAll(utxos: readonly Utxo[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
+  const worthy = economicalUtxos(utxos, feeratePerKw);
   const lengths = keptSat === 0n ? [script.length] : [script.length, P2WPKH_SCRIPT_LENGTH];
   const feeSat = feeFor(standardWeight(worthy.length, lengths), feeratePerKw);
   if (sumOf(worthy) < feeSat + keptSat + dustLimit(script))
-    throw insufficientFunds(coins, dustLimit(script) + keptSat, lengths, feeratePerKw);
-  return { coins: worthy, feeSat, changeSat: keptSat };
+    throw insufficientFunds(utxos, dustLimit(script) + keptSat, lengths, feeratePerKw);
+  return { utxos: worthy, feeSat, changeSat: keptSat };
 }
 
 /** Returns the UTXOs that are worth more than the fee of their own input. */
-export function worthyCoins(coins: readonly Coin[], feeratePerKw: number): Coin[] {
+export function economicalUtxos(utxos: readonly Utxo[], feeratePerKw: number): Utxo[] {
   const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
-  return coins.filter(({ amountSat }) => amountSat > inputFeeSat);
+  return utxos.filter(({ amountSat }) => amountSat > inputFeeSat);
 }
 
-export const largestFirst = <T extends { readonly amountSat: Sat }>(coins: readonly T[]): T[] =>
-  coins.toSorted((a, b) => Number(b.amountSat - a.amountSat));
+export const largestFirst = <T extends { readonly amountSat: Sat }>(utxos: readonly T[]): T[] =>
+  utxos.toSorted((a, b) => Number(b.amountSat - a.amountSat));
 
 /** Returns the maximum number of inputs in a standard transaction with output scripts of these lengths. */
 export function maxInputs(scriptLengths: readonly number[]): number {
@@ -121,21 +121,21 @@ export function maxInputs(scriptLengths: readonly number[]): number {
 }
 
 /** Returns the value of the UTXOs minus the fee of a transaction with these outputs and change. It may be negative. */
-export function netSat(coins: readonly Coin[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
-  return sumOf(coins) - feeFor(transactionWeight(coins.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
+export function netSat(utxos: readonly Utxo[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
+  return sumOf(utxos) - feeFor(transactionWeight(utxos.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
 }
 
 /** Computes the exact fee, and the change if it is worth an output. */
-function complete(coins: readonly Coin[], amountSat: Sat, lengths: readonly number[], feeratePerKw: number): Selection {
-  const leftSat = sumOf(coins) - amountSat;
-  const changeFeeSat = feeFor(standardWeight(coins.length, [...lengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
+function complete(utxos: readonly Utxo[], amountSat: Sat, lengths: readonly number[], feeratePerKw: number): Selection {
+  const leftSat = sumOf(utxos) - amountSat;
+  const changeFeeSat = feeFor(standardWeight(utxos.length, [...lengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
   if (leftSat - changeFeeSat >= CHANGE_DUST_SAT)
-    return { coins, feeSat: changeFeeSat, changeSat: leftSat - changeFeeSat };
-  return { coins, feeSat: leftSat, changeSat: 0n };
+    return { utxos, feeSat: changeFeeSat, changeSat: leftSat - changeFeeSat };
+  return { utxos, feeSat: leftSat, changeSat: 0n };
 }
 
-export function sumOf(coins: readonly { readonly amountSat: Sat }[]): Sat {
-  return coins.reduce((sum, coin) => sum + coin.amountSat, 0n);
+export function sumOf(utxos: readonly { readonly amountSat: Sat }[]): Sat {
+  return utxos.reduce((sum, utxo) => sum + utxo.amountSat, 0n);
 }
 
 function standardWeight(inputCount: number, lengths: readonly number[]): number {
@@ -153,13 +153,13 @@ export function relayedWeight(weight: number, inputCount: number): number {
 }
 
 function insufficientFunds(
-  coins: readonly Coin[],
+  utxos: readonly Utxo[],
   amountSat: Sat,
   lengths: readonly number[],
   feeratePerKw: number,
 ): WalletError {
-  const availableSat = sumOf(coins);
-  const neededSat = amountSat + feeFor(transactionWeight(Math.max(coins.length, 1), lengths), feeratePerKw);
+  const availableSat = sumOf(utxos);
+  const neededSat = amountSat + feeFor(transactionWeight(Math.max(utxos.length, 1), lengths), feeratePerKw);
   return new WalletError(
     'insufficient_funds',
     `the wallet can spend ${formatSat(availableSat)} now, and needs ${formatSat(neededSat)} (${formatSat(amountSat)} and the fee)`,

@@ -1,5 +1,5 @@
 import { COINBASE_MATURITY } from '../../../machines/channel/opening/maturity.ts';
-import type { Coin, Outpoint } from './records.ts';
+import type { Utxo, Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance, WalletOptions } from './types.ts';
 
@@ -7,14 +7,14 @@ import type { WalletBalance, WalletOptions } from './types.ts';
 export const MAX_UNCONFIRMED_CHAIN = 25;
 
 /** Returns the UTXOs that are not among `taken`. */
-export function without<T extends Outpoint>(coins: readonly T[], taken: readonly Outpoint[]): T[] {
+export function without<T extends Outpoint>(utxos: readonly T[], taken: readonly Outpoint[]): T[] {
   const keyOf = ({ txid, outputIndex }: Outpoint): string => `${txid}:${outputIndex}`;
   const keys = new Set(taken.map(keyOf));
-  return coins.filter((coin) => !keys.has(keyOf(coin)));
+  return utxos.filter((utxo) => !keys.has(keyOf(utxo)));
 }
 
 /** Lists the wallet's UTXOs, filtered by how they may be spent. */
-export class Coins {
+export class UtxoSet {
   readonly #store: WalletStore;
   readonly #contestedUtxos: () => readonly Outpoint[];
 
@@ -23,51 +23,51 @@ export class Coins {
     this.#contestedUtxos = contestedUtxos;
   }
 
-  all(): Coin[] {
-    return this.#store.coins();
+  all(): Utxo[] {
+    return this.#store.utxos();
   }
 
   /** Returns the UTXOs that are confirmed, mature and not reserved. */
-  confirmed(): Coin[] {
-    return this.free().filter((coin) => coin.blockHeight !== undefined && !this.#isImmature(coin));
+  confirmed(): Utxo[] {
+    return this.free().filter((utxo) => utxo.blockHeight !== undefined && !this.#isImmature(utxo));
   }
 
   /**
    * Returns the unreserved, unconfirmed UTXOs whose transactions nobody else can double-spend. Excludes UTXOs whose
    * unconfirmed chain has reached the mempool's ancestor limit.
    */
-  ownChange(): Coin[] {
-    const unconfirmed = this.free().filter((coin) => coin.blockHeight === undefined);
+  ownChange(): Utxo[] {
+    const unconfirmed = this.free().filter((utxo) => utxo.blockHeight === undefined);
     if (unconfirmed.length === 0) return [];
     const contested = new Set(this.#contestedUtxos().flatMap((utxo) => this.#store.unconfirmedSpenders(utxo)));
-    return unconfirmed.filter((coin) => {
-      if (contested.has(coin.txid)) return false;
-      const { count, isOwn } = this.#store.unconfirmedAncestry(coin.txid);
+    return unconfirmed.filter((utxo) => {
+      if (contested.has(utxo.txid)) return false;
+      const { count, isOwn } = this.#store.unconfirmedAncestry(utxo.txid);
       return isOwn && count < MAX_UNCONFIRMED_CHAIN;
     });
   }
 
   balance(): WalletBalance {
     const balance = { confirmedSat: 0n, unconfirmedSat: 0n, reservedSat: 0n, immatureSat: 0n };
-    for (const coin of this.all()) {
-      if (coin.reference !== undefined) balance.reservedSat += coin.amountSat;
-      else if (coin.blockHeight === undefined) balance.unconfirmedSat += coin.amountSat;
-      else if (this.#isImmature(coin)) balance.immatureSat += coin.amountSat;
-      else balance.confirmedSat += coin.amountSat;
+    for (const utxo of this.all()) {
+      if (utxo.reference !== undefined) balance.reservedSat += utxo.amountSat;
+      else if (utxo.blockHeight === undefined) balance.unconfirmedSat += utxo.amountSat;
+      else if (this.#isImmature(utxo)) balance.immatureSat += utxo.amountSat;
+      else balance.confirmedSat += utxo.amountSat;
     }
     return balance;
   }
 
-  confirmations({ blockHeight }: Coin): number {
+  confirmations({ blockHeight }: Utxo): number {
     return blockHeight === undefined ? 0 : (this.#store.tip().height ?? blockHeight) - blockHeight + 1;
   }
 
   /** Returns the unreserved UTXOs, confirmed or not. */
-  free(): Coin[] {
-    return this.all().filter((coin) => coin.reference === undefined);
+  free(): Utxo[] {
+    return this.all().filter((utxo) => utxo.reference === undefined);
   }
 
-  #isImmature(coin: Coin): boolean {
-    return coin.isCoinbase && this.confirmations(coin) < COINBASE_MATURITY;
+  #isImmature(utxo: Utxo): boolean {
+    return utxo.isCoinbase && this.confirmations(utxo) < COINBASE_MATURITY;
   }
 }

@@ -19,13 +19,13 @@ import {
   transactionWeight,
   type Payment,
 } from './coin-selection.ts';
-import type { Coins } from './coins.ts';
+import type { UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
 import type { Outpoint, Replaceable } from './records.ts';
 import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
-import { buildTransaction, REPLACEABLE, signInputs, type SpendableCoin } from './transaction-builder.ts';
+import { buildTransaction, REPLACEABLE, signInputs, type SpendableUtxo } from './transaction-builder.ts';
 import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.ts';
 
 /** Error messages for a transaction that has no output for CPFP to spend. */
@@ -37,7 +37,7 @@ const NOTHING_OF_CLOSE = 'pays nothing to this wallet that CPFP could spend: onl
 export interface FeeBumperOptions {
   readonly store: WalletStore;
   readonly bumps: BumpStore;
-  readonly coins: Coins;
+  readonly utxos: UtxoSet;
   readonly reserve: ReserveRule;
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
@@ -53,7 +53,7 @@ export type MadeBump = FeeBump & { readonly replaceable: Replaceable };
 interface Old extends OwnTransaction {
   readonly txid: DisplayTxid;
   readonly replaceable: Replaceable;
-  readonly coins: readonly SpendableCoin[];
+  readonly utxos: readonly SpendableUtxo[];
 }
 
 /** Builds RBF and CPFP fee bumps. It records nothing, and runs within the caller's database transaction. */
@@ -102,17 +102,17 @@ export class FeeBumper {
   /** An automatic fee bump prefers CPFP, so that a withdrawal keeps its txid. A manual fee bump prefers RBF. */
   #bump(txid: DisplayTxid, feeratePerKw: number, isByOwner: boolean): MadeBump {
     const own = this.#waiting(txid);
-    const { bumps, coins } = this.#options;
+    const { bumps, utxos } = this.#options;
     const replaceable = bumps.replaceable(txid);
     const children = bumps.children(txid);
     const isClose = this.#options.waitingClose(txid) !== undefined;
-    const [free] = largestFirst((isClose ? coins.free() : coins.ownChange()).filter((coin) => coin.txid === txid));
+    const [free] = largestFirst((isClose ? utxos.free() : utxos.ownChange()).filter((utxo) => utxo.txid === txid));
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
       // A channel that is being opened may spend the change. RBF would invalidate its funding transaction.
-      if (coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined))
+      if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
-      return this.#replace({ ...own, txid, replaceable, coins: this.#coinsOf(own.transaction) }, feeratePerKw);
+      return this.#replace({ ...own, txid, replaceable, utxos: this.#walletInputsOf(own.transaction) }, feeratePerKw);
     }
     // Bump the existing CPFP transaction. A second one would pay for the parent twice.
     const paying = children.find((child) => this.#onlyPays(child));
@@ -132,32 +132,32 @@ export class FeeBumper {
   }
 
   /** Splits one UTXO into several. The fee also brings the UTXO's unconfirmed ancestors up to the feerate. */
-  split({ coin, pieces, feeratePerKw, leastFeeSat }: SplitRequest): PaidTransaction {
+  split({ utxo, pieces, feeratePerKw, minFeeSat }: SplitRequest): PaidTransaction {
     const { store, addresses, signer } = this.#options;
-    const output = store.output(coin);
+    const output = store.output(utxo);
     if (output === undefined)
-      throw new TypeError(`${coin.txid}:${coin.outputIndex} is not one of the wallet's outputs`);
+      throw new TypeError(`${utxo.txid}:${utxo.outputIndex} is not one of the wallet's outputs`);
     const { script } = addresses.payout();
     const weight = transactionWeight(1, Array<number>(pieces).fill(script.length));
-    const parent = store.transaction(coin.txid)?.blockHeight === undefined ? this.#paid(coin.txid) : undefined;
-    const missingSat = parent === undefined ? 0n : missingOf([parent, ...this.#ancestors(coin.txid)], feeratePerKw);
-    const leastSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), leastFeeSat(weight));
-    const amountSat = (output.amountSat - leastSat) / BigInt(pieces);
+    const parent = store.transaction(utxo.txid)?.blockHeight === undefined ? this.#paid(utxo.txid) : undefined;
+    const missingSat = parent === undefined ? 0n : missingOf([parent, ...this.#ancestors(utxo.txid)], feeratePerKw);
+    const minSat = maxOf(feeFor(weight, feeratePerKw) + maxOf(missingSat, 0n), minFeeSat(weight));
+    const amountSat = (output.amountSat - minSat) / BigInt(pieces);
     if (amountSat < CHANGE_DUST_SAT) {
-      const message = `a UTXO of ${formatSat(output.amountSat)} cannot pay a fee of ${formatSat(leastSat)}`;
-      throw new WalletError('insufficient_funds', message, { neededSat: leastSat, availableSat: output.amountSat });
+      const message = `a UTXO of ${formatSat(output.amountSat)} cannot pay a fee of ${formatSat(minSat)}`;
+      throw new WalletError('insufficient_funds', message, { neededSat: minSat, availableSat: output.amountSat });
     }
     const outputs = Array.from({ length: pieces }, () => ({ script, amountSat }));
-    const spent = { ...coin, ...output, script: addresses.scriptAt(output) };
+    const spent = { ...utxo, ...output, script: addresses.scriptAt(output) };
     const transaction = buildTransaction([spent], outputs, store.tip().height ?? 0, signer);
     return { transaction, feeSat: output.amountSat - valueOf(transaction) };
   }
 
   /** Returns true if the transaction exists only for CPFP, and can be replaced. */
   #onlyPays(txid: DisplayTxid): boolean {
-    const { bumps, coins } = this.#options;
+    const { bumps, utxos } = this.#options;
     const isOneOutput = bumps.replaceable(txid) !== undefined && this.#paid(txid)?.transaction.outs.length === 1;
-    return isOneOutput && coins.free().some((coin) => coin.txid === txid);
+    return isOneOutput && utxos.free().some((utxo) => utxo.txid === txid);
   }
 
   #waiting(txid: DisplayTxid): OwnTransaction {
@@ -207,7 +207,7 @@ export class FeeBumper {
       extraFeeSat: missingSat,
       keep: [],
     });
-    signInputs(transaction, this.#coinsOf(transaction), this.#options.signer);
+    signInputs(transaction, this.#walletInputsOf(transaction), this.#options.signer);
     return {
       kind: 'child',
       bumpedTxid: change.txid,
@@ -221,12 +221,12 @@ export class FeeBumper {
 
   #replace(old: Old, feeratePerKw: number): MadeBump {
     const { store, signer } = this.#options;
-    const { coins, outputs, feeOutput, weight } = this.#replacement(old, feeratePerKw);
-    const transaction = buildTransaction(coins, outputs, store.tip().height ?? 0, signer);
-    const feeSat = coins.reduce((sum, coin) => sum + coin.amountSat, 0n) - valueOf(transaction);
+    const { utxos, outputs, feeOutput, weight } = this.#replacement(old, feeratePerKw);
+    const transaction = buildTransaction(utxos, outputs, store.tip().height ?? 0, signer);
+    const feeSat = utxos.reduce((sum, utxo) => sum + utxo.amountSat, 0n) - valueOf(transaction);
     // BIP 125, rules 3 and 4.
-    const leastFeeSat = old.feeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
-    if (feeSat < leastFeeSat) throw tooLow(old.txid, this.#leastFeerate(old.txid, leastFeeSat, weight));
+    const minFeeSat = old.feeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
+    if (feeSat < minFeeSat) throw tooLow(old.txid, this.#minFeerate(old.txid, minFeeSat, weight));
     const place = transaction.outs.findIndex(
       ({ script, value }) => feeOutput && value === feeOutput.amountSat && equals(script, feeOutput.script),
     );
@@ -245,7 +245,7 @@ export class FeeBumper {
     const { transaction, txid, replaceable } = old;
     const ancestors = this.#ancestors(txid);
     const missingSat = ancestors.reduce(
-      (most, ancestor) => maxOf(most, missingOf([ancestor], feeratePerKw)),
+      (max, ancestor) => maxOf(max, missingOf([ancestor], feeratePerKw)),
       missingOf(ancestors, feeratePerKw),
     );
     const extraFeeSat = missingSat > 0n ? missingSat : 0n;
@@ -254,7 +254,7 @@ export class FeeBumper {
     const outputs = payments.filter((payment) => payment !== paying);
     if (replaceable.sendsAll && paying !== undefined) {
       const weight = transactionWeight(
-        old.coins.length,
+        old.utxos.length,
         payments.map(({ script }) => script.length),
       );
       const amountSat = paying.amountSat + old.feeSat - feeFor(weight, feeratePerKw) - extraFeeSat;
@@ -265,23 +265,23 @@ export class FeeBumper {
         throw new WalletError('insufficient_funds', message, { neededSat });
       }
       const feeOutput = { script: paying.script, amountSat };
-      return { coins: old.coins, outputs: [...outputs, feeOutput], feeOutput, weight };
+      return { utxos: old.utxos, outputs: [...outputs, feeOutput], feeOutput, weight };
     }
-    const inputs = old.coins.map(({ amountSat }) => ({ amountSat, weight: INPUT_WEIGHT }));
-    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.coins.confirmed());
-    const added = funds.coins.map((coin) => ({ ...coin, script: this.#options.addresses.scriptAt(coin) }));
-    const coins = [...old.coins, ...added];
-    if (funds.changeSat === 0n) return { coins, outputs, feeOutput: undefined, weight: funds.weight };
+    const inputs = old.utxos.map(({ amountSat }) => ({ amountSat, weight: INPUT_WEIGHT }));
+    const funds = selectFunds({ inputs, outputs, feeratePerKw, extraFeeSat }, [], this.#options.utxos.confirmed());
+    const added = funds.utxos.map((utxo) => ({ ...utxo, script: this.#options.addresses.scriptAt(utxo) }));
+    const utxos = [...old.utxos, ...added];
+    if (funds.changeSat === 0n) return { utxos, outputs, feeOutput: undefined, weight: funds.weight };
     const script = paying?.script ?? this.#options.addresses.payout().script;
     const feeOutput = { script, amountSat: funds.changeSat };
-    return { coins, outputs: [...outputs, feeOutput], feeOutput, weight: funds.weight };
+    return { utxos, outputs: [...outputs, feeOutput], feeOutput, weight: funds.weight };
   }
 
   /**
    * Returns the lowest target feerate at which an RBF attempt would pay `feeSat`, including any shortfall of its
    * ancestors.
    */
-  #leastFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
+  #minFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
     const ancestors = this.#ancestors(txid);
     const alone = feerateOf([{ weight, feeSat }]) + 1;
     const together = feerateOf([{ weight, feeSat }, ...ancestors]) + 1;
@@ -294,7 +294,7 @@ export class FeeBumper {
   }
 
   /** Returns the UTXOs that a transaction spends. All of them must belong to the wallet. */
-  #coinsOf(transaction: Transaction): SpendableCoin[] {
+  #walletInputsOf(transaction: Transaction): SpendableUtxo[] {
     const { store, addresses } = this.#options;
     return transaction.ins.map(({ hash, index }) => {
       const outpoint = { txid: displayTxid(hash), outputIndex: index };
@@ -306,7 +306,7 @@ export class FeeBumper {
 }
 
 interface Replacement {
-  readonly coins: readonly SpendableCoin[];
+  readonly utxos: readonly SpendableUtxo[];
   readonly outputs: readonly Payment[];
   /** The output from which a still higher fee could be taken. */
   readonly feeOutput: Payment | undefined;

@@ -8,8 +8,8 @@ import type { FeeReserve } from './types.ts';
 export const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
 /** The target number of UTXOs in the wallet, and the usual amount of a reserve UTXO that is split off the change. */
-const RESERVE_COINS = 3;
-const USUAL_COIN_SAT = 50_000n;
+const RESERVE_UTXOS = 3;
+const USUAL_UTXO_SAT = 50_000n;
 /**
  * The maximum number of wallet inputs in a CPFP transaction. For a zero-fee commitment, the size limit is 1,000 vB (BIP
  * 431, rule 5). For an anchor commitment, it is the 10,000 vB of Bitcoin Core's CPFP carve-out.
@@ -36,7 +36,7 @@ export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, max
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
   const worthy = utxos.filter(({ amountSat }) => amountSat > inputSat);
   const usable = worthy.length > maxInputs ? largestFirst(worthy).slice(0, maxInputs) : worthy;
-  return sumOf(usable) - inputSat * BigInt(Math.max(usable.length - RESERVE_COINS, 0));
+  return sumOf(usable) - inputSat * BigInt(Math.max(usable.length - RESERVE_UTXOS, 0));
 }
 
 /** Returns the maximum number of fee inputs that works for all of these commitment formats. */
@@ -46,21 +46,21 @@ export const maxFeeInputs = (formats: readonly ChannelFormat[]): number =>
 /**
  * Returns the amounts of the extra reserve UTXOs to split off `changeSat`. With several UTXOs, channels can close in
  * parallel, and the next payment need not make the whole reserve unconfirmed. `left` lists the UTXOs that the
- * transaction does not spend. The result has at least `leastCount` entries if the change is large enough.
+ * transaction does not spend. The result has at least `minCount` entries if the change is large enough.
  */
 export function reserveCoins(
   reserveSat: Sat,
   changeSat: Sat,
   left: readonly { readonly amountSat: Sat }[],
-  leastCount = 0,
+  minCount = 0,
 ): Sat[] {
   if (reserveSat === 0n) return [];
-  const missing = RESERVE_COINS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
+  const missing = RESERVE_UTXOS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
   const coinSat = maxOf(
-    minOf(maxOf(reserveSat, USUAL_COIN_SAT), changeSat / BigInt(RESERVE_COINS)),
+    minOf(maxOf(reserveSat, USUAL_UTXO_SAT), changeSat / BigInt(RESERVE_UTXOS)),
     RESERVE_PER_CHANNEL_SAT,
   );
-  const count = Math.min(Math.max(missing, leastCount), Number(changeSat / coinSat) - 1);
+  const count = Math.min(Math.max(missing, minCount), Number(changeSat / coinSat) - 1);
   return Array<Sat>(Math.max(count, 0)).fill(coinSat);
 }
 

@@ -14,7 +14,7 @@ import {
 } from './coin-selection.ts';
 import { without } from './coins.ts';
 import { WalletError } from './errors.ts';
-import type { Coin } from './records.ts';
+import type { Utxo } from './records.ts';
 import { paysSingles, Singles } from './singles.ts';
 import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
 
@@ -26,7 +26,7 @@ export interface Shortage {
   readonly feeratePerKw: number;
   /** An extra fee on top of the fee for the transaction's own weight. */
   readonly extraFeeSat: Sat;
-  readonly leastFeeSat?: (weight: number) => Sat;
+  readonly minFeeSat?: (weight: number) => Sat;
   readonly needsChange?: boolean;
 }
 
@@ -36,35 +36,35 @@ export type AddedFunds = Selection & { readonly weight: number };
 /** Builds a transaction whose fee is paid from the UTXOs in `confirmed`: see `SweepWallet.addFunds`. */
 export function withFunds(
   { lockTime, keep, singlesSat = [], ...shortage }: FundsRequest,
-  confirmed: readonly Coin[],
+  confirmed: readonly Utxo[],
   changeScript: () => Uint8Array,
 ): FundedInputs {
   const kept = keep.flatMap(
-    ({ txid, outputIndex }) => confirmed.find((coin) => coin.txid === txid && coin.outputIndex === outputIndex) ?? [],
+    ({ txid, outputIndex }) => confirmed.find((utxo) => utxo.txid === txid && utxo.outputIndex === outputIndex) ?? [],
   );
-  const others = confirmed.filter((coin) => !kept.includes(coin));
+  const others = confirmed.filter((utxo) => !kept.includes(utxo));
   const { inputs, outputs } = shortage;
-  const { coins, feeSat, changeSat, weight } = selectBeside(singlesSat, shortage, kept, others);
+  const { utxos, feeSat, changeSat, weight } = selectBeside(singlesSat, shortage, kept, others);
   const change = changeSat === 0n ? [] : [{ script: changeScript(), amountSat: changeSat }];
-  const added = coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
-  const allInputs = [...inputs, ...added.map((coin) => ({ ...coin, sequence: REPLACEABLE }))];
+  const added = utxos.map(({ txid, outputIndex }) => ({ txid, outputIndex }));
+  const allInputs = [...inputs, ...added.map((utxo) => ({ ...utxo, sequence: REPLACEABLE }))];
   const transaction = unsignedTransaction(allInputs, [...outputs, ...change], lockTime);
-  return { transaction, feeSat, weight, coins: added };
+  return { transaction, feeSat, weight, utxos: added };
 }
 
 /**
  * Like `selectFunds`, but keeps each amount of `singlesSat` available in a single UTXO. If such a UTXO must be spent,
  * only its excess pays the fee, and the reserved amount returns as change.
  */
-function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Coin[], others: Coin[]): AddedFunds {
+function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utxo[], others: Utxo[]): AddedFunds {
   const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
-  if (paysSingles([...without(all, usual.coins), { amountSat: usual.changeSat }], singlesSat)) return usual;
+  if (paysSingles([...without(all, usual.utxos), { amountSat: usual.changeSat }], singlesSat)) return usual;
   const singles = new Singles(all);
   for (const amountSat of singlesSat) singles.keep(amountSat);
-  const reduced = (coin: Coin): Coin => ({ ...coin, amountSat: coin.amountSat - singles.keptSat(coin) });
+  const reduced = (utxo: Utxo): Utxo => ({ ...utxo, amountSat: utxo.amountSat - singles.keptSat(utxo) });
   const funds = selectFunds({ ...shortage, needsChange: true }, first.map(reduced), others.map(reduced));
-  const coins = without(all, without(all, funds.coins));
-  return { ...funds, coins, changeSat: funds.changeSat + sumOf(coins) - sumOf(funds.coins) };
+  const utxos = without(all, without(all, funds.utxos));
+  return { ...funds, utxos, changeSat: funds.changeSat + sumOf(utxos) - sumOf(funds.utxos) };
 }
 
 /**
@@ -75,20 +75,20 @@ function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Coi
  *
  * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`) and `transaction_too_large`.
  */
-export function selectFunds(shortage: Shortage, first: readonly Coin[], others: readonly Coin[]): AddedFunds {
+export function selectFunds(shortage: Shortage, first: readonly Utxo[], others: readonly Utxo[]): AddedFunds {
   const inputFeeSat = feeFor(INPUT_WEIGHT, shortage.feeratePerKw);
-  const isWorthy = ({ amountSat }: Coin): boolean => amountSat > inputFeeSat;
-  const chosen: Coin[] = [];
+  const isWorthy = ({ amountSat }: Utxo): boolean => amountSat > inputFeeSat;
+  const chosen: Utxo[] = [];
   let chosenSat = 0n;
-  const choose = (coin: Coin): void => {
-    chosen.push(coin);
-    chosenSat += coin.amountSat;
+  const choose = (utxo: Utxo): void => {
+    chosen.push(utxo);
+    chosenSat += utxo.amountSat;
   };
-  const suffices = (coin?: Coin): boolean =>
-    complete(shortage, chosen.length + (coin ? 1 : 0), chosenSat + (coin?.amountSat ?? 0n)) !== undefined;
-  for (const coin of first.filter(isWorthy)) {
+  const suffices = (utxo?: Utxo): boolean =>
+    complete(shortage, chosen.length + (utxo ? 1 : 0), chosenSat + (utxo?.amountSat ?? 0n)) !== undefined;
+  for (const utxo of first.filter(isWorthy)) {
     if (suffices()) break;
-    choose(coin);
+    choose(utxo);
   }
   const rest = others.filter(isWorthy).sort((a, b) => (a.amountSat < b.amountSat ? -1 : 1));
   while (!suffices()) {
@@ -100,44 +100,44 @@ export function selectFunds(shortage: Shortage, first: readonly Coin[], others: 
   const result = complete(shortage, chosen.length, chosenSat);
   if (result === undefined) throw insufficientFunds(shortage, [...first, ...others]);
   relayedWeight(result.weight, shortage.inputs.length + chosen.length);
-  return { ...result, coins: chosen };
+  return { ...result, utxos: chosen };
 }
 
 /**
- * Returns the fee, change and weight after adding `coinCount` UTXOs worth `coinsSat`, or undefined if they do not
+ * Returns the fee, change and weight after adding `utxoCount` UTXOs worth `utxosSat`, or undefined if they do not
  * suffice.
  */
-function complete(shortage: Shortage, coinCount: number, coinsSat: Sat): Omit<AddedFunds, 'coins'> | undefined {
+function complete(shortage: Shortage, utxoCount: number, utxosSat: Sat): Omit<AddedFunds, 'utxos'> | undefined {
   const { inputs, outputs } = shortage;
-  const leftSat = sumOf(inputs) + coinsSat - sumOf(outputs);
-  const changeWeight = weightOf(shortage, coinCount, true);
+  const leftSat = sumOf(inputs) + utxosSat - sumOf(outputs);
+  const changeWeight = weightOf(shortage, utxoCount, true);
   const changeFeeSat = feeAt(shortage, changeWeight);
   const changeSat = leftSat - changeFeeSat;
   if (changeSat >= CHANGE_DUST_SAT) return { feeSat: changeFeeSat, changeSat, weight: changeWeight };
-  const weight = weightOf(shortage, coinCount, false);
+  const weight = weightOf(shortage, utxoCount, false);
   if (outputs.length === 0 || shortage.needsChange || leftSat < feeAt(shortage, weight)) return undefined;
   return { feeSat: leftSat, changeSat: 0n, weight };
 }
 
-const feeAt = ({ feeratePerKw, extraFeeSat, leastFeeSat }: Shortage, weight: number): Sat =>
-  maxOf(feeFor(weight, feeratePerKw) + extraFeeSat, leastFeeSat?.(weight) ?? 0n);
+const feeAt = ({ feeratePerKw, extraFeeSat, minFeeSat }: Shortage, weight: number): Sat =>
+  maxOf(feeFor(weight, feeratePerKw) + extraFeeSat, minFeeSat?.(weight) ?? 0n);
 
-function weightOf({ inputs, outputs }: Shortage, coinCount: number, hasChange: boolean): number {
+function weightOf({ inputs, outputs }: Shortage, utxoCount: number, hasChange: boolean): number {
   const lengths = outputs.map(({ script }) => script.length);
   const foreign = inputs.reduce((sum, { weight }) => sum + weight, 0);
   return (
-    transactionWeight(inputs.length + coinCount, hasChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths) -
+    transactionWeight(inputs.length + utxoCount, hasChange ? [...lengths, P2WPKH_SCRIPT_LENGTH] : lengths) -
     inputs.length * INPUT_WEIGHT +
     foreign
   );
 }
 
-function insufficientFunds(shortage: Shortage, coins: readonly Coin[]): WalletError {
+function insufficientFunds(shortage: Shortage, utxos: readonly Utxo[]): WalletError {
   const { inputs, outputs } = shortage;
   const needsChange = outputs.length === 0;
-  const weight = weightOf(shortage, Math.max(coins.length, 1), needsChange);
+  const weight = weightOf(shortage, Math.max(utxos.length, 1), needsChange);
   const neededSat = sumOf(outputs) + feeAt(shortage, weight) + (needsChange ? CHANGE_DUST_SAT : 0n) - sumOf(inputs);
-  const availableSat = sumOf(coins);
+  const availableSat = sumOf(utxos);
   return new WalletError(
     'insufficient_funds',
     `the fee needs ${formatSat(neededSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`,

@@ -43,7 +43,7 @@ export class Ledger {
     if (this.#store.transaction(txid) === undefined) this.#put(transaction, undefined, false);
     else this.#store.setArrived(txid);
     this.#store.setRecorded(txid);
-    this.#settleRivalries();
+    this.#resolveConflicts();
   }
 
   /** Removes an unconfirmed transaction and all its descendants. */
@@ -51,7 +51,7 @@ export class Ledger {
     const known = this.#store.transaction(txid);
     if (known === undefined || known.blockHeight !== undefined) return;
     this.#delete(txid);
-    this.#settleRivalries();
+    this.#resolveConflicts();
   }
 
   #connect(block: Block): void {
@@ -61,7 +61,7 @@ export class Ledger {
     // The block is scanned again if an address came into use. More addresses are then watched, and this very block may
     // pay to one of them.
     while (this.#scan(block, hasUnconfirmed));
-    if (hasUnconfirmed) this.#settleRivalries();
+    if (hasUnconfirmed) this.#resolveConflicts();
     this.#store.setTip(block.height, block.hash);
   }
 
@@ -81,7 +81,7 @@ export class Ledger {
     // A coinbase is valid only in its own block, so neither it nor its descendants can confirm again.
     for (const txid of this.#store.coinbasesAt(block.height)) this.#delete(txid);
     this.#store.disconnect(block.height);
-    this.#settleRivalries();
+    this.#resolveConflicts();
     this.#store.setTip(block.height - 1, undefined);
   }
 
@@ -113,10 +113,10 @@ export class Ledger {
    * transaction that was most recently recorded or reorged out wins, since miners have that version. The losers and
    * their descendants stay stored, in case the winner is replaced or removed.
    */
-  #settleRivalries(): void {
+  #resolveConflicts(): void {
     this.#store.replaceDisplaced();
     const displaced = new Set<string>();
-    for (const { standing, rival } of this.#store.rivalries()) {
+    for (const { standing, rival } of this.#store.conflicts()) {
       if (displaced.has(standing) || displaced.has(rival)) continue;
       for (const txid of [rival, ...this.#store.descendants(rival)]) {
         displaced.add(txid);

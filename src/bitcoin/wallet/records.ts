@@ -2,7 +2,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { AddressPath } from '../keys/signer-api.ts';
 
 /** An unspent output of the wallet. */
-export interface Coin extends AddressPath {
+export interface Utxo extends AddressPath {
   /** In hex, in display order. */
   readonly txid: DisplayTxid;
   readonly outputIndex: number;

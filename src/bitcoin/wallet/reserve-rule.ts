@@ -6,16 +6,16 @@ import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
 import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
-import { without, type Coins } from './coins.ts';
+import { without, type UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { MAX_FEE_INPUTS, RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
-import type { Coin, Outpoint } from './records.ts';
+import type { Utxo, Outpoint } from './records.ts';
 import { paysSingles } from './singles.ts';
 import type { WalletOptions } from './types.ts';
 
 /** The effect of a new transaction on the wallet's UTXOs. */
 export interface Spending {
-  readonly coins: readonly Outpoint[];
+  readonly utxos: readonly Outpoint[];
   /** The transaction pays this back to the wallet. */
   readonly changeSat: Sat;
   readonly feeratePerKw: number;
@@ -36,14 +36,14 @@ type ReserveOptions = Pick<
  * evicted.
  */
 export class ReserveRule {
-  readonly #coins: Coins;
+  readonly #utxoSet: UtxoSet;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
   /** Cached until the next write, since the check of every HTLC needs the UTXOs. */
-  #utxos: readonly Coin[] | undefined;
+  #utxos: readonly Utxo[] | undefined;
 
-  constructor(coins: Coins, bumps: BumpStore, options: ReserveOptions) {
-    this.#coins = coins;
+  constructor(utxos: UtxoSet, bumps: BumpStore, options: ReserveOptions) {
+    this.#utxoSet = utxos;
     this.#bumps = bumps;
     this.#options = options;
   }
@@ -64,8 +64,8 @@ export class ReserveRule {
   }
 
   /** Returns the free confirmed UTXOs that one transaction could spend for its fee. */
-  utxos(): readonly Coin[] {
-    const utxos = this.#utxos ?? largestFirst(this.#coins.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
+  utxos(): readonly Utxo[] {
+    const utxos = this.#utxos ?? largestFirst(this.#utxoSet.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
     // Do not cache inside a database transaction, which may still spend the UTXOs or be rolled back.
     if (!this.#options.database.inTransaction) this.#utxos = utxos;
     return utxos;
@@ -77,7 +77,7 @@ export class ReserveRule {
   }
 
   /** Must be called whenever the wallet's UTXOs may change. */
-  coinsChanged(): void {
+  utxosChanged(): void {
     this.#utxos = undefined;
   }
 
@@ -93,20 +93,20 @@ export class ReserveRule {
   }
 
   /** Returns the amount that the wallet can pay in fees after a sweep, counting the sweep's change. */
-  afterSweepSat({ coins, changeSat }: Spending, singlesSat: readonly Sat[]): Sat {
-    return this.worthSat([...without(this.#coins.confirmed(), coins), { amountSat: changeSat }], singlesSat);
+  afterSweepSat({ utxos, changeSat }: Spending, singlesSat: readonly Sat[]): Sat {
+    return this.worthSat([...without(this.#utxoSet.confirmed(), utxos), { amountSat: changeSat }], singlesSat);
   }
 
   /** Returns the smallest confirmed UTXOs that cover the reserve. Coin selection avoids them if possible. */
-  keptCoins(): Coin[] {
+  keptCoins(): Utxo[] {
     const reserveSat = this.neededSat();
     const singlesSat = this.singlesSat();
-    const all = largestFirst(this.#coins.confirmed());
-    const single = all.findLast((coin) => paysSingles([coin], singlesSat));
-    const kept: Coin[] = [];
-    for (const coin of single === undefined ? all : [single]) if (!paysSingles(kept, singlesSat)) kept.push(coin);
-    for (const coin of without(all, kept).toReversed())
-      if (coin.amountSat >= RESERVE_PER_CHANNEL_SAT && this.worthSat(kept) < reserveSat) kept.push(coin);
+    const all = largestFirst(this.#utxoSet.confirmed());
+    const single = all.findLast((utxo) => paysSingles([utxo], singlesSat));
+    const kept: Utxo[] = [];
+    for (const utxo of single === undefined ? all : [single]) if (!paysSingles(kept, singlesSat)) kept.push(utxo);
+    for (const utxo of without(all, kept).toReversed())
+      if (utxo.amountSat >= RESERVE_PER_CHANNEL_SAT && this.worthSat(kept) < reserveSat) kept.push(utxo);
     return kept;
   }
 
@@ -114,21 +114,21 @@ export class ReserveRule {
    * Returns true if a splice of this channel can spend these UTXOs and still leave the HTLC reserve of all other
    * channels. The splice's change does not count, since the peer can prevent a splice from confirming.
    */
-  sparesHtlcs(coins: readonly Outpoint[], channelIndex: number): boolean {
+  sparesHtlcs(utxos: readonly Outpoint[], channelIndex: number): boolean {
     const others = [...(this.enforcement()?.shares ?? [])].filter(([index]) => index !== channelIndex);
     const singlesSat = others.map(([, { singleSat }]) => singleSat);
-    return this.worthSat(without(this.#coins.confirmed(), coins), singlesSat) >= this.htlcNeedSat(channelIndex);
+    return this.worthSat(without(this.#utxoSet.confirmed(), utxos), singlesSat) >= this.htlcNeedSat(channelIndex);
   }
 
   /** Returns the funds that count towards the reserve after the transaction. */
-  leftSat({ coins, changeSat, feeratePerKw }: Spending): Sat {
-    const confirmed = this.#coins.confirmed();
-    const left = without(confirmed, coins);
+  leftSat({ utxos, changeSat, feeratePerKw }: Spending): Sat {
+    const confirmed = this.#utxoSet.confirmed();
+    const left = without(confirmed, utxos);
     // A transaction that spends no confirmed UTXO does not delay the reserve, so all unconfirmed change counts.
     const isTimely = ({ txid }: Outpoint): boolean =>
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
-    const change = without(this.#coins.ownChange(), coins).filter(isTimely);
-    const own = without(coins, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
+    const change = without(this.#utxoSet.ownChange(), utxos).filter(isTimely);
+    const own = without(utxos, confirmed).every(isTimely) ? [{ amountSat: changeSat }] : [];
     return this.worthSat([...left, ...change, ...own], this.singlesSat());
   }
 
@@ -143,9 +143,9 @@ export class ReserveRule {
    * very transaction being bumped.
    */
   checkBump({ ins }: Transaction, changeSat: Sat): void {
-    const coins = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
-    const confirmed = this.#coins.confirmed();
-    const left = without(confirmed, coins);
+    const utxos = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
+    const confirmed = this.#utxoSet.confirmed();
+    const left = without(confirmed, utxos);
     if (left.length === confirmed.length) return;
     const reserveSat = this.htlcNeedSat();
     const leftSat = this.worthSat([...left, { amountSat: changeSat }], keptFunds(this.enforcement()).singlesSat);

@@ -5,7 +5,6 @@ import { formatSat } from '../../common/amounts.ts';
 import { feerateProblem } from '../../common/feerates.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { AddressBook } from './address-book.ts';
-import type { ChildRule } from './child-rule.ts';
 import {
   CHANGE_DUST_SAT,
   dustLimit,
@@ -15,32 +14,33 @@ import {
   P2WPKH_SCRIPT_LENGTH,
   transactionWeight,
   selectAll,
-  selectCoins,
+  selectUtxos,
   sumOf,
-  worthyCoins,
+  economicalUtxos,
   type Payment,
   type Selection,
 } from './coin-selection.ts';
-import { without, type Coins } from './coins.ts';
+import { without, type UtxoSet } from './coins.ts';
+import { selectMerge, withSendable } from './consolidation.ts';
 import { WalletError } from './errors.ts';
 import { reserveCoins, reserveError } from './fee-reserve.ts';
-import { selectMerge, withSendable } from './many-coins.ts';
-import type { Coin } from './records.ts';
+import type { Utxo } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { ReserveRule } from './reserve-rule.ts';
 import { paysSingles } from './singles.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
 import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
+import type { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
 
 export interface SpenderOptions {
   readonly store: WalletStore;
   readonly reservations: ReservationStore;
-  readonly coins: Coins;
+  readonly utxos: UtxoSet;
   readonly addresses: AddressBook;
   readonly signer: OnchainSigner;
   readonly reserve: ReserveRule;
-  readonly children: ChildRule;
+  readonly children: UnconfirmedChangeRule;
 }
 
 /** Builds on-chain payments and channel funding transactions. It runs within the caller's database transaction. */
@@ -72,14 +72,14 @@ export class Spender {
 
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     this.#check([], feeratePerKw, reference);
-    const confirmed = this.#options.coins.confirmed();
+    const confirmed = this.#options.utxos.confirmed();
     // All confirmed UTXOs are spent, so the change must cover the whole reserve.
     const reserveSat = this.#options.reserve.neededSat();
     const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
     const selection = this.#namingSendable([script], feeratePerKw, () =>
       this.#selectAll(confirmed, script, feeratePerKw, keptSat),
     );
-    const amountSat = sumOf(selection.coins) - selection.feeSat - selection.changeSat;
+    const amountSat = sumOf(selection.utxos) - selection.feeSat - selection.changeSat;
     const { amountsSat, feeSat } = this.#reserveCoins([script], selection, feeratePerKw);
     if (amountSat - feeSat < dustLimit(script)) return this.#complete([{ script, amountSat }], selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat };
@@ -88,8 +88,8 @@ export class Spender {
 
   merge(request: MergeRequest): Merge {
     this.#check([], request.feeratePerKw, request.reference);
-    const { coins, reserve } = this.#options;
-    const selection = selectMerge(coins.confirmed(), request, reserve.neededSat(), reserve.singlesSat());
+    const { utxos, reserve } = this.#options;
+    const selection = selectMerge(utxos.confirmed(), request, reserve.neededSat(), reserve.singlesSat());
     return { ...this.#complete([], selection, request.reference), numLeft: selection.numLeft };
   }
 
@@ -102,19 +102,19 @@ export class Spender {
       return select();
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
-      const { coins, reserve } = this.#options;
+      const { utxos, reserve } = this.#options;
       if (error.code !== 'transaction_too_large') throw reserve.explained(error);
-      throw withSendable(error, coins.confirmed(), scripts, feeratePerKw, reserve.neededSat());
+      throw withSendable(error, utxos.confirmed(), scripts, feeratePerKw, reserve.neededSat());
     }
   }
 
-  #selectAll(coins: Parameters<typeof selectAll>[0], script: Uint8Array, feerate: number, keptSat: Sat): Selection {
+  #selectAll(utxos: Parameters<typeof selectAll>[0], script: Uint8Array, feerate: number, keptSat: Sat): Selection {
     try {
-      return selectAll(coins, script, feerate, keptSat);
+      return selectAll(utxos, script, feerate, keptSat);
     } catch (error) {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
       // This call throws if the UTXOs are insufficient even without the reserve. Otherwise the reserve is the cause.
-      selectAll(coins, script, feerate, 0n);
+      selectAll(utxos, script, feerate, 0n);
       throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
   }
@@ -140,10 +140,10 @@ export class Spender {
 
   /** Selects UTXOs so that the reserve stays confirmed if possible, since unconfirmed change cannot fund a fee bump. */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
-    const confirmed = this.#options.coins.confirmed();
+    const confirmed = this.#options.utxos.confirmed();
     const { reserve } = this.#options;
     const usual = this.#select(confirmed, outputs, feeratePerKw, isZeroConf);
-    const left = without(confirmed, usual.coins);
+    const left = without(confirmed, usual.utxos);
     if (reserve.worthSat(left, reserve.singlesSat()) >= reserve.neededSat()) return usual;
     try {
       return this.#select(without(confirmed, reserve.keptCoins()), outputs, feeratePerKw, isZeroConf);
@@ -172,23 +172,23 @@ export class Spender {
   /** Selects UTXOs that leave at least `minSat` of change, by treating the change as one more payment. */
   #withChange(outputs: readonly Payment[], feeratePerKw: number, minSat: Sat, isZeroConf: boolean): Selection {
     const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: minSat };
-    const { coins } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
+    const { utxos } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
     const lengths = outputs.map(({ script }) => script.length);
-    const leftSat = netSat(coins, lengths, feeratePerKw);
-    return { coins, feeSat: sumOf(coins) - leftSat, changeSat: leftSat - sumOf(outputs) };
+    const leftSat = netSat(utxos, lengths, feeratePerKw);
+    return { utxos, feeSat: sumOf(utxos) - leftSat, changeSat: leftSat - sumOf(outputs) };
   }
 
   #select(
-    confirmed: readonly Coin[],
+    confirmed: readonly Utxo[],
     outputs: readonly Payment[],
     feeratePerKw: number,
     isZeroConf: boolean,
   ): Selection {
     try {
-      return selectCoins(confirmed, outputs, feeratePerKw);
+      return selectUtxos(confirmed, outputs, feeratePerKw);
     } catch (error) {
       if (!(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      return selectCoins([...confirmed, ...this.#options.children.spendableChange(isZeroConf)], outputs, feeratePerKw);
+      return selectUtxos([...confirmed, ...this.#options.children.spendableChange(isZeroConf)], outputs, feeratePerKw);
     }
   }
 
@@ -196,34 +196,34 @@ export class Spender {
    * Returns the surplus over the reserve after a selection. Throws `WalletError` `fee_reserve` if there is a deficit.
    */
   #spareSat(outputs: readonly Payment[], selection: Selection, feeratePerKw: number): Sat {
-    const { coins, reserve } = this.#options;
+    const { utxos, reserve } = this.#options;
     const reserveSat = reserve.neededSat();
     const spareSat = reserve.leftSat({ ...selection, feeratePerKw }) - reserveSat;
     if (spareSat >= 0n) return spareSat;
     const lengths = outputs.map(({ script }) => script.length);
-    const isWithChange = selection.coins.some(({ blockHeight }) => blockHeight === undefined);
+    const isWithChange = selection.utxos.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
     // If the change would depend on a parent with a lower feerate, only the confirmed UTXOs can be sent.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
-      : netSat(worthyCoins(coins.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
-    throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), coins.ownChange().length > 0));
+      : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
+    throw reserve.explained(reserveError(reserveSat, maxOf(sendableSat, 0n), utxos.ownChange().length > 0));
   }
 
   /** Returns the UTXOs, confirmed or not, that a selection does not spend. */
-  #untouched(selection: Selection): Coin[] {
-    const { coins } = this.#options;
-    return without([...coins.confirmed(), ...coins.ownChange()], selection.coins);
+  #untouched(selection: Selection): Utxo[] {
+    const { utxos } = this.#options;
+    return without([...utxos.confirmed(), ...utxos.ownChange()], selection.utxos);
   }
 
   /** Returns the amounts of the reserve UTXOs to split off the change, and the extra fee for their outputs. */
-  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, leastCount = 0) {
+  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, minCount = 0) {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);
-    const amountsSat = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, leastCount);
+    const amountsSat = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, minCount);
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
-    const count = selection.coins.length;
+    const count = selection.utxos.length;
     const feeSat = feeFor(transactionWeight(count, after) - transactionWeight(count, before), feeratePerKw);
     const cut = [...amountsSat, selection.changeSat - feeSat - total(amountsSat)].map((amountSat) => ({ amountSat }));
     const isPossible = count <= maxInputs(after) && paysSingles([...untouched, ...cut], reserve.singlesSat());
@@ -238,16 +238,16 @@ export class Spender {
     reserveSat: readonly Sat[] = [],
   ): FundedTransaction {
     const { addresses, store, reservations, signer } = this.#options;
-    const { coins, feeSat } = selection;
+    const { utxos, feeSat } = selection;
     const changeSat = selection.changeSat - total(reserveSat);
     const own = (changeSat === 0n ? [] : [changeSat, ...reserveSat]).map((amountSat) => ({
       amountSat,
       ...addresses.next(1),
     }));
     const outputs = [...payments, ...own];
-    const spendable = coins.map((coin) => ({ ...coin, script: addresses.scriptAt(coin) }));
+    const spendable = utxos.map((utxo) => ({ ...utxo, script: addresses.scriptAt(utxo) }));
     const transaction = buildTransaction(spendable, outputs, store.tip().height ?? 0, signer);
-    for (const coin of coins) reservations.reserve(coin, reference, own.at(-1)?.index);
+    for (const utxo of utxos) reservations.reserve(utxo, reference, own.at(-1)?.index);
     const places = placesOf(outputs, transaction);
     return {
       transaction,

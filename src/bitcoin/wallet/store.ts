@@ -1,9 +1,9 @@
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
-import type { Coin, HistoryEntry, Outpoint, OwnOutput, StoredTransaction } from './records.ts';
+import type { Utxo, HistoryEntry, Outpoint, OwnOutput, StoredTransaction } from './records.ts';
 import { walletMigrations } from './schema.ts';
 
-interface CoinRow {
+interface UtxoRow {
   txid: DisplayTxid;
   output_index: number;
   amount_sat: Sat;
@@ -14,7 +14,7 @@ interface CoinRow {
   reference: string | null;
 }
 
-const COIN_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
+const UTXO_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, block_height, is_coinbase, reference';
 
 /** The `conflict_height` of a transaction that was replaced by another unconfirmed transaction. */
 const DISPLACED = -1;
@@ -60,7 +60,7 @@ export class WalletStore {
   outputsOf(txid: DisplayTxid): StoredTransaction['outputs'] {
     const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? ORDER BY output_index';
     return this.#database
-      .all<Pick<CoinRow, 'output_index' | 'amount_sat' | 'chain' | 'address_index'>>(sql, txid)
+      .all<Pick<UtxoRow, 'output_index' | 'amount_sat' | 'chain' | 'address_index'>>(sql, txid)
       .map((row) => ({
         outputIndex: row.output_index,
         amountSat: row.amount_sat,
@@ -75,12 +75,12 @@ export class WalletStore {
   }
 
   /** Returns the unspent outputs, oldest first. */
-  coins(): Coin[] {
+  utxos(): Utxo[] {
     return this.#database
-      .all<CoinRow>(
-        `SELECT ${COIN_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`,
+      .all<UtxoRow>(
+        `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`,
       )
-      .map(toCoin);
+      .map(toUtxo);
   }
 
   /** Inserts or updates a transaction, and clears its conflict mark. */
@@ -228,7 +228,7 @@ export class WalletStore {
    * Returns the pairs of unconfirmed transactions that spend the same output and are not yet marked as conflicted,
    * latest first.
    */
-  rivalries(): { readonly standing: string; readonly rival: string }[] {
+  conflicts(): { readonly standing: string; readonly rival: string }[] {
     return this.#database.all(
       `SELECT DISTINCT a.txid AS standing, b.txid AS rival
        FROM wallet_transactions a
@@ -305,7 +305,7 @@ export class WalletStore {
   }
 }
 
-function toCoin(row: CoinRow): Coin {
+function toUtxo(row: UtxoRow): Utxo {
   return {
     txid: row.txid,
     outputIndex: row.output_index,

@@ -14,24 +14,24 @@ import type { Outpoint, OwnOutput } from './records.ts';
 export const REPLACEABLE = 0xfffffffd;
 
 /** A wallet output, with the data needed to sign for it. */
-export type SigningCoin = OwnOutput & { readonly script: Uint8Array };
-export type SpendableCoin = SigningCoin & Outpoint;
+export type SigningUtxo = OwnOutput & { readonly script: Uint8Array };
+export type SpendableUtxo = SigningUtxo & Outpoint;
 
 /**
  * Builds and signs a transaction. Inputs and outputs are sorted by BIP 69, so that their order does not reveal the
  * change. `lockTime` is the current height, which discourages fee sniping.
  */
 export function buildTransaction(
-  coins: readonly SpendableCoin[],
+  utxos: readonly SpendableUtxo[],
   outputs: readonly Payment[],
   lockTime: number,
   signer: OnchainSigner,
 ): Transaction {
-  const inputs = [...coins].sort((a, b) =>
+  const inputs = [...utxos].sort((a, b) =>
     a.txid === b.txid ? a.outputIndex - b.outputIndex : a.txid < b.txid ? -1 : 1,
   );
   const transaction = unsignedTransaction(
-    inputs.map((coin) => ({ ...coin, sequence: REPLACEABLE })),
+    inputs.map((utxo) => ({ ...utxo, sequence: REPLACEABLE })),
     [...outputs].sort(byAmountAndScript),
     lockTime,
   );
@@ -54,20 +54,20 @@ export function unsignedTransaction(
 }
 
 /**
- * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `coins` has the UTXO of each input, or
+ * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `utxos` has the UTXO of each input, or
  * undefined where the input belongs to others.
  */
 export function signInputs(
   transaction: Transaction,
-  coins: readonly (SigningCoin | undefined)[],
+  utxos: readonly (SigningUtxo | undefined)[],
   signer: Pick<OnchainSigner, 'signInput'>,
 ): void {
   const sighashes = inputSighashes(transaction);
-  for (const [index, coin] of coins.entries()) {
-    if (coin === undefined) continue;
-    const sighash = sighashes(index, scriptCodeOf(coin.script), coin.amountSat);
-    const { signature, publicKey } = signer.signInput(sighash, coin);
-    if (!equals(p2wpkh(publicKey), coin.script) || !secp256k1.verify(signature, sighash, publicKey))
+  for (const [index, utxo] of utxos.entries()) {
+    if (utxo === undefined) continue;
+    const sighash = sighashes(index, scriptCodeOf(utxo.script), utxo.amountSat);
+    const { signature, publicKey } = signer.signInput(sighash, utxo);
+    if (!equals(p2wpkh(publicKey), utxo.script) || !secp256k1.verify(signature, sighash, publicKey))
       throw new TypeError('the signer made a signature that is not valid');
     transaction.setWitness(index, [toWitnessSignature(signature, SIGHASH_ALL), publicKey]);
   }

@@ -33,7 +33,7 @@ export interface PayingChild {
   readonly weight: number;
 }
 
-export interface UnspentCoin {
+export interface ListedUtxo {
   readonly txid: DisplayTxid;
   readonly outputIndex: number;
   readonly amountSat: Sat;
@@ -135,7 +135,7 @@ export interface WalletOptions {
   /** Returns the maximum number of fee inputs that works for all of the node's channels: see `maxFeeInputs`. */
   readonly maxFeeInputs?: () => number;
   /** Returns the txids of our unconfirmed zero-conf funding transactions. By default there are none. */
-  readonly zeroConfFundings?: () => readonly DisplayTxid[];
+  readonly zeroConfFundingTxids?: () => readonly DisplayTxid[];
   /** A peer can still spend these UTXOs by a transaction that this node has signed. By default there are none. */
   readonly contestedUtxos?: () => readonly Outpoint[];
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */

@@ -10,22 +10,21 @@ import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
-import { ChildRule } from './child-rule.ts';
-import { Coins } from './coins.ts';
+import { UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { withFunds } from './funds.ts';
 import { WalletHistory } from './history.ts';
 import { Ledger } from './ledger.ts';
 import { Parents } from './parents.ts';
-import type { Coin, HistoryEntry, Outpoint, Replaceable } from './records.ts';
+import type { Utxo, HistoryEntry, Outpoint, Replaceable } from './records.ts';
 import { WalletReports } from './reports.ts';
 import { ReservationStore } from './reservation-store.ts';
 import { ReserveRule } from './reserve-rule.ts';
 import { checkFeerate, Spender } from './spender.ts';
 import { SpendingKeys } from './spending-keys.ts';
 import { WalletStore } from './store.ts';
-import { signInputs, type SigningCoin } from './transaction-builder.ts';
+import { signInputs, type SigningUtxo } from './transaction-builder.ts';
 import type {
   FeeBump,
   FeeReserve,
@@ -36,13 +35,14 @@ import type {
   PaidTransaction,
   PayingChild,
   SendRequest,
-  UnspentCoin,
+  ListedUtxo,
   Urgency,
   WaitingPackage,
   WalletBalance,
   WalletOptions,
   Withdrawal,
 } from './types.ts';
+import { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
 
 export { WalletError, type WalletErrorCode } from './errors.ts';
 export { feeReserveSat, feeReserveWarning } from './fee-reserve.ts';
@@ -69,7 +69,7 @@ export class Wallet implements SweepWallet {
   readonly #network: Network;
   readonly #addresses: AddressBook;
   readonly #ledger: Ledger;
-  readonly #coins: Coins;
+  readonly #utxoSet: UtxoSet;
   readonly #spender: Spender;
   readonly #bumper: FeeBumper;
   readonly #waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
@@ -93,10 +93,10 @@ export class Wallet implements SweepWallet {
     this.#network = bitcoinNetwork(network);
     this.#addresses = new AddressBook(new AddressStore(database), signer, this.#network, gapLimit);
     this.#ledger = new Ledger(this.#store, this.#reservations, this.#addresses, this.parents);
-    this.#coins = new Coins(this.#store, options);
-    const reserve = (this.reserve = new ReserveRule(this.#coins, this.#bumps, options));
-    const parts = { store: this.#store, coins: this.#coins, addresses: this.#addresses, signer, reserve };
-    const children = new ChildRule(this.#coins, this.#bumps, options);
+    this.#utxoSet = new UtxoSet(this.#store, options);
+    const reserve = (this.reserve = new ReserveRule(this.#utxoSet, this.#bumps, options));
+    const parts = { store: this.#store, utxos: this.#utxoSet, addresses: this.#addresses, signer, reserve };
+    const children = new UnconfirmedChangeRule(this.#utxoSet, this.#bumps, options);
     this.#spender = new Spender({ ...parts, children, reservations: this.#reservations });
     this.#waitingClose = (txid) => waitingCloses().find(({ transaction }) => transaction.getId() === txid);
     this.#bumper = new FeeBumper({
@@ -199,7 +199,7 @@ export class Wallet implements SweepWallet {
   }
 
   balance(): WalletBalance {
-    return this.#coins.balance();
+    return this.#utxoSet.balance();
   }
 
   /** Returns the required fee reserve for channels, and the amount available. A shortfall calls for an alarm. */
@@ -212,14 +212,14 @@ export class Wallet implements SweepWallet {
     return this.reserve.availableSat();
   }
 
-  listUnspent(): UnspentCoin[] {
-    return this.#coins.all().map((coin) => ({
-      txid: coin.txid,
-      outputIndex: coin.outputIndex,
-      amountSat: coin.amountSat,
-      address: this.#addresses.addressOf(this.#addresses.scriptAt(coin)),
-      confirmations: this.#coins.confirmations(coin),
-      reserved: coin.reference !== undefined,
+  listUnspent(): ListedUtxo[] {
+    return this.#utxoSet.all().map((utxo) => ({
+      txid: utxo.txid,
+      outputIndex: utxo.outputIndex,
+      amountSat: utxo.amountSat,
+      address: this.#addresses.addressOf(this.#addresses.scriptAt(utxo)),
+      confirmations: this.#utxoSet.confirmations(utxo),
+      reserved: utxo.reference !== undefined,
     }));
   }
 
@@ -232,7 +232,7 @@ export class Wallet implements SweepWallet {
    * Returns a signed transaction to these outputs, with change unless that would be dust.
    *
    * The inputs stay reserved, even across restarts, until the transaction is recorded or released. Selection prefers
-   * confirmed UTXOs, and falls back to the unconfirmed change that `ChildRule` allows. The fee reserve is preserved.
+   * confirmed UTXOs, and falls back to the unconfirmed change that `UnconfirmedChangeRule` allows. The fee reserve is preserved.
    * Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
    * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large` (details
    * `sendableSat`), `reservation_exists`.
@@ -266,7 +266,7 @@ export class Wallet implements SweepWallet {
 
   addFunds(request: FundsRequest): FundedInputs {
     checkFeerate(request.feeratePerKw);
-    return withFunds(request, this.#coins.confirmed(), () => this.payoutScript());
+    return withFunds(request, this.#utxoSet.confirmed(), () => this.payoutScript());
   }
 
   buildSplit(request: SplitRequest): PaidTransaction {
@@ -274,12 +274,12 @@ export class Wallet implements SweepWallet {
   }
 
   isBuiltOn(txid: DisplayTxid): boolean {
-    const isReserved = this.#coins.all().some((coin) => coin.txid === txid && coin.reference !== undefined);
+    const isReserved = this.#utxoSet.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined);
     return isReserved || this.#store.descendants(txid).length > 0;
   }
 
-  ownChange(): Coin[] {
-    return this.#coins.ownChange();
+  ownChange(): Utxo[] {
+    return this.#utxoSet.ownChange();
   }
 
   coinSat(outpoint: Outpoint): Sat {
@@ -291,7 +291,7 @@ export class Wallet implements SweepWallet {
   }
 
   /** Returns the wallet's UTXO for each input, or undefined where the input belongs to others. */
-  coinsSpentBy({ ins }: Transaction): (SigningCoin | undefined)[] {
+  coinsSpentBy({ ins }: Transaction): (SigningUtxo | undefined)[] {
     return ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
       return output && { ...output, script: this.#addresses.scriptAt(output) };
@@ -357,8 +357,8 @@ export class Wallet implements SweepWallet {
   /** Undoes a fee bump whose broadcast was rejected, and restores the transaction that it replaced. */
   undoBump({ txid, bumpedTxid, replaced }: FeeBump): void {
     this.#write(() => {
-      const isChildOfClose = replaced === undefined && this.#waitingClose(bumpedTxid) !== undefined;
-      this.#ledger.removeUnconfirmed(isChildOfClose ? bumpedTxid : txid);
+      const isCpfpOfClose = replaced === undefined && this.#waitingClose(bumpedTxid) !== undefined;
+      this.#ledger.removeUnconfirmed(isCpfpOfClose ? bumpedTxid : txid);
       if (replaced === undefined) return;
       this.#ledger.addUnconfirmed(replaced.transaction);
       this.#bumps.setReplaceable(bumpedTxid, replaced.replaceable);
@@ -366,8 +366,8 @@ export class Wallet implements SweepWallet {
   }
 
   /** Reserves these UTXOs, which must not be reserved already. */
-  reserveCoins(coins: readonly Outpoint[], reference: string): void {
-    this.#write(() => coins.forEach((coin) => this.#reservations.reserve(coin, reference, undefined)));
+  reserveCoins(utxos: readonly Outpoint[], reference: string): void {
+    this.#write(() => utxos.forEach((utxo) => this.#reservations.reserve(utxo, reference, undefined)));
   }
 
   /** Frees the UTXOs that are reserved under a reference. Does nothing if there are none. */
@@ -386,7 +386,7 @@ export class Wallet implements SweepWallet {
   }
 
   #write<T>(work: () => T): T {
-    this.reserve.coinsChanged();
+    this.reserve.utxosChanged();
     return atomically(this.#database, work);
   }
 }

@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-const LOOK_INTERVAL_MS = 10_000;
+const POLL_INTERVAL_MS = 10_000;
 /**
  * The tolerance for clock jumps. A busy process lags by less than this, and a ping detects a dead connection within
  * this time anyway.
@@ -30,7 +30,7 @@ export class SleepWatch {
 
   start(): void {
     this.#seenMs = this.#options.clock.now();
-    this.#look();
+    this.#poll();
   }
 
   stop(): void {
@@ -47,7 +47,7 @@ export class SleepWatch {
     const { clock, onWake } = this.#options;
     const passedMs = clock.now() - this.#seenMs;
     this.#seenMs += passedMs;
-    if (passedMs >= -JUMP_MS && passedMs <= LOOK_INTERVAL_MS + JUMP_MS) return false;
+    if (passedMs >= -JUMP_MS && passedMs <= POLL_INTERVAL_MS + JUMP_MS) return false;
     const seconds = Math.round(Math.abs(passedMs) / 1_000);
     onWake(
       passedMs < 0
@@ -57,9 +57,9 @@ export class SleepWatch {
     return true;
   }
 
-  #look(): void {
+  #poll(): void {
     const { clock, lostAddress, onWake } = this.#options;
-    this.#cancelTimer = clock.setTimer(LOOK_INTERVAL_MS, () => this.#look());
+    this.#cancelTimer = clock.setTimer(POLL_INTERVAL_MS, () => this.#poll());
     const address = lostAddress?.();
     if (!this.check() && address !== undefined) onWake(`this machine has lost its address ${address}`);
   }

@@ -75,7 +75,7 @@ export const lastRowId = (database: Pick<Database, 'get'>): number =>
   database.get<{ id: number }>('SELECT last_insert_rowid() AS id')?.id ?? 0;
 
 /** Thrown to roll back a dry run. It carries the result of the work. */
-class Rehearsed<T> extends Error {
+class DryRunRollback<T> extends Error {
   readonly result: T;
 
   constructor(result: T) {
@@ -88,10 +88,10 @@ class Rehearsed<T> extends Error {
 export function rehearse<T>(database: Pick<Database, 'transaction'>, work: () => T): T {
   try {
     return database.transaction((): T => {
-      throw new Rehearsed(work());
+      throw new DryRunRollback(work());
     });
   } catch (error) {
-    if (error instanceof Rehearsed) return error.result as T;
+    if (error instanceof DryRunRollback) return error.result as T;
     throw error;
   }
 }

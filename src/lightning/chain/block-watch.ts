@@ -9,7 +9,7 @@ import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { coinsIn, fundingsToWatch, isOwnSplice } from './splice-feed.ts';
+import { contributedInputs, fundingOutputsToWatch, isOwnSplice } from './splice-feed.ts';
 
 interface PendingSplice {
   readonly channel: LiveChannel;
@@ -25,7 +25,7 @@ export class BlockWatch {
    * The channels by funding outpoint. Several channels may share one, since a peer can claim any outpoint for a new
    * channel.
    */
-  readonly #fundings = new Map<string, LiveChannel[]>();
+  readonly #fundingOutputs = new Map<string, LiveChannel[]>();
   /** The outputs whose spend concerns a channel: funding outputs, including those of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
   /**
@@ -36,7 +36,7 @@ export class BlockWatch {
   readonly #scripts = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
   /** The pending splices, keyed by the UTXOs that they spend. */
-  readonly #coins = new Map<string, PendingSplice[]>();
+  readonly #utxos = new Map<string, PendingSplice[]>();
   readonly #relevant = new Map<LiveChannel, Uint8Array[]>();
 
   constructor(channels: Iterable<LiveChannel>) {
@@ -45,15 +45,15 @@ export class BlockWatch {
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
       const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
       // Skip a channel that is searching for its funding output. That output may change within the block, so
-      // `fundingsFoundIn` reports each candidate instead.
+      // `fundingOutputsFoundIn` reports each candidate instead.
       for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
-        if (funding !== undefined) add(this.#fundings, keyOf(funding.txid, funding.outputIndex), channel);
-      for (const { txid, outputIndex } of fundingsToWatch(channel.data))
+        if (funding !== undefined) add(this.#fundingOutputs, keyOf(funding.txid, funding.outputIndex), channel);
+      for (const { txid, outputIndex } of fundingOutputsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
       for (const { txid, outputIndex } of possibleFundings(channel.data)) this.follow(txid, [outputIndex], channel);
       for (const splice of attemptsOf(channel.data)) {
-        for (const { txid, outputIndex } of coinsIn(channel.data, splice))
-          add(this.#coins, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });
+        for (const { txid, outputIndex } of contributedInputs(channel.data, splice))
+          add(this.#utxos, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });
       }
       for (const { outpoint } of outputs) {
         if (outpoint !== undefined) add(this.#outputs, keyOf(outpoint.txid, outpoint.outputIndex), channel);
@@ -62,7 +62,7 @@ export class BlockWatch {
   }
 
   /** The channels whose funding output the transaction spends. */
-  fundingsSpentBy({ ins }: Transaction): LiveChannel[] {
+  channelsSpentBy({ ins }: Transaction): LiveChannel[] {
     if (this.#spendable.size === 0) return [];
     return ins.flatMap((input) => {
       const key = keyOf(input.hash, input.index);
@@ -72,10 +72,10 @@ export class BlockWatch {
   }
 
   /** Returns the pending splices whose inputs this transaction double-spends. */
-  splicesRivalledBy(transaction: Transaction): PendingSplice[] {
-    if (this.#coins.size === 0) return [];
+  splicesDoubleSpentBy(transaction: Transaction): PendingSplice[] {
+    if (this.#utxos.size === 0) return [];
     return transaction.ins
-      .flatMap(({ hash, index }) => this.#coins.get(keyOf(hash, index)) ?? [])
+      .flatMap(({ hash, index }) => this.#utxos.get(keyOf(hash, index)) ?? [])
       .filter(({ channel }) => !isOwnSplice(channel.data, transaction));
   }
 
@@ -100,33 +100,33 @@ export class BlockWatch {
    * Records the transaction for each channel that watches one of its inputs, and watches its outputs for those
    * channels. `closing` lists the channels that this transaction closes.
    */
-  noteSpends(transaction: Transaction, ending: readonly LiveChannel[]): void {
-    for (const channel of ending) {
+  noteSpends(transaction: Transaction, closing: readonly LiveChannel[]): void {
+    for (const channel of closing) {
       this.#watchOutputsOf(transaction, channel);
       if (!this.#relevant.has(channel)) this.#relevant.set(channel, []);
     }
     if (this.#outputs.size === 0) return;
     const watchers = new Set(transaction.ins.flatMap(({ hash, index }) => this.#outputs.get(keyOf(hash, index)) ?? []));
     for (const channel of watchers) {
-      if (ending.includes(channel)) continue;
+      if (closing.includes(channel)) continue;
       this.#watchOutputsOf(transaction, channel);
       this.#relevant.set(channel, [...(this.#relevant.get(channel) ?? []), transaction.toBuffer()]);
     }
   }
 
   /** The channels whose funding output the transaction creates. */
-  fundingsMadeBy(
+  channelsFundedBy(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly output: Transaction['outs'][number] }[] {
-    if (this.#fundings.size === 0) return [];
+    if (this.#fundingOutputs.size === 0) return [];
     const txid = transaction.getHash();
     return transaction.outs.flatMap((output, outputIndex) =>
-      (this.#fundings.get(keyOf(txid, outputIndex)) ?? []).map((channel) => ({ channel, output })),
+      (this.#fundingOutputs.get(keyOf(txid, outputIndex)) ?? []).map((channel) => ({ channel, output })),
     );
   }
 
   /** Returns the outputs that match a channel which is searching for its funding output, and starts watching them. */
-  fundingsFoundIn(
+  fundingOutputsFoundIn(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly funding: Funding; readonly output: Transaction['outs'][number] }[] {
     if (this.#scripts.size === 0) return [];

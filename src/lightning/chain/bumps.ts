@@ -64,7 +64,7 @@ export function commitmentBump(
   };
   const splice = mempool.waitingSplice(channel);
   if (turn === undefined) {
-    const [shown] = mempool.endings(channel, splice?.splice);
+    const [shown] = mempool.closingSpends(channel, splice?.splice);
     if ((splice ?? shown) === undefined) return withReplacement(bumpOn(undefined, evicted), false);
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
@@ -72,7 +72,7 @@ export function commitmentBump(
   // A light node cannot know which commitment miners have, or whether its CPFP transaction was accepted. So it
   // alternates between the peer's commitments and ours with each block, and broadcasts each as a package.
   const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
-    const spends = mempool.endings(channel, on?.splice);
+    const spends = mempool.closingSpends(channel, on?.splice);
     const rivals = spends.length > 0 ? channel.rivalTxids : [];
     const shown = spends.find((spend) => rivals.includes(spend.getId()));
     return [...(shown === undefined ? [] : [bumpOn(on, shown)]), bumpOn(on, undefined)];

@@ -118,7 +118,7 @@ export class ChainFeed {
     if (this.#tip === undefined) return;
     for (const channel of this.#channels.all()) {
       if (isConcerned(channel))
-        tell(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
+        notify(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
     }
   }
 
@@ -144,8 +144,8 @@ export class ChainFeed {
     const watch = new BlockWatch(channels);
     const confirmed = new Set<LiveChannel>();
     for (const [transactionIndex, transaction] of placed) {
-      const ending: LiveChannel[] = [];
-      for (const channel of watch.fundingsSpentBy(transaction)) {
+      const closing: LiveChannel[] = [];
+      for (const channel of watch.channelsSpentBy(transaction)) {
         const { data } = channel;
         const isKnown = isOwnSplice(data, transaction);
         const splice = isKnown
@@ -153,27 +153,27 @@ export class ChainFeed {
           : spliceFound(data, transaction, height);
         if (splice?.type === 'spliceFound') watch.follow(transaction.getHash(), splice.outputIndexes, channel);
         if (splice !== undefined) {
-          tell(channel, splice, turn);
+          notify(channel, splice, turn);
           confirmed.add(channel);
-        } else if (!isKnown) ending.push(channel);
+        } else if (!isKnown) closing.push(channel);
       }
-      for (const channel of ending) this.#fundingSpent(channel, transaction, height, turn);
+      for (const channel of closing) this.#fundingSpent(channel, transaction, height, turn);
       for (const { channel, outpoint } of watch.ruledOutBy(transaction))
-        tell(channel, { type: 'outputRuledOut', ...outpoint }, turn);
-      for (const { channel, txid } of watch.splicesRivalledBy(transaction))
-        tell(channel, { type: 'rivalDepth', txid, depth: 1, blockHeight: height }, turn);
-      watch.noteSpends(transaction, ending);
-      for (const { channel, output } of watch.fundingsMadeBy(transaction)) {
+        notify(channel, { type: 'outputRuledOut', ...outpoint }, turn);
+      for (const { channel, txid } of watch.splicesDoubleSpentBy(transaction))
+        notify(channel, { type: 'rivalDepth', txid, depth: 1, blockHeight: height }, turn);
+      watch.noteSpends(transaction, closing);
+      for (const { channel, output } of watch.channelsFundedBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
         const txid = transaction.getHash();
         if (isOpeningTogether(channel.data) || otherOpeningNamed(channel.data, txid) !== undefined)
-          tell(channel, { type: 'attemptConfirmed', txid }, turn);
-        tell(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
+          notify(channel, { type: 'attemptConfirmed', txid }, turn);
+        notify(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
         confirmed.add(channel);
       }
-      for (const { channel, funding, output } of watch.fundingsFoundIn(transaction)) {
+      for (const { channel, funding, output } of watch.fundingOutputsFoundIn(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
-        tell(channel, { type: 'fundingFound', funding, ...place }, turn);
+        notify(channel, { type: 'fundingFound', funding, ...place }, turn);
         confirmed.add(channel);
       }
     }
@@ -182,7 +182,7 @@ export class ChainFeed {
       const transactions = watch.relevantTo(channel);
       if (transactions === undefined && !isConcerned(channel)) continue;
       const missed = this.isMissed() ? ({ wasMissed: true } as const) : {};
-      tell(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
+      notify(channel, { type: 'blockConnected', height, transactions: transactions ?? [], ...missed }, turn);
     }
   }
 
@@ -250,7 +250,7 @@ export class ChainFeed {
     const revoked = revokedNumberOf(channel.data, transaction);
     const pastHtlcs = revoked === undefined ? [] : this.#channels.pastHtlcs(channel.index, revoked);
     const spend = { transaction: transaction.toBuffer(), blockHeight, depth: 1 };
-    tell(channel, { type: 'fundingSpent', ...spend, ...(pastHtlcs.length > 0 && { pastHtlcs }) }, turn);
+    notify(channel, { type: 'fundingSpent', ...spend, ...(pastHtlcs.length > 0 && { pastHtlcs }) }, turn);
   }
 
   #disconnected({ height }: BlockRef, below: BlockRef, turn: Turn): void {
@@ -258,30 +258,30 @@ export class ChainFeed {
     this.#streams.revertTo(below.height);
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
-      if (channel.lifecycle === 'closing') tell(channel, { type: 'blockDisconnected', height }, turn);
+      if (channel.lifecycle === 'closing') notify(channel, { type: 'blockDisconnected', height }, turn);
       // Undo the spend first, since the channel may revert to an earlier funding output when the current one is reorged
       // out.
       if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
-        tell(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
+        notify(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
       }
-      for (const event of foundSplicesRemoved(channel.data, height)) tell(channel, event, turn);
+      for (const event of foundSplicesRemoved(channel.data, height)) notify(channel, event, turn);
       if (confirmation !== undefined && confirmation.blockHeight >= height) {
         const { blockHeight, transactionIndex, amountSat, script } = confirmation;
-        tell(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
+        notify(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
       }
-      for (const event of rivalsAt(channel.data, below.height, true)) tell(channel, event, turn);
+      for (const event of rivalsAt(channel.data, below.height, true)) notify(channel, event, turn);
       const splice = spliceAt(channel.data, below.height);
-      if (splice !== undefined) tell(channel, splice, turn);
+      if (splice !== undefined) notify(channel, splice, turn);
     }
   }
 
   /** Notifies a channel of its funding transaction's depth, for as long as the channel needs more confirmations. */
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation } = channel.data;
-    for (const event of rivalsAt(channel.data, height, false)) tell(channel, event, turn);
+    for (const event of rivalsAt(channel.data, height, false)) notify(channel, event, turn);
     // A block that is read a second time must not be mistaken for a reorg.
     const splice = spliceAt(channel.data, height);
-    if (splice !== undefined && splice.depth > 1) tell(channel, splice, turn);
+    if (splice !== undefined && splice.depth > 1) notify(channel, splice, turn);
     // The event above may lock the splice, and a depth event for the old funding output would then be wrong.
     if (confirmedSplice(channel.data) !== undefined) return;
     if (confirmation === undefined) {
@@ -290,7 +290,7 @@ export class ChainFeed {
     }
     const needed = Math.max(depthNeeded(channel.data), ANNOUNCEMENT_DEPTH);
     if (confirmation.blockHeight >= height || confirmation.depth >= needed) return;
-    tell(channel, { ...confirmation, type: 'fundingDepth', depth: height - confirmation.blockHeight + 1 }, turn);
+    notify(channel, { ...confirmation, type: 'fundingDepth', depth: height - confirmation.blockHeight + 1 }, turn);
   }
 
   #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
@@ -298,7 +298,7 @@ export class ChainFeed {
     // A funding transaction that was confirmed before a reorg never times out.
     if (channel.lifecycle === 'opening' || hasOwnFunds(channel.data) || shortChannelId !== undefined) return;
     if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
-    tell(channel, { type: 'fundingTimedOut' }, turn);
+    notify(channel, { type: 'fundingTimedOut' }, turn);
   }
 }
 
@@ -307,6 +307,6 @@ const isConcerned = ({ lifecycle, htlcs }: LiveChannel): boolean => lifecycle ==
 
 type ToChannel = Parameters<LiveChannel['send']>[0];
 
-function tell({ index }: LiveChannel, event: ToChannel, turn: Turn): void {
+function notify({ index }: LiveChannel, event: ToChannel, turn: Turn): void {
   turn.dispatch({ to: 'channel', channelIndex: index, event });
 }

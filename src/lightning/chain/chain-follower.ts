@@ -36,7 +36,7 @@ export interface BlockHandlers {
  */
 const MAX_ATTEMPTS = 10;
 /** The timeout of a status query's call to the chain backend. */
-const TIP_PATIENCE_MS = 1_000;
+const TIP_TIMEOUT_MS = 1_000;
 /** The maximum number of skipped blocks that share one turn and one disk write. After a crash they are read again. */
 const SKIPPED_PER_TURN = 200;
 
@@ -93,7 +93,7 @@ export class ChainFollower {
       .tip()
       .catch(() => undefined)
       .finally(() => (this.#askedTip = undefined));
-    return answerWithin(clock, TIP_PATIENCE_MS, this.#askedTip);
+    return answerWithin(clock, TIP_TIMEOUT_MS, this.#askedTip);
   }
 
   stop(): void {

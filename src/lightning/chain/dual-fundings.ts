@@ -63,7 +63,7 @@ export class DualFundings {
   changed(channel: LiveChannel, before: ChannelStateValue): void {
     this.#follow(channel);
     const hasFailed = channel.lifecycle === 'failed' && lifecycleOf(before) !== 'failed';
-    if (hasFailed) void this.#look(channel, channel.data.openedAtHeight);
+    if (hasFailed) void this.#poll(channel, channel.data.openedAtHeight);
   }
 
   #follow(channel: LiveChannel): void {
@@ -86,12 +86,12 @@ export class DualFundings {
   async watch(height: number): Promise<void> {
     for (const channel of [...this.#options.channels.all()].filter(({ data }) => isOpeningTogether(data))) {
       this.#follow(channel);
-      if (holdsCoins(channel)) await this.#look(channel, height);
+      if (holdsCoins(channel)) await this.#poll(channel, height);
       else if (!channel.isConfirmed && isOpeningTogether(channel.data)) this.#giveUp(channel, height);
     }
   }
 
-  async #look(channel: LiveChannel, height: number): Promise<void> {
+  async #poll(channel: LiveChannel, height: number): Promise<void> {
     if (channel.isConfirmed || !holdsCoins(channel)) return;
     await this.#reclaim(channel, height).catch((error: unknown) =>
       this.#options.logger.warn(
@@ -137,8 +137,8 @@ export class DualFundings {
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }
     const reason = whyReclaimed(channel, height, isInMempool);
-    const coins = this.#unspentCoins(channel, attempt);
-    if (reason === undefined || coins.length === 0) return;
+    const utxos = this.#unspentInputs(channel, attempt);
+    if (reason === undefined || utxos.length === 0) return;
     const wasInBlock = this.#removedAttempt(channel) !== undefined;
     // Outbid the attempt that is in the mempool. The latest attempt is no guide, since the peer can propose any fee and
     // never sign.
@@ -150,7 +150,7 @@ export class DualFundings {
     );
     // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
     // confirm.
-    if (wasInBlock) wallet.reserveCoins(coins.slice(1), spliceReference(channel.index));
+    if (wasInBlock) wallet.reserveCoins(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
       await raiseReclaim(reclaim, first, true);
@@ -176,14 +176,14 @@ export class DualFundings {
    * Returns our inputs to the attempt, largest first. The list is empty if the wallet has spent any of them or their
    * change.
    */
-  #unspentCoins(channel: LiveChannel, attempt: Splice): Outpoint[] {
+  #unspentInputs(channel: LiveChannel, attempt: Splice): Outpoint[] {
     const unspent = new Set(
       this.#options.wallet.listUnspent().map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),
     );
-    const coins = utxosIn(attempt);
+    const utxos = utxosIn(attempt);
     const removed = this.#removedAttempt(channel);
-    if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : coins;
-    return coins.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? coins : [];
+    if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : utxos;
+    return utxos.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? utxos : [];
   }
 }
 

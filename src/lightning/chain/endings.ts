@@ -32,7 +32,7 @@ import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
-import { zeroFeeFundings, type SeenCommitments } from './seen-commitments.ts';
+import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.ts';
 
 /**
  * An alarm is raised if a reorged funding transaction stays unconfirmed for this many blocks. Most reorgs are over by
@@ -45,7 +45,7 @@ const PATIENCE_BLOCKS = 6;
  * offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and reveals its
  * preimage each time.
  */
-const LOOK_INTERVAL_MS = 30_000;
+const POLL_INTERVAL_MS = 30_000;
 
 /**
  * Given an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined if it is not a forward.
@@ -149,7 +149,7 @@ export class Endings {
   #isScheduled = false;
   readonly #tasks: Tasks;
   /** Numbers the mempool queries, so that a slow response cannot override a newer one. */
-  #looks = 0;
+  #polls = 0;
   #lastAnswered = 0;
 
   constructor(options: EndingsOptions) {
@@ -176,7 +176,7 @@ export class Endings {
       this.#isScheduled = false;
       if (this.#tasks.isStopped) return;
       for (const channel of this.#options.channels.all()) this.#warn(channel);
-      void this.#look();
+      void this.#poll();
     });
   }
 
@@ -184,18 +184,18 @@ export class Endings {
     this.#tasks.stop();
   }
 
-  async #look(): Promise<void> {
+  async #poll(): Promise<void> {
     const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
-    const look = ++this.#looks;
+    const poll = ++this.#polls;
     // The peer of a channel that is still open may have broadcast its commitment without telling us.
     const open = [...channels.all()].filter(({ lifecycle, isConfirmed }) => isConfirmed && !isEndingOnChain(lifecycle));
     const watched = [
-      ...this.#ending().flatMap(watchedInMempool),
-      ...(chain.light ? [] : open.flatMap(zeroFeeFundings)),
+      ...this.#closing().flatMap(watchedInMempool),
+      ...(chain.light ? [] : open.flatMap(zeroFeeFundingOutputs)),
     ];
     let mempool = new MempoolView();
     try {
-      const likely = chain.light === undefined ? [] : this.#ending().flatMap(likelyInMempool);
+      const likely = chain.light === undefined ? [] : this.#closing().flatMap(likelyInMempool);
       if (watched.length > 0) mempool = await MempoolView.of(chain, watched, likely);
     } catch (error) {
       if (!(error instanceof ChainUnavailableError))
@@ -205,12 +205,12 @@ export class Endings {
         );
     }
     if (this.#tasks.isStopped) return;
-    for (const channel of this.#ending()) {
+    for (const channel of this.#closing()) {
       for (const { row, paymentPreimage } of mempool.peerClaims(channel))
         if (row.paymentPreimage === undefined) submit(channel.index, { type: 'preimageSeen', paymentPreimage });
     }
-    if (look < this.#lastAnswered || !isCurrent()) return;
-    this.#lastAnswered = look;
+    if (poll < this.#lastAnswered || !isCurrent()) return;
+    this.#lastAnswered = poll;
     try {
       // Skip this in light mode, where Bitcoin peers can send forged transactions.
       if (chain.light === undefined) seen.update([...channels.all()], mempool);
@@ -219,21 +219,21 @@ export class Endings {
     }
     const request = this.#request(mempool);
     void sweeper.update(request);
-    this.#tasks.cancel('look');
+    this.#tasks.cancel('poll');
     const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
-    const hasOpenOffer = this.#ending().some(({ data }) => data.outputs.some(isOpenOffer));
+    const hasOpenOffer = this.#closing().some(({ data }) => data.outputs.some(isOpenOffer));
     if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
-      this.#tasks.after(LOOK_INTERVAL_MS, () => this.update(), 'look');
+      this.#tasks.after(POLL_INTERVAL_MS, () => this.update(), 'poll');
   }
 
-  #ending(): LiveChannel[] {
+  #closing(): LiveChannel[] {
     return [...this.#options.channels.all()].filter(({ lifecycle }) => isEndingOnChain(lifecycle));
   }
 
   #request(mempool: MempoolView): SweepRequest {
     const claims: ChannelClaim[] = [];
     const bumps: ChannelBump[] = [];
-    const fundings: FundingBump[] = [];
+    const fundingBumps: FundingBump[] = [];
     const { chain, channels, blockHeight, streamClaims, seen } = this.#options;
     const height = blockHeight();
     for (const channel of channels.all()) {
@@ -241,7 +241,7 @@ export class Endings {
       const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
       try {
         const funding = fundingBump(channel, upstreamExpiryOf);
-        if (funding !== undefined) fundings.push(funding);
+        if (funding !== undefined) fundingBumps.push(funding);
         if (!isEndingOnChain(channel.lifecycle)) continue;
         // Skip HTLCs that the peer is claiming. We now have their preimages, so outbidding the peer would only pay
         // miners.
@@ -266,7 +266,7 @@ export class Endings {
         this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
       }
     }
-    return { height, claims: [...claims, ...streamClaims()], bumps, fundings };
+    return { height, claims: [...claims, ...streamClaims()], bumps, fundingBumps };
   }
 
   /**
@@ -301,8 +301,8 @@ export class Endings {
       value: { lifecycle },
     } = channel;
     const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
-    const ending = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
-    const place = this.#troubleOf(channel) ?? ending;
+    const closing = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
+    const place = this.#troubleOf(channel) ?? closing;
     const due = typeof place === 'string' && !isEnded ? alarming[place] : undefined;
     const key = `channel-${index}`;
     const fault = isEnded ? undefined : this.#options.channels.faultOf(index);

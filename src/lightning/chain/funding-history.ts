@@ -19,11 +19,11 @@ export interface Excerpt {
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;
-  readonly #fundings: Set<string>;
+  readonly #fundingOutputs: Set<string>;
   readonly #sought: ReadonlySet<string>;
   readonly #fundingKeys: readonly Uint8Array[];
   /** The txids of the transactions that spend a funding output, splices included. */
-  readonly #endings = new Set<string>();
+  readonly #fundingSpends = new Set<string>();
   readonly #scripts: Uint8Array[];
   #excerpts: Excerpt[] = [];
   #tip: BlockRef;
@@ -33,7 +33,7 @@ export class FundingHistory {
    * Lightning channels. Any output that pays to a script in `sought` is treated as a funding output too.
    */
   constructor(
-    fundings: readonly Funding[],
+    fundingOutputs: readonly Funding[],
     scripts: readonly Uint8Array[],
     fundingKeys: readonly Uint8Array[],
     sought: readonly Uint8Array[],
@@ -42,8 +42,8 @@ export class FundingHistory {
     this.#sought = new Set(sought.map(hexOf));
     this.#fundingKeys = fundingKeys;
     this.#scripts = [...scripts];
-    this.#fundingTxids = new Set(fundings.map(({ txid }) => hexOf(txid)));
-    this.#fundings = new Set(fundings.map(({ txid, outputIndex }) => `${hexOf(txid)}:${outputIndex}`));
+    this.#fundingTxids = new Set(fundingOutputs.map(({ txid }) => hexOf(txid)));
+    this.#fundingOutputs = new Set(fundingOutputs.map(({ txid, outputIndex }) => `${hexOf(txid)}:${outputIndex}`));
     this.#tip = from;
   }
 
@@ -83,7 +83,7 @@ export class FundingHistory {
       const txid = hexOf(transaction.getHash());
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
       if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
-        this.#endings.add(txid);
+        this.#fundingSpends.add(txid);
         // Watch only P2WSH outputs, the only type that channels claim besides `to_remote`. Any other output may be a
         // busy address that matches every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
@@ -91,9 +91,12 @@ export class FundingHistory {
       for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {
         if (!this.#sought.has(hexOf(script))) continue;
         this.#fundingTxids.add(txid);
-        this.#fundings.add(`${txid}:${outputIndex}`);
+        this.#fundingOutputs.add(`${txid}:${outputIndex}`);
       }
-      if (this.#fundingTxids.has(txid) || [txid, ...spent.map((each) => each.txid)].some((id) => this.#endings.has(id)))
+      if (
+        this.#fundingTxids.has(txid) ||
+        [txid, ...spent.map((each) => each.txid)].some((id) => this.#fundingSpends.has(id))
+      )
         transactions.set(place, transaction);
     }
     if (transactions.size > 0) this.#excerpts.push({ height, transactions });
@@ -101,7 +104,7 @@ export class FundingHistory {
   }
 
   #spendsFunding(txid: string, { index, witness }: Transaction['ins'][number]): boolean {
-    if (this.#fundings.has(`${txid}:${index}`)) return true;
-    return this.#endings.has(txid) && this.#fundingKeys.some((key) => peerKeyIn(witness, key) !== undefined);
+    if (this.#fundingOutputs.has(`${txid}:${index}`)) return true;
+    return this.#fundingSpends.has(txid) && this.#fundingKeys.some((key) => peerKeyIn(witness, key) !== undefined);
   }
 }

@@ -34,7 +34,7 @@ export interface FundingOptions {
 const MAX_OFFERS = 144;
 
 /** An unconfirmed mutual close, commitment or splice. */
-interface Ending {
+interface PendingBroadcast {
   readonly transaction: Transaction;
   offersLeft: number;
   /**
@@ -54,7 +54,7 @@ const channelsOf = (reference: string): number[] =>
   /^channel(-\d+)+$/.test(reference) ? reference.split('-').slice(1).map(Number) : [];
 
 /** Returns the txids of our unconfirmed zero-conf funding transactions, on which HTLCs may depend. */
-export const zeroConfFundings = (channels: FundingOptions['channels']): DisplayTxid[] =>
+export const zeroConfFundingTxids = (channels: FundingOptions['channels']): DisplayTxid[] =>
   [...channels.all()].flatMap(({ data: { isOpener, isZeroConf, funding }, isConfirmed }) =>
     isOpener && isZeroConf === true && !isConfirmed && funding !== undefined ? displayTxid(funding.txid) : [],
   );
@@ -62,7 +62,7 @@ export const zeroConfFundings = (channels: FundingOptions['channels']): DisplayT
 /** Builds funding transactions, and rebroadcasts channel and wallet transactions until they confirm. */
 export class Funding {
   readonly #options: FundingOptions;
-  readonly #endings = new Map<string, Ending>();
+  readonly #pendingBroadcasts = new Map<string, PendingBroadcast>();
   readonly #unconfirmed: UnconfirmedWatch;
   /** Set only in light mode. */
   readonly #unrelayed: UnrelayedWatch | undefined;
@@ -173,7 +173,12 @@ export class Funding {
    */
   broadcastEnding(transaction: Transaction, isSplice = false): void {
     if (transaction.version === TRUC_VERSION) return;
-    this.#endings.set(transaction.getId(), { transaction, offersLeft: MAX_OFFERS, isPayable: false, isSplice });
+    this.#pendingBroadcasts.set(transaction.getId(), {
+      transaction,
+      offersLeft: MAX_OFFERS,
+      isPayable: false,
+      isSplice,
+    });
     this.#offer([transaction], 'warn', () => this.#forgetReplaced(transaction));
   }
 
@@ -187,8 +192,8 @@ export class Funding {
     { isInitiator, contribution }: Pick<Splice, 'isInitiator' | 'contribution'>,
   ): void {
     const { wallet } = this.#options;
-    const coins = wallet.coinsSpentBy(transaction).filter((coin) => coin !== undefined);
-    if (isInitiator && coins.length === contribution.inputs.length) wallet.recordTransaction(transaction);
+    const utxos = wallet.coinsSpentBy(transaction).filter((utxo) => utxo !== undefined);
+    if (isInitiator && utxos.length === contribution.inputs.length) wallet.recordTransaction(transaction);
     this.broadcastEnding(transaction, true);
   }
 
@@ -204,10 +209,10 @@ export class Funding {
   #forgetReplaced(taken: Transaction): void {
     const spent = new Set(taken.ins.map(outpointOf));
     const takenTxid = taken.getId();
-    if (!this.#endings.has(takenTxid)) return;
-    for (const [txid, { transaction }] of this.#endings) {
+    if (!this.#pendingBroadcasts.has(takenTxid)) return;
+    for (const [txid, { transaction }] of this.#pendingBroadcasts) {
       if (txid === takenTxid) return;
-      if (transaction.ins.some((input) => spent.has(outpointOf(input)))) this.#endings.delete(txid);
+      if (transaction.ins.some((input) => spent.has(outpointOf(input)))) this.#pendingBroadcasts.delete(txid);
     }
   }
 
@@ -224,10 +229,10 @@ export class Funding {
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
-    for (const [txid, ending] of this.#endings) {
-      ending.offersLeft -= 1;
-      if (ending.offersLeft === 0 || ending.transaction.ins.some((input) => spent.has(outpointOf(input))))
-        this.#endings.delete(txid);
+    for (const [txid, pending] of this.#pendingBroadcasts) {
+      pending.offersLeft -= 1;
+      if (pending.offersLeft === 0 || pending.transaction.ins.some((input) => spent.has(outpointOf(input))))
+        this.#pendingBroadcasts.delete(txid);
     }
     const waiting = this.#waiting();
     this.#unrelayed?.keepOnly(new Set(waiting.map((transaction) => transaction.getId())));
@@ -243,8 +248,8 @@ export class Funding {
     // newest.
     const newest = new Map<string, Transaction>();
     const isOnSplice = ({ ins }: Transaction): boolean =>
-      ins.some(({ hash }) => this.#endings.get(displayTxid(hash))?.isSplice);
-    const payable = [...this.#endings.values()].flatMap(({ transaction, isPayable, isSplice }) =>
+      ins.some(({ hash }) => this.#pendingBroadcasts.get(displayTxid(hash))?.isSplice);
+    const payable = [...this.#pendingBroadcasts.values()].flatMap(({ transaction, isPayable, isSplice }) =>
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
     // Track every pending force close, even if its commitment was rejected because it conflicts with a splice.
@@ -265,8 +270,8 @@ export class Funding {
    * packages: a mutual close with its CPFP transaction, or a funding transaction with its commitment.
    */
   #waiting(): Transaction[] {
-    const endings = [...this.#endings.values()].map(({ transaction }) => transaction);
-    return [...endings, ...this.#options.wallet.unconfirmedTransactions()];
+    const pendingBroadcasts = [...this.#pendingBroadcasts.values()].map(({ transaction }) => transaction);
+    return [...pendingBroadcasts, ...this.#options.wallet.unconfirmedTransactions()];
   }
 
   #submit(transactions: readonly Transaction[]): Promise<void> {
@@ -288,7 +293,7 @@ export class Funding {
       (error: unknown) => {
         const isRefusal = error instanceof BroadcastRejectedError;
         if (isRefusal && paysTooLittle(error.reason)) this.#keep(txids);
-        else if (isRefusal) this.#doubt(error.txid);
+        else if (isRefusal) this.#markUnpayable(error.txid);
         // A rejection is not a bug, so log no stack. For example, if both peers broadcast their commitments, one is
         // rejected.
         const why = isRefusal || error instanceof ChainUnavailableError ? { reason: error.message } : { err: error };
@@ -305,7 +310,7 @@ export class Funding {
    * real funding output. An unrelayed close raises no alarm here, since it may just conflict with the peer's close.
    */
   #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
-    const fundings = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>
+    const fundingOutputs = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>
       (isConfirmed || isOpener) && funding !== undefined
         ? [outpointOf({ hash: funding.txid, index: funding.outputIndex })]
         : [],
@@ -315,27 +320,27 @@ export class Funding {
     );
     for (const transaction of transactions) {
       const txid = transaction.getId();
-      const isOurs = this.#endings.get(txid)?.isSplice === false && opening.includes(txid);
-      if (isOurs || transaction.ins.some((input) => fundings.includes(outpointOf(input)))) this.#keep([txid]);
-      else this.#doubt(txid);
-      const ending = this.#endings.get(txid);
-      if (ending?.isPayable === false) continue;
+      const isOurs = this.#pendingBroadcasts.get(txid)?.isSplice === false && opening.includes(txid);
+      if (isOurs || transaction.ins.some((input) => fundingOutputs.includes(outpointOf(input)))) this.#keep([txid]);
+      else this.#markUnpayable(txid);
+      const pending = this.#pendingBroadcasts.get(txid);
+      if (pending?.isPayable === false) continue;
       void unrelayed
-        .check(txid, ending === undefined)
+        .check(txid, pending === undefined)
         .then((isRelayed) => isRelayed && this.#forgetReplaced(transaction));
     }
   }
 
   #keep(txids: readonly string[]): void {
     for (const txid of txids) {
-      const ending = this.#endings.get(txid);
-      if (ending !== undefined) Object.assign(ending, { offersLeft: MAX_OFFERS, isPayable: true });
+      const pending = this.#pendingBroadcasts.get(txid);
+      if (pending !== undefined) Object.assign(pending, { offersLeft: MAX_OFFERS, isPayable: true });
     }
   }
 
-  #doubt(txid: DisplayTxid): void {
-    const ending = this.#endings.get(txid);
-    if (ending !== undefined) ending.isPayable = false;
+  #markUnpayable(txid: DisplayTxid): void {
+    const pending = this.#pendingBroadcasts.get(txid);
+    if (pending !== undefined) pending.isPayable = false;
   }
 }
 

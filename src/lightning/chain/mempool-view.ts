@@ -13,8 +13,8 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 /** Returns the channel's outputs whose spends we must watch for in the mempool. */
 export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
   const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
-  const fundings = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
-  return [...fundings, ...htlcs];
+  const fundingOutputs = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
+  return [...fundingOutputs, ...htlcs];
 }
 
 /** Returns the txids that a light chain should ask its peers for: the peer's commitments, and the pending splices. */
@@ -58,7 +58,7 @@ export class MempoolView {
    * Returns the mempool transactions that would close the channel by spending its funding output, or the output of
    * `splice`.
    */
-  endings({ data }: LiveChannel, splice?: Splice): Transaction[] {
+  closingSpends({ data }: LiveChannel, splice?: Splice): Transaction[] {
     return this.spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
   }
 

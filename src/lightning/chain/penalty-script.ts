@@ -7,7 +7,7 @@ import { coldScriptOf } from './cold-payouts.ts';
  * A presigned penalty below this amount is not sent to cold storage. Its fixed fee assumes a wallet script, and with a
  * longer script its output might be dust.
  */
-const LEAST_COLD_SAT = 10_000n;
+const MIN_COLD_SAT = 10_000n;
 
 /**
  * Returns the script to which the node and its watchtowers pay a channel's penalties. `presignedSat` is the amount of a
@@ -19,9 +19,9 @@ const LEAST_COLD_SAT = 10_000n;
 export function penaltyScript(
   wallet: Pick<Wallet, 'owns' | 'payoutScript' | 'cold'>,
   channel: LiveChannel,
-  presignedSat: Sat = LEAST_COLD_SAT,
+  presignedSat: Sat = MIN_COLD_SAT,
 ): Uint8Array {
   const { localShutdownScript } = channel.data;
-  const cold = presignedSat < LEAST_COLD_SAT ? undefined : coldScriptOf(wallet, channel);
+  const cold = presignedSat < MIN_COLD_SAT ? undefined : coldScriptOf(wallet, channel);
   return cold ?? (wallet.owns(localShutdownScript) ? localShutdownScript : wallet.payoutScript());
 }

@@ -62,9 +62,9 @@ export function reclaimFees(
 
 /** Builds and records a reclaim transaction that outbids `rivalFeeSat`, as far as the budget allows. */
 export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim, rivalFeeSat?: Sat): Transaction {
-  const leastFeeSat = (weight: number): Sat =>
+  const minFeeSat = (weight: number): Sat =>
     rivalFeeSat === undefined ? 0n : minOf(rivalFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW), budgetSat);
-  const { transaction } = wallet.buildSplit({ coin: utxo, pieces: 1, feeratePerKw, leastFeeSat });
+  const { transaction } = wallet.buildSplit({ utxo, pieces: 1, feeratePerKw, minFeeSat });
   const txid = transaction.getId();
   wallet.recordWithdrawal({ transaction, txid, changeIndex: undefined, outputIndexes: [0] }, true, true);
   return transaction;

@@ -23,7 +23,7 @@ export const seenCommitmentMigrations: readonly Migration[] = [
 ];
 
 /** Returns the outputs that a zero-fee commitment of the channel can spend: its funding output and those of splices. */
-export function zeroFeeFundings({ data }: LiveChannel): Outpoint[] {
+export function zeroFeeFundingOutputs({ data }: LiveChannel): Outpoint[] {
   if (data.funding === undefined || formatRulesOf(data).hasFeerate) return [];
   return [data.funding, ...splicesOf(data).map(({ funding }) => funding)];
 }
@@ -48,7 +48,7 @@ export class SeenCommitments {
     );
     const stale = new Map(rows.map(({ funding, txid }) => [funding, txid]));
     for (const channel of channels) {
-      for (const funding of zeroFeeFundings(channel)) {
+      for (const funding of zeroFeeFundingOutputs(channel)) {
         const key = outpointKey(funding);
         const shown = mempool.spendsOf(funding).find((each) => balanceIn(each, channel.data) !== undefined);
         if (shown !== undefined && shown.getId() !== stale.get(key))
@@ -66,7 +66,7 @@ export class SeenCommitments {
 
   /** Returns the last commitment that was seen on the channel's present funding output. */
   of(channel: LiveChannel): Transaction | undefined {
-    const [funding] = zeroFeeFundings(channel);
+    const [funding] = zeroFeeFundingOutputs(channel);
     const sql = 'SELECT raw FROM seen_commitments WHERE funding = ?';
     const row = funding && this.#database.get<{ raw: Uint8Array }>(sql, outpointKey(funding));
     return row && Transaction.fromBuffer(row.raw);

@@ -18,7 +18,7 @@ import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
  * current funding transaction is reorged out, this includes earlier funding outputs and the other attempts of a
  * dual-funded open.
  */
-export function fundingsToWatch(data: ChannelData): Funding[] {
+export function fundingOutputsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
   const attempts = [...splicesOf(data), ...signedOpenings(data), ...possibleOpenings(data)];
   return [data, ...formers, ...attempts].flatMap(({ funding }) => funding ?? []);
@@ -27,7 +27,7 @@ export function fundingsToWatch(data: ChannelData): Funding[] {
 /** Returns true if a spend of a funding output is a splice that the channel already knows. */
 export function isOwnSplice(data: ChannelData, transaction: Transaction): boolean {
   const txid = transaction.getHash();
-  return fundingsToWatch(data).some((funding) => equals(funding.txid, txid)) || isFoundSplice(data, txid);
+  return fundingOutputsToWatch(data).some((funding) => equals(funding.txid, txid)) || isFoundSplice(data, txid);
 }
 
 /** Returns the event for an unknown spend of the funding output, if that spend looks like a splice. */
@@ -67,10 +67,10 @@ export function spliceAt(data: ChannelData, height: number): SpliceDepth | undef
 }
 
 /** Returns the UTXOs that either side contributed to a splice. */
-export const coinsIn = (data: ChannelData, { transaction }: Splice): Funding[] =>
+export const contributedInputs = (data: ChannelData, { transaction }: Splice): Funding[] =>
   Transaction.fromBuffer(transaction)
     .ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }))
-    .filter((coin) => !isSameOutpoint(coin, data.funding));
+    .filter((utxo) => !isSameOutpoint(utxo, data.funding));
 
 /** Returns the depth events of the confirmed double spends of pending splices, given the height of the chain tip. */
 export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): RivalDepth[] =>

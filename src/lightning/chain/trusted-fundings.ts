@@ -51,7 +51,7 @@ export class TrustedFundings {
     const waiting = [...this.#options.channels.all()].flatMap((channel) => {
       const { isZeroConf, funding } = channel.data;
       const isWaiting = isZeroConf === true && channel.lifecycle !== 'opening' && !channel.isConfirmed;
-      return isWaiting && funding !== undefined ? [this.#look(channel, funding, height)] : [];
+      return isWaiting && funding !== undefined ? [this.#poll(channel, funding, height)] : [];
     });
     await Promise.all(waiting);
   }
@@ -85,7 +85,7 @@ export class TrustedFundings {
     }
   }
 
-  async #look(channel: LiveChannel, { txid }: Funding, height: number): Promise<void> {
+  async #poll(channel: LiveChannel, { txid }: Funding, height: number): Promise<void> {
     const { chain, wallet, alarms, irrevocableDepth, submit } = this.#options;
     const { index, data } = channel;
     const waited = height - data.openedAtHeight;

@@ -36,7 +36,7 @@ interface Parts {
  */
 const STEP_MS = 5_000;
 /** The polling interval of `awaitChain`. */
-const CALL_LOOK_MS = 250;
+const CHAIN_POLL_MS = 250;
 
 /**
  * Runs the statechart that resynchronises the node after a start or a system sleep. Every query first checks the clock
@@ -87,11 +87,11 @@ export class Waking {
 
   /** After a system sleep, resolves with true once the node has caught up with the chain, or with false on timeout. */
   async awaitChain(): Promise<boolean> {
-    for (let waitedMs = 0; this.isChainOld; waitedMs += CALL_LOOK_MS) {
+    for (let waitedMs = 0; this.isChainOld; waitedMs += CHAIN_POLL_MS) {
       const { status, value } = this.#actor.getSnapshot();
       if (status !== 'active' || value.cause === 'start' || value.phase === 'awake' || waitedMs >= READING_MS)
         return false;
-      await sleep(this.#options.clock, CALL_LOOK_MS);
+      await sleep(this.#options.clock, CHAIN_POLL_MS);
     }
     return true;
   }

@@ -46,7 +46,7 @@ export class FeeEstimate {
       this.#isDue = false;
       try {
         this.#feeratePerKw = await boundingEstimate(chain);
-        for (const channel of channels.all()) this.#tell(channel);
+        for (const channel of channels.all()) this.#notify(channel);
       } catch (error) {
         logger.debug({ err: error }, 'no fee estimate is available: the feerate limits of the channels are unchanged');
       }
@@ -54,7 +54,7 @@ export class FeeEstimate {
     this.#isAsking = false;
   }
 
-  #tell({ index, data, lifecycle, value }: LiveChannel): void {
+  #notify({ index, data, lifecycle, value }: LiveChannel): void {
     if (!formatRulesOf(data).hasFeerate) return;
     const feeratePerKw = this.#feeratePerKw;
     const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];

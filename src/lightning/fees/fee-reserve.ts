@@ -40,13 +40,13 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
 /** The reserve is sized for a multiple of the fee estimate for this confirmation target, and for at least 10 sat/vB. */
 const TARGET_BLOCKS = 6;
-const LEAST_FEERATE_PER_KW = 2_500;
+const MIN_FEERATE_PER_KW = 2_500;
 
 /** The alarm about a rejected HTLC stays for a day, unless a deposit clears it. */
 const REFUSAL_BLOCKS = 144;
 
 /** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so it needs no reserve. */
-const LEAST_OUTPUT_MSAT: Msat = 354_000n;
+const MIN_OUTPUT_MSAT: Msat = 354_000n;
 
 /** The worst-case assumption for a channel that does not exist yet. */
 const UNKNOWN_CHANNEL: ChannelOutputs = {
@@ -80,7 +80,7 @@ export interface FeeReserveOptions {
  */
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
-  #feeratePerKw = LEAST_FEERATE_PER_KW;
+  #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /**
    * These channels were not backed when the node accepted its latest HTLC. The set is not stored, so a restart resets
@@ -212,7 +212,7 @@ export class FeeReserve {
    * HTLCs.
    */
   receivableMsat(wantedMsat: Msat): Msat {
-    if (wantedMsat < LEAST_OUTPUT_MSAT) return wantedMsat;
+    if (wantedMsat < MIN_OUTPUT_MSAT) return wantedMsat;
     const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
     // The fee for one more claim can leave all other HTLCs unbacked, so only this amount is certain to be accepted.
     const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
@@ -280,7 +280,7 @@ export class FeeReserve {
     if (this.neededSat() > 0n) {
       // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
-      this.#feeratePerKw = Math.max(LEAST_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
+      this.#feeratePerKw = Math.max(MIN_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
     // An ordinary payment resolves in moments. A shortfall at two consecutive blocks suggests an HTLC that may go on

@@ -13,7 +13,7 @@ import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
 import { contestedUtxos } from '../../lightning/chain/dual-fundings.ts';
 import { Endings } from '../../lightning/chain/endings.ts';
-import { Funding, zeroConfFundings } from '../../lightning/chain/funding.ts';
+import { Funding, zeroConfFundingTxids } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
 import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
@@ -53,7 +53,7 @@ export function createChain(
     reserveSat: () => reserve.neededSat(),
     enforcement: (heldSat) => reserve.enforcement(undefined, heldSat),
     maxFeeInputs: () => reserve.maxFeeInputs(),
-    zeroConfFundings: () => zeroConfFundings(channels),
+    zeroConfFundingTxids: () => zeroConfFundingTxids(channels),
     contestedUtxos: () => contestedUtxos(channels),
     awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,

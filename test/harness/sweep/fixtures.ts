@@ -68,7 +68,7 @@ export interface ClosingOptions {
 }
 
 export interface RigOptions extends Pick<WalletOptions, 'enforcement'> {
-  readonly coinsSat?: readonly bigint[];
+  readonly utxosSat?: readonly bigint[];
   readonly chain?: TestChain;
   readonly logger?: Logger;
 }
@@ -96,7 +96,7 @@ export class SweepRig {
   readonly #first: number;
 
   constructor({
-    coinsSat = [1_000_000n],
+    utxosSat = [1_000_000n],
     chain = TestChain.funded(8),
     logger = silentLog,
     enforcement,
@@ -110,7 +110,7 @@ export class SweepRig {
     this.alarms = new Alarms({ logger: silentLog, onChange: (alarm, isRaised) => this.told.push([isRaised, alarm]) });
     this.wallet = this.#openWallet();
     this.sweeper = this.#start();
-    if (coinsSat.length > 0) this.deposit(...coinsSat);
+    if (utxosSat.length > 0) this.deposit(...utxosSat);
   }
 
   #start(): Sweeper {
@@ -214,7 +214,7 @@ export class SweepRig {
   }
 
   /** What the wallet could pay fees with. */
-  coinsSat(): bigint[] {
+  utxosSat(): bigint[] {
     return this.wallet
       .listUnspent()
       .flatMap(({ amountSat, confirmations }) => (confirmations === 0 ? [] : [amountSat]));
@@ -304,7 +304,7 @@ export class SweepRig {
    * peer's.
    */
   async spendElsewhere(claim: ChannelClaim): Promise<void> {
-    const rival = new SweepRig({ chain: this.chain, coinsSat: [] });
+    const rival = new SweepRig({ chain: this.chain, utxosSat: [] });
     rival.feeratePerKw = 300;
     rival.onOffer = ([transaction]) => {
       this.chain.call('generateblock', this.chain.miner.address, [transaction!.toHex()]);

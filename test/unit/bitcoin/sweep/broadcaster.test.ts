@@ -31,10 +31,10 @@ function broadcasting(isLight = false) {
 
 describe('a refusal of a package', () => {
   it.each([
-    ['child', 'insufficient fee', 'child', { kind: 'fee', isOutbid: true, isCoinTaken: false }],
+    ['child', 'insufficient fee', 'child', { kind: 'fee', isOutbid: true, hasUtxoConflict: false }],
     ['parent', 'insufficient fee', 'parent', { kind: 'other', isOutbid: false }],
     ['parent', 'mempool min fee not met', 'child', { kind: 'fee', isOutbid: false }],
-    ['child', 'replacement-adds-unconfirmed', 'child', { kind: 'other', isCoinTaken: true }],
+    ['child', 'replacement-adds-unconfirmed', 'child', { kind: 'other', hasUtxoConflict: true }],
   ])('that names the %s with "%s" is held against the %s', async (refused, reason, name, rejection) => {
     const { broadcaster, refuse, kinds } = broadcasting();
     await refuse(child, 'mempool full');

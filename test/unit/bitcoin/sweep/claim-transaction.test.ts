@@ -23,7 +23,7 @@ import {
   toRemote,
 } from '../../../harness/sweep/fixtures.ts';
 
-const rig = new SweepRig({ coinsSat: [] });
+const rig = new SweepRig({ utxosSat: [] });
 const htlcs = [
   htlcOf(0n, 'offered', 40_000n, 700),
   htlcOf(1n, 'received', 41_000n, 701),

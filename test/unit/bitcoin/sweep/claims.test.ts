@@ -57,7 +57,7 @@ describe('each kind of claim, before a script interpreter', () => {
     await rig.update([hot, { ...cold, payoutScript }]);
     rig.chain.mine();
     rig.sync();
-    const swept = rig.coinsSat().filter((amountSat) => amountSat !== 1_000_000n);
+    const swept = rig.utxosSat().filter((amountSat) => amountSat !== 1_000_000n);
     expect(swept.map((amountSat) => amountSat > 499_000n && amountSat < 500_000n)).toEqual([true]);
   });
 
@@ -82,7 +82,7 @@ describe('each kind of claim, before a script interpreter', () => {
   });
 
   it('takes HTLCs of our own commitment by their HTLC transactions, and then what these leave', async () => {
-    const rig = new SweepRig({ coinsSat: [50_000n, 50_000n] });
+    const rig = new SweepRig({ utxosSat: [50_000n, 50_000n] });
     const expiry = rig.height + 6;
     const htlcs = [htlcOf(0n, 'offered', 40_000n, expiry), htlcOf(1n, 'received', 30_000n, expiry + 100)];
     const closing = rig.close({ owner: 'us', htlcs });

@@ -117,7 +117,7 @@ describe('fees', () => {
   });
 
   it('keeps the UTXO of what it replaces, and takes a larger one in its place where it does not suffice', async () => {
-    const rig = new SweepRig({ coinsSat: [6_000n, 500_000n, 7_000n] });
+    const rig = new SweepRig({ utxosSat: [6_000n, 500_000n, 7_000n] });
     const expiry = rig.height + 3;
     const closing = rig.close({ owner: 'us', htlcs: [htlcOf(0n, 'offered', 200_000n, expiry)] });
     rig.confirm(closing);
@@ -196,7 +196,7 @@ describe('our commitment', () => {
   });
 
   it('reaches a higher feerate although its child needs a second UTXO for that', async () => {
-    const rig = new SweepRig({ coinsSat: [12_000n, 12_000n] });
+    const rig = new SweepRig({ utxosSat: [12_000n, 12_000n] });
     const htlcs = Array.from({ length: 60 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 900));
     const closing = rig.close({ owner: 'us', htlcs });
     const bump = bumpOf(closing, { deadline: rig.height + 100, valueAtStakeSat: 100_000n });
@@ -212,7 +212,7 @@ describe('our commitment', () => {
   });
 
   it('does not try hundreds of small UTXOs one by one for a replacement that they cannot pay', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     for (let count = 0; count < 8; count++) rig.deposit(...Array<bigint>(25).fill(871n));
     const closing = rig.close({ owner: 'us', htlcs: [htlcOf(0n, 'received', 140_000n, 900)] });
     const bump = bumpOf(closing, { deadline: rig.height + 100, valueAtStakeSat: 140_000n });
@@ -256,7 +256,7 @@ describe('our commitment', () => {
   });
 
   it('comes in with its child in a fee spike, however much larger than that it is', async () => {
-    const rig = new SweepRig({ coinsSat: [20_000_000n] });
+    const rig = new SweepRig({ utxosSat: [20_000_000n] });
     rig.feeratePerKw = 50_000;
     const htlcs = Array.from({ length: 483 }, (_, id) => htlcOf(BigInt(id), 'offered', 1_000n, rig.height + 100));
     const closing = rig.close({ owner: 'us', htlcs, toLocalSat: 400_000n });
@@ -270,7 +270,7 @@ describe('our commitment', () => {
   });
 
   it('goes alone where there are no coins for a child, with an alarm, until there are', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     rig.feeratePerKw = 5_000;
     const closing = rig.close({ owner: 'us' });
     await rig.update([], [bumpOf(closing)]);
@@ -294,13 +294,13 @@ describe('our commitment', () => {
     rival.outs[0]!.value -= 2_000n;
     // Another spend of the funding in a block: ours can never follow.
     await rig.update([], [bumpOf(closing)]);
-    expect(rig.coinsSat()).toEqual([]);
+    expect(rig.utxosSat()).toEqual([]);
     rig.chain.call('generateblock', rig.chain.miner.address, []);
     for (let i = 0; i < 7; i++) {
       await rig.update([]);
       pass(rig);
     }
-    expect(rig.coinsSat()).toEqual([1_000_000n]);
+    expect(rig.utxosSat()).toEqual([1_000_000n]);
   });
 });
 
@@ -394,7 +394,7 @@ describe('the sweeper', () => {
   });
 
   it('has no coins for HTLC transactions: alarms, and goes on once there are', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const htlcs = [0n, 1n].map((id) => htlcOf(id, 'received', 40_000n, rig.height + 100));
     const closing = rig.close({ owner: 'us', htlcs });
     rig.confirm(closing);
@@ -415,7 +415,7 @@ describe('the sweeper', () => {
   });
 
   it('pays what its coins allow where they do not suffice for the feerate that is due', async () => {
-    const rig = new SweepRig({ coinsSat: [2_000n] });
+    const rig = new SweepRig({ utxosSat: [2_000n] });
     rig.feeratePerKw = 5_000;
     rig.estimates.set(144, 500);
     const closing = rig.close({ owner: 'us', htlcs: [htlcOf(0n, 'received', 90_000n, rig.height + 30)] });
@@ -457,7 +457,7 @@ describe('the sweeper', () => {
 
   it('outbids a spend that is in the mempool already, step by step, and alarms meanwhile', async () => {
     const { rig, claim } = withToRemote();
-    const other = new SweepRig({ chain: rig.chain, coinsSat: [] });
+    const other = new SweepRig({ chain: rig.chain, utxosSat: [] });
     other.feeratePerKw = 4_000;
     await other.update([claim]);
     const rival = rig.only();
@@ -479,7 +479,7 @@ describe('the sweeper', () => {
     rig.chain.mine(3);
     const claims = [0n, 1n].map((id) => directHtlc(closing, id, { deadline: rig.height + 100 }));
     // One of them is gone, but the sweeper does not hear of it.
-    const other = new SweepRig({ chain: rig.chain, coinsSat: [] });
+    const other = new SweepRig({ chain: rig.chain, utxosSat: [] });
     other.feeratePerKw = 2_000;
     await other.update(claims.slice(0, 1));
     rig.chain.mine();
@@ -537,7 +537,7 @@ describe('the sweeper', () => {
   });
 
   it('waits while the chain is away, keeps its alarms, and goes on when it is back', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const closing = rig.close({ owner: 'peer', htlcs: [htlcOf(0n, 'received', 40_000n, rig.height + 8)] });
     rig.confirm(closing);
     rig.isChainAway = true;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
 import { FirstBroadcasts } from '../../../../src/bitcoin/sweep/first-broadcasts.ts';
-import { byHaste, groupClaims, hasOnlyAllies } from '../../../../src/bitcoin/sweep/grouping.ts';
+import { byDeadline, groupClaims, hasOnlyBenignConflicts } from '../../../../src/bitcoin/sweep/grouping.ts';
 import {
   anchorJob,
   budgetFeerates,
@@ -14,7 +14,7 @@ import {
   isDivisible,
   isTooEarly,
   largerHalf,
-  needsNoChild,
+  needsNoCpfp,
   paysForObstacle,
   paysItself,
   worthSat,
@@ -143,7 +143,7 @@ describe('a CPFP transaction', () => {
       cpfp({ feeSat: 1_000n, displacedSat: 900n }),
       claimJob([claimOf(1)]),
     ];
-    expect(jobs.map((job) => needsNoChild(job, 1_000))).toEqual([true, false, false, false]);
+    expect(jobs.map((job) => needsNoCpfp(job, 1_000))).toEqual([true, false, false, false]);
   });
 
   it.each([
@@ -257,10 +257,13 @@ describe('a claim', () => {
 });
 
 describe('groups of claims', () => {
-  const sizesOf = (claims: ChannelClaim[], most: [string, number][] = []) =>
-    groupClaims(claims, { height: 100, apart: new Set(), most: new Map(most), feeratePerKw: 1_000 }).map(
-      ({ length }) => length,
-    );
+  const sizesOf = (claims: ChannelClaim[], maxBatchSizes: [string, number][] = []) =>
+    groupClaims(claims, {
+      height: 100,
+      apart: new Set(),
+      maxBatchSizes: new Map(maxBatchSizes),
+      feeratePerKw: 1_000,
+    }).map(({ length }) => length);
   const many = (count: number, members: object = {}) => Array.from({ length: count }, (_, id) => claimOf(id, members));
   const closing = { witness: { kind: 'stream_closing' } };
   // With this script an input weighs 5,000.
@@ -295,13 +298,13 @@ describe('groups of claims', () => {
 
   it('are ordered by deadline, amount and outpoint', () => {
     const claims = [claimOf(5, { deadline: 200 }), claimOf(4, { amountSat: 200_000n }), claimOf(1), claimOf(2)];
-    expect([claims.toReversed().sort(byHaste), claims.toSorted(byHaste)]).toEqual([claims, claims]);
+    expect([claims.toReversed().sort(byDeadline), claims.toSorted(byDeadline)]).toEqual([claims, claims]);
   });
 
   it('have only allies as rivals while no cheater can spend any of them', () => {
     const revoked = (blocks: number) => claimOf(1, { witness: { kind: 'revoked_delayed' }, deadline: leaving(blocks) });
     expect(
-      [[revoked(19)], [revoked(18)], [revoked(19), claimOf(2)]].map((claims) => hasOnlyAllies(claims, 100)),
+      [[revoked(19)], [revoked(18)], [revoked(19), claimOf(2)]].map((claims) => hasOnlyBenignConflicts(claims, 100)),
     ).toEqual([true, false, false]);
   });
 });

@@ -9,7 +9,7 @@ it('spares the single UTXO of an open channel, while the close of a larger one h
     channels: [{ channelIndex, format: 'zero_fee' as const, outputs: { now: 1, max: 114 } }],
   }));
   const rig: SweepRig = new SweepRig({
-    coinsSat: [89_470n, 89_470n, 800n, 800n, 800n],
+    utxosSat: [89_470n, 89_470n, 800n, 800n, 800n],
     enforcement: (heldSat) =>
       enforcement({ htlcs, heldSat, utxos: rig.wallet.reserve.utxos(), feeratePerKw: 2_500, maxUnbackedMsat: 0n }),
   });

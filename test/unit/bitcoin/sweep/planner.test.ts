@@ -46,7 +46,7 @@ function planning() {
       return { transaction: weighing(1_000, ++count), feeSat: BigInt(feeratePerKw) + parentGapSat(job, feeratePerKw) };
     },
   };
-  const supply = { provide: vi.fn(), mustWait: vi.fn(() => false), reclaimCoin: vi.fn(() => true) };
+  const supply = { provide: vi.fn(), mustWait: vi.fn(() => false), reclaimUtxo: vi.fn(() => true) };
   const emptyCloses = { advanceTo: vi.fn(), charge: vi.fn() };
   const { alarms, codes } = notedAlarms();
   const options = {
@@ -83,8 +83,8 @@ it.each([
   const { plan, supply, book, rejections } = planning();
   plan([htlcClaimOf(1, 50_000n, leaving(18))]);
   if (rejection) rejections.set(keyOf(1), rejection);
-  const hasten = supply.provide.mock.lastCall![2];
-  expect([hasten(book.active()[0], askedPerKw), book.active()[0]!.feeratePerKw]).toEqual([canConfirm, paidPerKw]);
+  const bumpSweep = supply.provide.mock.lastCall![2];
+  expect([bumpSweep(book.active()[0], askedPerKw), book.active()[0]!.feeratePerKw]).toEqual([canConfirm, paidPerKw]);
 });
 
 describe('a refused transaction', () => {
@@ -159,11 +159,11 @@ describe('a refused transaction', () => {
     [true, true, '1 at 1000'],
     [true, false, '1 at 2000'],
     [false, true, '1 at 2000'],
-  ])('leaves a UTXO that is spent in the mempool to a split (%s, %s)', (isCoinTaken, isSplit, sweep) => {
+  ])('leaves a UTXO that is spent in the mempool to a split (%s, %s)', (hasUtxoConflict, isSplit, sweep) => {
     const { plan, rejections, supply, world } = planning();
     plan(claimsOf(1));
-    rejections.set(keyOf(1), rejected('other', { isCoinTaken }));
-    supply.reclaimCoin.mockReturnValue(isSplit);
+    rejections.set(keyOf(1), rejected('other', { hasUtxoConflict }));
+    supply.reclaimUtxo.mockReturnValue(isSplit);
     world.estimate = 2_000;
     expect(plan(claimsOf(1), 101)).toEqual([sweep]);
   });

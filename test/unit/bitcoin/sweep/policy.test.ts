@@ -9,7 +9,7 @@ import {
   feeOf,
   feerateOf,
   isWorthReplacing,
-  leastFeerate,
+  minFeerate,
   MAX_FEERATE_PER_KW,
   replacementFee,
   URGENT_BLOCKS,
@@ -42,7 +42,7 @@ describe('the fee policy', () => {
     for (const [blocks, feerate] of cases) expect(estimateFor(estimates, blocks)).toBe(feerate);
     expect(estimateFor({ ...estimates, 144: 10 }, undefined)).toBe(253);
     expect(estimateFor({ ...estimates, 2: 1e9 }, 1)).toBe(MAX_FEERATE_PER_KW);
-    expect(leastFeerate({ ...estimates, 12: 700 })).toBe(700);
+    expect(minFeerate({ ...estimates, 12: 700 })).toBe(700);
   });
 
   it('begins with the estimate, however near the deadline, and grows from block to block to the budget', () => {
@@ -68,11 +68,11 @@ describe('the fee policy', () => {
         fc.nat(100),
         fc.nat(60),
         (each, budget, ahead, since, steps) => {
-          const haste = { deadline: 1_000 + ahead, sinceHeight: 1_000 - since };
+          const timing = { deadline: 1_000 + ahead, sinceHeight: 1_000 - since };
           let before = 0;
           for (let height = 1_000; height <= 1_000 + steps; height++) {
             const flat = { 2: each[2], 6: each[2], 12: each[2], 36: each[2], 144: each[2] };
-            const wanted = wantedFeerate(flat, { ...haste, height }, both(budget));
+            const wanted = wantedFeerate(flat, { ...timing, height }, both(budget));
             expect(wanted).toBeLessThanOrEqual(Math.min(budget, MAX_FEERATE_PER_KW));
             expect(wanted).toBeGreaterThanOrEqual(before);
             expect(Number.isInteger(wanted)).toBe(true);
@@ -167,7 +167,7 @@ function claimOf(kind: ClaimWitness['kind'], overrides: Partial<Claim> = {}, cha
 const at = (height: number, apart: readonly string[] = []) => ({
   height,
   apart: new Set(apart),
-  most: new Map<string, number>(),
+  maxBatchSizes: new Map<string, number>(),
   feeratePerKw: 1_000,
 });
 

@@ -43,7 +43,7 @@ const anyStep: fc.Arbitrary<Step> = fc.oneof(
 function scene() {
   const errors: string[] = [];
   const logger = pino({ level: 'error' }, { write: (line: string) => void errors.push(line) });
-  const rig = new SweepRig({ coinsSat: [20_000n, 30_000n, 40_000n], logger });
+  const rig = new SweepRig({ utxosSat: [20_000n, 30_000n, 40_000n], logger });
   const expiry = rig.height + 16;
   const ours = rig.close({
     owner: 'us',
@@ -89,9 +89,9 @@ function scene() {
 /** Whether the next block may hold a spend of the output. */
 function isDue(rig: SweepRig, { claim }: ChannelClaim): boolean {
   const { state } = rig.chain.chain;
-  const coin = state.coins.get(outpointKey(claim.outpoint));
-  if (coin === undefined || rig.height < claim.lockTime) return false;
-  return claim.sequence >= 0xfffffffd || rig.height + 1 - coin.height >= claim.sequence;
+  const utxo = state.utxos.get(outpointKey(claim.outpoint));
+  if (utxo === undefined || rig.height < claim.lockTime) return false;
+  return claim.sequence >= 0xfffffffd || rig.height + 1 - utxo.height >= claim.sequence;
 }
 
 async function take(rig: SweepRig, step: Step, due: readonly ChannelClaim[], first: number): Promise<void> {
@@ -120,11 +120,11 @@ function check(rig: SweepRig, due: readonly ChannelClaim[], claims: readonly Cha
   }
   for (const { transaction, claimed, feeSat } of active) {
     const all = claimed.map(({ key }) => byKey.get(key)!);
-    const coins = transaction.ins
+    const utxos = transaction.ins
       .slice(all.length)
       .map(({ hash, index }) => `${toHex(Uint8Array.from(hash).reverse())}:${index}`);
     const cameIn =
-      all.reduce((sum, { amountSat }) => sum + amountSat, 0n) + coins.reduce((sum, key) => sum + rig.amountOf(key), 0n);
+      all.reduce((sum, { amountSat }) => sum + amountSat, 0n) + utxos.reduce((sum, key) => sum + rig.amountOf(key), 0n);
     const wentOut = transaction.outs.reduce((sum, { value }) => sum + value, 0n);
     expect(cameIn).toBe(wentOut + feeSat);
     const isPenalty = all.every(({ witness: { kind } }) => kind.startsWith('revoked'));
@@ -159,7 +159,7 @@ describe('whatever happens on the chain', () => {
           if (i === 0) rig.deposit(1_000_000n);
           await rig.update(claims.filter((each) => isDue(rig, each)));
         }
-        expect(claims.filter((each) => rig.chain.chain.state.coins.has(outpointKey(each.claim.outpoint)))).toEqual([]);
+        expect(claims.filter((each) => rig.chain.chain.state.utxos.has(outpointKey(each.claim.outpoint)))).toEqual([]);
         expect(rig.alarms.list()).toEqual([]);
         expect(rig.booked()).toEqual([]);
         expect(errors).toEqual([]);

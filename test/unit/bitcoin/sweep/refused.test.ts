@@ -27,11 +27,11 @@ describe('a transaction that the chain refuses', () => {
       const claim = received(rig, 1)(100);
       const accept = refuse(rig, reason);
       await rig.update([claim]);
-      expect([rig.coinsSat(), rig.booked()]).toEqual([[1_000_000n], []]);
+      expect([rig.utxosSat(), rig.booked()]).toEqual([[1_000_000n], []]);
       rig.restart();
       accept();
       await rig.update([claim]);
-      expect([rig.coinsSat(), rig.booked()]).toEqual([[], [rig.only().getId()]]);
+      expect([rig.utxosSat(), rig.booked()]).toEqual([[], [rig.only().getId()]]);
     },
   );
 
@@ -45,7 +45,7 @@ describe('a transaction that the chain refuses', () => {
     mineEmpty(rig);
     await rig.update([claim]);
     expect(rig.sweeper.status(claim.claim.outpoint)?.txid).not.toBe(first);
-    expect(rig.coinsSat()).toEqual([]);
+    expect(rig.utxosSat()).toEqual([]);
   });
 
   it('leaves the only UTXO to a new claim, which needs no split for it', async () => {
@@ -63,9 +63,9 @@ describe('a transaction that the chain refuses', () => {
     const claims = [received(rig, 1), received(rig, 2)].map((claim) => claim(15));
     refuse(rig, 'mempool min fee not met');
     await rig.update(claims);
-    expect(rig.coinsSat()).toEqual([]);
+    expect(rig.utxosSat()).toEqual([]);
     await rig.update([]);
-    expect(rig.coinsSat()).toEqual([1_000_000n]);
+    expect(rig.utxosSat()).toEqual([1_000_000n]);
   });
 
   it.each([
@@ -90,7 +90,7 @@ describe('a transaction that the chain refuses', () => {
 describe('an RBF attempt that takes a larger UTXO', () => {
   /** The first transaction spends the UTXO of 6,000 sat, which cannot pay the estimate of the next round. */
   async function outgrown(...moreSat: bigint[]) {
-    const rig = new SweepRig({ coinsSat: [6_000n, 500_000n, ...moreSat] });
+    const rig = new SweepRig({ utxosSat: [6_000n, 500_000n, ...moreSat] });
     const closing = rig.close({ owner: 'us', channelIndex: 2 });
     const claim = received(rig, 1)(30);
     await rig.update([claim]);

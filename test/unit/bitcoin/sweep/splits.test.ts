@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { checkKeptCoins, CoinSupply } from '../../../../src/bitcoin/sweep/coin-supply.ts';
 import { anchorJob, claimJob, costSat } from '../../../../src/bitcoin/sweep/job.ts';
 import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
+import { checkKeptFunds, UtxoSupply } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { bytes, fake, notedLog } from '../../../harness/chain/fakes.ts';
 import { claimOf, commitmentOf, htlcClaimOf, leaving, roundWith, sweepOf } from '../../../harness/sweep/fakes.ts';
@@ -38,28 +38,28 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     isBuiltOn: vi.fn(() => false),
     buildSplit: vi.fn(
       ({
-        coin,
+        utxo,
         pieces,
-        leastFeeSat,
+        minFeeSat,
       }: {
-        coin: { txid: string };
+        utxo: { txid: string };
         pieces: number;
-        leastFeeSat: (weight: number) => bigint;
-      }) => ({ id: find(coin).id, pieces, feeSat: 440n, leastFeeSat: leastFeeSat(440) }),
+        minFeeSat: (weight: number) => bigint;
+      }) => ({ id: find(utxo).id, pieces, feeSat: 440n, minFeeSat: minFeeSat(440) }),
     ),
   };
   const { logger, lines } = notedLog();
-  const supply = new CoinSupply(fake({ book, wallet, logger }));
-  const hasten = vi.fn(() => true);
+  const supply = new UtxoSupply(fake({ book, wallet, logger }));
+  const bumpSweep = vi.fn(() => true);
   function provide(short: ChannelClaim[], others: ChannelClaim[] = [], height = 100) {
     supply.provide(
       short.map((claim) => ({ job: claimJob([claim]), feeratePerKw: 1_000 })),
       roundWith([...short, ...others], [], height),
-      hasten,
+      bumpSweep,
     );
     return made.splice(0);
   }
-  return { supply, provide, book, wallet, lines, made, hasten };
+  return { supply, provide, book, wallet, lines, made, bumpSweep };
 }
 
 describe('a transaction whose fee is too large to pay twice', () => {
@@ -72,9 +72,9 @@ describe('a transaction whose fee is too large to pay twice', () => {
     ['change that pays for the job', 4_001n + COST_SAT, due(10, 1)],
     ['a block for each job, and six more', 1_000_000n, due(8, 1, 2)],
   ])('pays for the next block in place of a split, with %s', (_name, utxoSat, short) => {
-    const { provide, hasten } = holding(4_001n, utxoSat);
+    const { provide, bumpSweep } = holding(4_001n, utxoSat);
     expect(provide(short, holder)).toEqual([]);
-    expect(hasten).toHaveBeenCalledWith(expect.objectContaining({ feeSat: 4_001n }), 1_000);
+    expect(bumpSweep).toHaveBeenCalledWith(expect.objectContaining({ feeSat: 4_001n }), 1_000);
   });
 
   it.each([
@@ -82,24 +82,24 @@ describe('a transaction whose fee is too large to pay twice', () => {
     ['less change', holding(4_001n, 4_000n + COST_SAT), due(10, 1), 0],
     ['fewer blocks', holding(4_001n), due(7, 1, 2), 1],
     ['no other job than its own', holding(4_001n), due(10, 9), 1],
-  ])('keeps its feerate with %s', (_name, { provide, hasten }, short, numSplits) => {
-    expect([provide(short, holder).length, hasten.mock.calls]).toEqual([numSplits, []]);
+  ])('keeps its feerate with %s', (_name, { provide, bumpSweep }, short, numSplits) => {
+    expect([provide(short, holder).length, bumpSweep.mock.calls]).toEqual([numSplits, []]);
   });
 
   it.each([
     [3, 0],
     [2, 1],
   ])('for a commitment with %i blocks left, gives way to %i splits', (blocks, numSplits) => {
-    const { supply, hasten, made } = holding(4_001n);
+    const { supply, bumpSweep, made } = holding(4_001n);
     const parent = commitmentOf(1, { deadline: leaving(blocks), valueAtStakeSat: 100_000n });
     const round = roundWith(holder, [parent]);
-    supply.provide([{ job: anchorJob(claimOf(1), parent, round), feeratePerKw: 1_000 }], round, hasten);
+    supply.provide([{ job: anchorJob(claimOf(1), parent, round), feeratePerKw: 1_000 }], round, bumpSweep);
     expect(made).toHaveLength(numSplits);
   });
 
   it('is replaced by a split if it cannot confirm', () => {
-    const { provide, hasten } = holding(4_001n);
-    hasten.mockReturnValue(false);
+    const { provide, bumpSweep } = holding(4_001n);
+    bumpSweep.mockReturnValue(false);
     expect(provide(due(10, 1), holder)).toMatchObject([{ id: 11 }]);
   });
 });
@@ -110,7 +110,7 @@ describe('a split of unconfirmed change', () => {
       'has a piece for each job, and two more',
       { 11: 1_000_000n },
       [urgent(1), urgent(2)],
-      [{ id: 11, pieces: 4, leastFeeSat: 0n, feeratePerKw: 1_000 }],
+      [{ id: 11, pieces: 4, minFeeSat: 0n, feeratePerKw: 1_000 }],
     ],
     ['has 25 pieces at most', { 99: 1_000_000n }, Array.from({ length: 24 }, (_, id) => urgent(id)), [{ pieces: 25 }]],
     ['has pieces of four times the fee', { 11: 8n * COST_SAT }, [urgent(1)], [{ pieces: 2 }]],
@@ -173,7 +173,7 @@ describe('a split replaces the sweep that holds a UTXO', () => {
     ['not if the two would share a transaction again', SMALL, urgent(1, 200_000n), urgent(2, 100_000n, 10, 1), 0],
   ])('%s', (_name, amountSat, short, holder, count) => {
     const splits = supplyOf({ 11: amountSat }, [sweepOf([2], [11])]).provide([short], [holder]);
-    expect(splits).toMatchObject(Array.from({ length: count }, () => ({ leastFeeSat: 1_112n })));
+    expect(splits).toMatchObject(Array.from({ length: count }, () => ({ minFeeSat: 1_112n })));
   });
 
   it.each([
@@ -199,8 +199,8 @@ describe('a split replaces the sweep that holds a UTXO', () => {
       const { supply, made } = supplyOf({ 11: LARGE }, splits);
       const job = claimJob([urgent(1, amountSat, blocks)]);
       expect([
-        supply.reclaimCoin(sweepOf([1]), job, roundWith([])),
-        supply.reclaimCoin(sweepOf([1], [11]), job, roundWith([])),
+        supply.reclaimUtxo(sweepOf([1]), job, roundWith([])),
+        supply.reclaimUtxo(sweepOf([1], [11]), job, roundWith([])),
       ]).toEqual([false, isSplit]);
       expect(made).toMatchObject(isSplit ? [{ id: 11, pieces: 1 }] : []);
     },
@@ -286,7 +286,7 @@ describe('a fee must leave in the wallet', () => {
         afterSweepSat: () => leftSat,
       };
       const kept = { ...others, ...own, share: { ...share, ...own } };
-      checkKeptCoins(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), feeSat, fake(kept));
+      checkKeptFunds(fake({ reserve }), job, fake({ feeratePerKw: 1_000 }), feeSat, fake(kept));
     };
     expect(check(keptSat)).not.toThrow();
     expect(check(keptSat - 1n)).toThrow(

@@ -9,7 +9,7 @@ function pass(rig: SweepRig, blocks = 1): void {
 
 describe('the closing of stream channels', () => {
   it('takes many in one transaction, to the satoshi, and pays the fee from what they earned', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const claims = openStreams(rig, 50).map((stream, index) => closingOf(stream, 10_000_000n + BigInt(index) * 1_500n));
     await rig.update(claims);
     const closing = rig.only();
@@ -23,11 +23,11 @@ describe('the closing of stream channels', () => {
     expect(closing.outs[50]!.value).toBe(earnedSat - rig.feeOf(closing));
     expect(rig.confirms(closing)).toBe(true);
     rig.sync();
-    expect(rig.coinsSat()).toEqual([closing.outs[50]!.value]);
+    expect(rig.utxosSat()).toEqual([closing.outs[50]!.value]);
   });
 
   it('leaves out a channel whose payer was faster, and takes the others', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const streams = openStreams(rig, 50, { blocks: 10 });
     const claims = streams.map((stream) => closingOf(stream, 20_000_000n));
     await rig.update(claims);
@@ -35,18 +35,18 @@ describe('the closing of stream channels', () => {
     pass(rig, 10);
     takeRefund(rig, streams[17]!);
     const left = claims.filter((_, index) => index !== 17);
-    for (let block = 0; block < 10 && rig.coinsSat().length < 49; block++) {
+    for (let block = 0; block < 10 && rig.utxosSat().length < 49; block++) {
       await rig.update(left);
       rig.chain.mine();
       rig.sync();
     }
-    const earnedSat = rig.coinsSat().reduce((sum, amountSat) => sum + amountSat, 0n);
+    const earnedSat = rig.utxosSat().reduce((sum, amountSat) => sum + amountSat, 0n);
     // All payers could take their refunds by now, and the race may cost half of what is at stake.
     expect(earnedSat).toBeGreaterThanOrEqual(49n * 10_000n);
   });
 
   it('pays more as the expiry nears, at fifty times the fees, and never more than it brings', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const [stream] = openStreams(rig, 1, { blocks: 144 });
     const claim = closingOf(stream!, 49_000_000n);
     await rig.update([claim]);
@@ -66,7 +66,7 @@ describe('the closing of stream channels', () => {
   });
 
   it('costs more than half of what it brings if all would be lost otherwise', async () => {
-    const rig = new SweepRig({ coinsSat: [] });
+    const rig = new SweepRig({ utxosSat: [] });
     const [stream] = openStreams(rig, 1, { blocks: 40 });
     const claim = closingOf(stream!, 10_000_000n);
     // A closing costs some 7,600 sat.

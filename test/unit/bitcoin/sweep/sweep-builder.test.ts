@@ -53,7 +53,7 @@ describe('a sweep whose fee the wallet pays', () => {
         const feeSat = BigInt(Math.ceil((weight * request.feeratePerKw) / 1_000)) + request.extraFeeSat;
         const transaction = transactionOf([outpoint(1), outpoint(50)]);
         transaction.ins[0]!.sequence = request.inputs[0].sequence;
-        return { transaction, weight, feeSat, coins: (weight > 4_000 ? [50, 51] : [50]).map((id) => outpoint(id)) };
+        return { transaction, weight, feeSat, utxos: (weight > 4_000 ? [50, 51] : [50]).map((id) => outpoint(id)) };
       },
     };
     const builder = new SweepBuilder({ wallet: fake(wallet), sign });
@@ -61,7 +61,7 @@ describe('a sweep whose fee the wallet pays', () => {
       claims: [claimOf(1, claim)],
       isFunded: true,
       budgetSat: 1_000_000n,
-      hasteBudgetSat: 0n,
+      urgencyBudgetSat: 0n,
       ...job,
     });
     return { wallet, requests, build: () => builder.build(whole, 1_000, replaced) };
@@ -78,8 +78,8 @@ describe('a sweep whose fee the wallet pays', () => {
   it('keeps its UTXOs in an RBF attempt, and pays a higher fee and feerate at any weight', () => {
     const { build, requests } = funding([1_000], { replaced });
     build();
-    const [{ keep, leastFeeSat }] = requests;
-    expect([keep.length, leastFeeSat(1_000), leastFeeSat(2_000)]).toEqual([1, 5_253n, 10_002n]);
+    const [{ keep, minFeeSat }] = requests;
+    expect([keep.length, minFeeSat(1_000), minFeeSat(2_000)]).toEqual([1, 5_253n, 10_002n]);
   });
 
   it('leaves the fee reserve to other channels, and counts its change less its fee', () => {

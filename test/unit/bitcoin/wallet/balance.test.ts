@@ -38,7 +38,7 @@ const displayed = (hash: Uint8Array): string => toHex(Uint8Array.from(hash).reve
 
 /** A sweep of a stranger's coin, which the stranger may spend as well. */
 interface Sweep {
-  readonly coin: Spendable;
+  readonly utxo: Spendable;
   readonly isPaired: boolean;
   transaction: Transaction;
   feeSat: bigint;
@@ -141,15 +141,15 @@ class Life {
     const { chain } = this.rig;
     const parent = spend([chain.fund()], { outputs: [{ script: stranger.script, value: amountSat }] });
     this.rig.mineExactly(parent);
-    const coin = output(parent, 0, stranger);
-    const sweep = this.#build(coin, isPaired, 300);
+    const utxo = output(parent, 0, stranger);
+    const sweep = this.#build(utxo, isPaired, 300);
     if (sweep !== undefined) this.sweeps.push(sweep);
   }
 
   /** Made, booked and broadcast, all or nothing: not with too few coins, nor for a fee that the chain will not have. */
-  #build(coin: Spendable, isPaired: boolean, feeratePerKw: number, old?: Transaction): Sweep | undefined {
+  #build(utxo: Spendable, isPaired: boolean, feeratePerKw: number, old?: Transaction): Sweep | undefined {
     const { rig } = this;
-    const { txid, index, amountSat } = coin;
+    const { txid, index, amountSat } = utxo;
     try {
       return rig.database.transaction(() => {
         if (old !== undefined) rig.wallet.abandonTransaction(old.getId());
@@ -169,7 +169,7 @@ class Life {
         rig.wallet.signInputs(transaction);
         rig.wallet.recordTransaction(transaction);
         rig.chain.send(transaction);
-        return { coin, isPaired, transaction, feeSat, feeratePerKw };
+        return { utxo, isPaired, transaction, feeSat, feeratePerKw };
       });
     } catch (error) {
       if (error instanceof WalletError && error.code === 'insufficient_funds') return undefined;
@@ -182,7 +182,7 @@ class Life {
     const { rig } = this;
     if (sweep === undefined || !rig.chain.mempool.includes(sweep.transaction.getId())) return;
     const old = sweep.transaction;
-    const made = this.#build(sweep.coin, sweep.isPaired, sweep.feeratePerKw * 3, old);
+    const made = this.#build(sweep.utxo, sweep.isPaired, sweep.feeratePerKw * 3, old);
     if (made !== undefined) {
       this.replaced.push(old);
       Object.assign(sweep, made);
@@ -192,8 +192,8 @@ class Life {
   /** The stranger is faster. */
   #rival(sweep: Sweep | undefined): void {
     const { chain } = this.rig;
-    if (sweep === undefined || !chain.chain.state.coins.has(`${sweep.coin.txid}:${sweep.coin.index}`)) return;
-    this.rig.mineExactly(spend([sweep.coin], { feeSat: 500n }));
+    if (sweep === undefined || !chain.chain.state.utxos.has(`${sweep.utxo.txid}:${sweep.utxo.index}`)) return;
+    this.rig.mineExactly(spend([sweep.utxo], { feeSat: 500n }));
   }
 
   /** Miners may still have had what was replaced. */
@@ -232,7 +232,7 @@ type Ledger = Map<string, { readonly amountSat: bigint; readonly isConfirmed: bo
 /** What chain and mempool say that a wallet owns, by outpoint. */
 function ledgerOf({ rig, unseen }: Life, own: ReadonlySet<string>): Ledger {
   const ledger: Ledger = new Map();
-  for (const [key, { script, amountSat }] of rig.chain.chain.state.coins)
+  for (const [key, { script, amountSat }] of rig.chain.chain.state.utxos)
     if (own.has(toHex(script))) ledger.set(key, { amountSat, isConfirmed: true });
   const waiting = rig.chain.mempool.map((txid) => Transaction.fromHex(rig.chain.call('getrawtransaction', txid)));
   for (const transaction of waiting) {
@@ -257,10 +257,10 @@ it('whatever is done, the balance is what chain and mempool say, to the satoshi:
         life.offerAll();
         const scriptsOf = rig.database.all<{ script: Uint8Array }>('SELECT script FROM wallet_scripts');
         const ledger = ledgerOf(life, new Set(scriptsOf.map(({ script }) => toHex(script))));
-        const coins: Ledger = new Map();
+        const utxos: Ledger = new Map();
         for (const { txid, outputIndex, amountSat, confirmations } of rig.wallet.listUnspent())
-          coins.set(`${txid}:${outputIndex}`, { amountSat, isConfirmed: confirmations > 0 });
-        expect(coins).toEqual(ledger);
+          utxos.set(`${txid}:${outputIndex}`, { amountSat, isConfirmed: confirmations > 0 });
+        expect(utxos).toEqual(ledger);
         const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = rig.wallet.balance();
         const sum = (isConfirmed: boolean): bigint =>
           [...ledger.values()]

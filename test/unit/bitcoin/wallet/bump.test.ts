@@ -224,13 +224,13 @@ describe('the mutual close of a channel', () => {
     const rig = new WalletChain({ waitingCloses: () => closes });
     rig.deposit(50_000n);
     const script = amountSat === 0n ? channelScript : rig.wallet.newAddress().script;
-    const coin = rig.strangersCoin(amountSat + 20_000n);
-    const transaction = spend([coin], {
+    const utxo = rig.strangersCoin(amountSat + 20_000n);
+    const transaction = spend([utxo], {
       feeSat: 200n,
       outputs: [{ script, value: amountSat === 0n ? 10_000n : amountSat }],
     });
     const paidSat = transaction.outs.reduce((sum, { value }) => sum + value, 0n);
-    closes.push({ transaction, feeSat: coin.amountSat - paidSat });
+    closes.push({ transaction, feeSat: utxo.amountSat - paidSat });
     rig.chain.call('setmockfees', 0.0001);
     expect(rig.chain.verdict(transaction)).toBe('mempool min fee not met');
     return { rig, transaction, close: closes[0]! };

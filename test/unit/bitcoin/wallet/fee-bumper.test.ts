@@ -106,7 +106,7 @@ describe('a chain of unconfirmed payments', () => {
     const feesSat = [1_000, 9_000].map((feeratePerKw) => {
       const { wallet, send } = sending();
       send(10_000n, feeratePerKw);
-      return wallet.buildSplit({ coin: wallet.ownChange()[0]!, pieces: 1, feeratePerKw: 2_000, leastFeeSat: () => 0n })
+      return wallet.buildSplit({ utxo: wallet.ownChange()[0]!, pieces: 1, feeratePerKw: 2_000, minFeeSat: () => 0n })
         .feeSat;
     });
     expect(feesSat.map((feeSat) => feeSat / 100n)).toEqual([14n, 8n]);

@@ -5,7 +5,7 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import type { ForeignInput, FundsRequest } from '../../../../src/bitcoin/sweep/sweep-wallet.ts';
 import { feeFor } from '../../../../src/bitcoin/wallet/coin-selection.ts';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
-import type { Coin } from '../../../../src/bitcoin/wallet/records.ts';
+import type { Utxo } from '../../../../src/bitcoin/wallet/records.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/wallet.ts';
 import { Key, toHex, type Spendable } from '../../../harness/chain/fixtures.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
@@ -44,26 +44,26 @@ describe('funds for a transaction of others', () => {
   it('come after its inputs and outputs, which keep their places; the chain takes the whole', () => {
     const rig = new WalletChain();
     rig.deposit(50_000n, 40_000n);
-    const coins = [rig.strangersCoin(20_000n), rig.strangersCoin(30_000n)];
-    const outputs = coins.map(({ amountSat }) => ({ script: payee.script, amountSat }));
+    const utxos = [rig.strangersCoin(20_000n), rig.strangersCoin(30_000n)];
+    const outputs = utxos.map(({ amountSat }) => ({ script: payee.script, amountSat }));
     const lockTime = rig.chain.height;
     const {
       transaction,
       feeSat,
       weight,
-      coins: added,
-    } = rig.wallet.addFunds(request({ inputs: coins.map(foreign), outputs, lockTime, feeratePerKw: 2_500 }));
+      utxos: added,
+    } = rig.wallet.addFunds(request({ inputs: utxos.map(foreign), outputs, lockTime, feeratePerKw: 2_500 }));
     expect(transaction.version).toBe(2);
     expect(transaction.locktime).toBe(lockTime);
     expect(outpointsOf(transaction)).toEqual([
-      ...coins.map(({ txid, index }) => `${txid}:${index}`),
+      ...utxos.map(({ txid, index }) => `${txid}:${index}`),
       ...added.map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),
     ]);
     expect(added).toHaveLength(1);
     expect(transaction.outs.slice(0, 2).map(({ value }) => value)).toEqual([20_000n, 30_000n]);
     expect(transaction.outs[2]?.script).toEqual(rig.wallet.payoutScript());
     expect(transaction.outs[2]?.value).toBe(40_000n - feeSat); // the smallest coin that does
-    for (const [index, coin] of coins.entries()) signForeign(transaction, index, coin);
+    for (const [index, utxo] of utxos.entries()) signForeign(transaction, index, utxo);
     rig.wallet.signInputs(transaction);
     expect(feeSat).toBe(feeFor(weight, 2_500));
     expect(transaction.weight()).toBeLessThanOrEqual(weight);
@@ -79,16 +79,16 @@ describe('funds for a transaction of others', () => {
   it('are not added where the inputs suffice', () => {
     const rig = new WalletChain();
     rig.deposit(50_000n);
-    const coin = rig.strangersCoin(20_000n);
-    const alone = rig.wallet.addFunds(request({ inputs: [foreign(coin)] }));
-    expect(alone.coins).toEqual([]);
+    const utxo = rig.strangersCoin(20_000n);
+    const alone = rig.wallet.addFunds(request({ inputs: [foreign(utxo)] }));
+    expect(alone.utxos).toEqual([]);
     const script = rig.wallet.payoutScript();
     expect(alone.transaction.outs).toMatchObject([{ value: 20_000n - alone.feeSat, script }]);
     const paying = rig.wallet.addFunds(
-      request({ inputs: [foreign(coin)], outputs: [{ script: payee.script, amountSat: 19_400n }] }),
+      request({ inputs: [foreign(utxo)], outputs: [{ script: payee.script, amountSat: 19_400n }] }),
     );
     // 439 sat are the least; what is beyond would be dust.
-    expect(paying).toMatchObject({ coins: [], feeSat: 600n });
+    expect(paying).toMatchObject({ utxos: [], feeSat: 600n });
     expect(paying.transaction.outs).toHaveLength(1);
   });
 
@@ -96,8 +96,8 @@ describe('funds for a transaction of others', () => {
     const rig = new WalletChain();
     rig.deposit(5_000n);
     const anchor = foreign(rig.strangersCoin(330n));
-    const { transaction, coins } = rig.wallet.addFunds(request({ inputs: [anchor], feeratePerKw: 253 }));
-    expect(coins).toHaveLength(1);
+    const { transaction, utxos } = rig.wallet.addFunds(request({ inputs: [anchor], feeratePerKw: 253 }));
+    expect(utxos).toHaveLength(1);
     expect(transaction.outs).toHaveLength(1);
     // Enough for the fee alone, but not for an output as well.
     const fee = failure(() => rig.wallet.addFunds(request({ inputs: [anchor], extraFeeSat: 4_600n })));
@@ -118,7 +118,7 @@ describe('funds for a transaction of others', () => {
       details: { availableSat: 60_000n },
     });
     rig.mine();
-    expect(rig.wallet.addFunds(request({ extraFeeSat: 60_000n })).coins).toHaveLength(2);
+    expect(rig.wallet.addFunds(request({ extraFeeSat: 60_000n })).utxos).toHaveLength(2);
     for (const feeratePerKw of [252, 1e9, Number.NaN])
       expect(failure(() => rig.wallet.addFunds(request({ feeratePerKw }))).code).toBe('invalid_feerate');
     const heavy = { ...foreign(rig.strangersCoin(1_000_000n)), weight: 400_000 };
@@ -128,11 +128,11 @@ describe('funds for a transaction of others', () => {
   it('are the same coins again, and more, for a replacement', () => {
     const rig = new WalletChain();
     rig.deposit(10_000n, 20_000n);
-    const coin = rig.strangersCoin(30_000n);
+    const utxo = rig.strangersCoin(30_000n);
     const build = (feeratePerKw: number, keep: FundsRequest['keep']) => {
       const outputs = [{ script: payee.script, amountSat: 30_000n }];
-      const built = rig.wallet.addFunds(request({ inputs: [foreign(coin)], outputs, feeratePerKw, keep }));
-      signForeign(built.transaction, 0, coin);
+      const built = rig.wallet.addFunds(request({ inputs: [foreign(utxo)], outputs, feeratePerKw, keep }));
+      signForeign(built.transaction, 0, utxo);
       rig.wallet.signInputs(built.transaction);
       return built;
     };
@@ -142,16 +142,16 @@ describe('funds for a transaction of others', () => {
       const replaced = last;
       rig.database.transaction(() => {
         rig.wallet.abandonTransaction(replaced.transaction.getId());
-        last = build(feeratePerKw, replaced.coins);
+        last = build(feeratePerKw, replaced.utxos);
         rig.wallet.recordTransaction(last.transaction);
       });
-      expect(last.coins).toEqual(expect.arrayContaining([...replaced.coins]));
+      expect(last.utxos).toEqual(expect.arrayContaining([...replaced.utxos]));
       rig.chain.send(last.transaction);
       const { confirmedSat, unconfirmedSat, reservedSat } = rig.wallet.balance();
       expect(confirmedSat + unconfirmedSat).toBe(30_000n - last.feeSat);
       expect(reservedSat).toBe(0n);
     }
-    expect(last.coins).toHaveLength(2);
+    expect(last.utxos).toHaveLength(2);
     expect(rig.chain.mempool).toEqual([last.transaction.getId()]);
     rig.mine();
     expect(rig.wallet.balance().confirmedSat).toBe(30_000n - last.feeSat);
@@ -159,7 +159,7 @@ describe('funds for a transaction of others', () => {
 
   it('suffice exactly, whatever the amounts: property', () => {
     const amount = fc.bigInt(300n, 100_000n);
-    const coinsOf = (amounts: readonly bigint[], txid: string): Coin[] =>
+    const walletInputsOf = (amounts: readonly bigint[], txid: string): Utxo[] =>
       amounts.map((amountSat, outputIndex) => ({
         txid,
         outputIndex,
@@ -186,8 +186,8 @@ describe('funds for a transaction of others', () => {
             extraFeeSat,
           };
           const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((total, each) => total + each, 0n);
-          const kept = coinsOf(first, 'aa');
-          const free = coinsOf(others, 'bb');
+          const kept = walletInputsOf(first, 'aa');
+          const free = walletInputsOf(others, 'bb');
           let result;
           try {
             result = selectFunds(shortage, kept, free);
@@ -198,22 +198,22 @@ describe('funds for a transaction of others', () => {
             expect(neededSat).toBeGreaterThan(availableSat!);
             return;
           }
-          const { coins, feeSat, changeSat, weight } = result;
-          const leftSat = sum(inputs) + sum(coins.map(({ amountSat }) => amountSat)) - sum(outputs);
+          const { utxos, feeSat, changeSat, weight } = result;
+          const leftSat = sum(inputs) + sum(utxos.map(({ amountSat }) => amountSat)) - sum(outputs);
           expect(leftSat).toBe(feeSat + changeSat);
-          const leastSat = feeFor(weight, feeratePerKw) + extraFeeSat;
-          if (changeSat > 0n) expect([feeSat, changeSat >= 294n]).toEqual([leastSat, true]);
+          const minSat = feeFor(weight, feeratePerKw) + extraFeeSat;
+          if (changeSat > 0n) expect([feeSat, changeSat >= 294n]).toEqual([minSat, true]);
           else {
             expect(outputs.length).toBeGreaterThan(0);
-            expect(feeSat).toBeGreaterThanOrEqual(leastSat);
-            expect(feeSat - leastSat).toBeLessThan(294n + feeFor(31 * 4, feeratePerKw));
+            expect(feeSat).toBeGreaterThanOrEqual(minSat);
+            expect(feeSat - minSat).toBeLessThan(294n + feeFor(31 * 4, feeratePerKw));
           }
-          expect(new Set(coins).size).toBe(coins.length);
+          expect(new Set(utxos).size).toBe(utxos.length);
           // None of the others before all of the first that are worth their fee; and none in vain.
           const worthy = kept.filter(({ amountSat }) => amountSat > feeFor(272, feeratePerKw));
-          if (coins.some((coin) => free.includes(coin))) expect(coins).toEqual(expect.arrayContaining(worthy));
-          if (coins.length > 0) {
-            expect(() => selectFunds(shortage, coins.slice(0, -1), [])).toThrow(WalletError);
+          if (utxos.some((utxo) => free.includes(utxo))) expect(utxos).toEqual(expect.arrayContaining(worthy));
+          if (utxos.length > 0) {
+            expect(() => selectFunds(shortage, utxos.slice(0, -1), [])).toThrow(WalletError);
           }
         },
       ),

@@ -49,8 +49,8 @@ describe('a funded transaction', () => {
         fc.array(amount, { minLength: 1, maxLength: 12 }),
         fc.array(amount, { minLength: 1, maxLength: 4 }),
         fc.integer({ min: 253, max: 20_000 }),
-        (coins, amounts, feeratePerKw) => {
-          const { wallet, deposits } = funded(coins);
+        (utxos, amounts, feeratePerKw) => {
+          const { wallet, deposits } = funded(utxos);
           const outputs = amounts.map((amountSat, index) => ({
             script: index % 2 === 0 ? fundingScript : foreignScript,
             amountSat: amountSat < 330n ? 330n : amountSat,
@@ -62,9 +62,9 @@ describe('a funded transaction', () => {
           } catch (error) {
             if (!(error instanceof WalletError)) throw error;
             expect(error.code).toBe('insufficient_funds');
-            expect(error.details['availableSat']).toBe(sum(coins));
-            expect(error.details['neededSat']).toBeGreaterThan(sum(coins));
-            expect(wallet.balance()).toMatchObject({ confirmedSat: sum(coins), reservedSat: 0n });
+            expect(error.details['availableSat']).toBe(sum(utxos));
+            expect(error.details['neededSat']).toBeGreaterThan(sum(utxos));
+            expect(wallet.balance()).toMatchObject({ confirmedSat: sum(utxos), reservedSat: 0n });
             return;
           }
           const { transaction, feeSat, changeSat } = result;
@@ -86,10 +86,10 @@ describe('a funded transaction', () => {
           expect(feeSat).toBeGreaterThanOrEqual(feeFor(weight, feeratePerKw));
           const slack = feeFor(transaction.ins.length * 8 + 4 * 31, feeratePerKw) + 294n + 1n;
           expect(feeSat).toBeLessThanOrEqual(feeFor(weight, feeratePerKw) + slack);
-          expect(wallet.balance()).toMatchObject({ confirmedSat: sum(coins) - inputSat, reservedSat: inputSat });
+          expect(wallet.balance()).toMatchObject({ confirmedSat: sum(utxos) - inputSat, reservedSat: inputSat });
           wallet.recordTransaction(transaction);
           expect(wallet.balance()).toMatchObject({
-            confirmedSat: sum(coins) - inputSat,
+            confirmedSat: sum(utxos) - inputSat,
             reservedSat: 0n,
             unconfirmedSat: changeSat,
           });
@@ -176,7 +176,7 @@ describe('reservations', () => {
     expect(again.reservations()).toEqual(['a']);
     const b = fund(again, 40_000n, 'b');
     expect(spentBy(b.transaction)).not.toEqual(spentBy(a.transaction));
-    expect(again.listUnspent().every((coin) => coin.reserved)).toBe(true);
+    expect(again.listUnspent().every((utxo) => utxo.reserved)).toBe(true);
     expect(failure(() => fund(again, 1_000n, 'c'))).toMatchObject({
       code: 'insufficient_funds',
       details: { availableSat: 0n },
@@ -233,8 +233,8 @@ describe('unconfirmed change', () => {
     expect(
       wallet
         .listUnspent()
-        .filter((coin) => coin.reserved)
-        .map((coin) => coin.confirmations),
+        .filter((utxo) => utxo.reserved)
+        .map((utxo) => utxo.confirmations),
     ).toEqual([1]);
     wallet.release(second.reference);
     for (let i = 1; i < 25; i++) wallet.recordTransaction(fund(wallet, 22_000n, `more ${i}`).transaction);

@@ -2,16 +2,16 @@ import { address, networks } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { AddressBook } from '../../../../src/bitcoin/wallet/address-book.ts';
 import { addressToScript } from '../../../../src/bitcoin/wallet/address.ts';
-import { ChildRule } from '../../../../src/bitcoin/wallet/child-rule.ts';
 import {
   dustLimit,
   maxInputs,
   relayedWeight,
   selectAll,
-  selectCoins,
+  selectUtxos,
   transactionWeight,
-  worthyCoins,
+  economicalUtxos,
 } from '../../../../src/bitcoin/wallet/coin-selection.ts';
+import { selectMerge } from '../../../../src/bitcoin/wallet/consolidation.ts';
 import {
   feeReserveWarning,
   maxFeeInputs,
@@ -19,16 +19,16 @@ import {
   worthForFees,
 } from '../../../../src/bitcoin/wallet/fee-reserve.ts';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
-import { selectMerge } from '../../../../src/bitcoin/wallet/many-coins.ts';
 import { checkRelayed } from '../../../../src/bitcoin/wallet/relayed-feerate.ts';
 import { WalletReports } from '../../../../src/bitcoin/wallet/reports.ts';
+import { UnconfirmedChangeRule } from '../../../../src/bitcoin/wallet/unconfirmed-change-rule.ts';
 import { bytes, fake, outpoint, p2wpkhOf, transactionOf } from '../../../harness/chain/fakes.ts';
 import { failure } from '../../../harness/wallet/fixtures.ts';
 import { walletWith } from '../../../harness/wallet/many-coins.ts';
 
 const utxosOf = (...amounts: bigint[]): Parameters<typeof selectAll>[0] =>
   fake(amounts.map((amountSat, outputIndex) => ({ txid: 'txid', outputIndex, amountSat })));
-const amountsOf = ({ coins }: { coins: readonly { amountSat: bigint }[] }) => coins.map(({ amountSat }) => amountSat);
+const amountsOf = ({ utxos }: { utxos: readonly { amountSat: bigint }[] }) => utxos.map(({ amountSat }) => amountSat);
 const PAYEE = p2wpkhOf(9);
 
 describe("Bitcoin Core's limits", () => {
@@ -67,7 +67,7 @@ describe('coin selection', () => {
     [10_438n, 0n, 438n],
   ])('makes of %i sat change of %i sat, and a fee of %i sat', (amountSat, changeSat, feeSat) => {
     const outputs = [{ script: PAYEE, amountSat: 10_000n }];
-    expect(selectCoins(utxosOf(amountSat), outputs, 1_000)).toMatchObject({ changeSat, feeSat });
+    expect(selectUtxos(utxosOf(amountSat), outputs, 1_000)).toMatchObject({ changeSat, feeSat });
     expect(
       selectFunds({ inputs: [], outputs, feeratePerKw: 1_000, extraFeeSat: 0n }, [], utxosOf(amountSat)),
     ).toMatchObject({ changeSat, feeSat });
@@ -75,11 +75,11 @@ describe('coin selection', () => {
 
   it('says what is needed if one satoshi is missing', () => {
     const outputs = [{ script: PAYEE, amountSat: 10_000n }];
-    expect(failure(() => selectCoins(utxosOf(10_437n), outputs, 1_000)).details).toMatchObject({
+    expect(failure(() => selectUtxos(utxosOf(10_437n), outputs, 1_000)).details).toMatchObject({
       neededSat: 10_438n,
       availableSat: 10_437n,
     });
-    expect(failure(() => selectCoins([], outputs, 1_000)).details.neededSat).toBe(10_438n);
+    expect(failure(() => selectUtxos([], outputs, 1_000)).details.neededSat).toBe(10_438n);
     expect(
       failure(() => selectFunds({ inputs: [], outputs, feeratePerKw: 1_000, extraFeeSat: 7n }, [], utxosOf(10_444n)))
         .details.neededSat,
@@ -89,7 +89,7 @@ describe('coin selection', () => {
   it('sends everything only if the payment is above dust, beside what is kept', () => {
     expect(selectAll(utxosOf(1_856n, 272n), PAYEE, 1_000, 1_000n)).toMatchObject({ feeSat: 562n, changeSat: 1_000n });
     expect(failure(() => selectAll(utxosOf(1_855n), PAYEE, 1_000, 1_000n)).details.neededSat).toBe(1_856n);
-    expect(worthyCoins(utxosOf(272n, 273n), 1_000)).toHaveLength(1);
+    expect(economicalUtxos(utxosOf(272n, 273n), 1_000)).toHaveLength(1);
   });
 
   describe('for a CPFP transaction', () => {
@@ -133,12 +133,12 @@ describe('coin selection', () => {
 
   it('splits a UTXO only into pieces above dust, and pays at least the fee of a replacement', () => {
     const { wallet } = walletWith([10_000n]);
-    const split = (leastSat: bigint) =>
+    const split = (minSat: bigint) =>
       wallet.buildSplit({
-        coin: wallet.listUnspent()[0]!,
+        utxo: wallet.listUnspent()[0]!,
         pieces: 2,
         feeratePerKw: 1_000,
-        leastFeeSat: () => leastSat,
+        minFeeSat: () => minSat,
       });
     expect([split(0n).feeSat, split(9_412n).transaction.outs.map(({ value }) => value)]).toEqual([562n, [294n, 294n]]);
     expect(failure(() => split(9_413n)).code).toBe('insufficient_funds');
@@ -169,8 +169,8 @@ describe('the fee reserve', () => {
     ['one if the wallet keeps another', 10_000n, 900_000n, [10_000n], 0, [50_000n]],
     ['one all the same for a zero-conf channel', 10_000n, 900_000n, [10_000n, 10_000n], 1, [50_000n]],
     ['nothing without channels', 0n, 900_000n, [], 1, []],
-  ])('gets from change %s', (_name, reserveSat, changeSat, left, leastCount, expected) => {
-    expect(reserveCoins(reserveSat, changeSat, utxosOf(...left), leastCount)).toEqual(expected);
+  ])('gets from change %s', (_name, reserveSat, changeSat, left, minCount, expected) => {
+    expect(reserveCoins(reserveSat, changeSat, utxosOf(...left), minCount)).toEqual(expected);
   });
 });
 
@@ -181,7 +181,9 @@ describe('unconfirmed change', () => {
       unconfirmedAncestors: () => Array.from({ length: numAncestors }, (_, id) => `${id}`),
       replaceable: (txid: string) => ({ isBump: txid === bump }),
     };
-    return new ChildRule(fake({ ownChange: () => change }), fake(bumps), { zeroConfFundings: () => zeroConf })
+    return new UnconfirmedChangeRule(fake({ ownChange: () => change }), fake(bumps), {
+      zeroConfFundingTxids: () => zeroConf,
+    })
       .spendableChange(isForZeroConf)
       .map(({ amountSat }) => amountSat);
   }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
-import type { Coin } from '../../../../src/bitcoin/wallet/records.ts';
+import type { Utxo } from '../../../../src/bitcoin/wallet/records.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { equalAmounts, walletWith } from '../../../harness/wallet/many-coins.ts';
 
@@ -47,9 +47,9 @@ describe('ten times as many inputs take about ten times the work', () => {
 
   it('to choose for a fee', () => {
     const cost = (count: number): number => {
-      const coins = equalAmounts(count).map((amountSat) => ({ amountSat }) as Coin);
+      const utxos = equalAmounts(count).map((amountSat) => ({ amountSat }) as Utxo);
       const shortage = { inputs: [], outputs: [], feeratePerKw: 253, extraFeeSat: BigInt(count) * 9_000n };
-      return readsOf(coins, 'amountSat', () => selectFunds(shortage, [], coins));
+      return readsOf(utxos, 'amountSat', () => selectFunds(shortage, [], utxos));
     };
     expect(growth(cost)).toBeLessThan(12);
   });

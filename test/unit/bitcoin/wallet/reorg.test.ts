@@ -194,10 +194,10 @@ describe('after whatever happened to the chain', () => {
         // Confirmed coins are those that the blocks give, less what waiting transactions of ours spend.
         const owned = ownedByBlocks(chain.blocks);
         const waiting = new Set(wallet.unconfirmedTransactions().flatMap(inputsOf));
-        const confirmed = wallet.listUnspent().filter((coin) => coin.confirmations > 0);
-        for (const coin of confirmed) expect(owned.get(`${coin.txid}:${coin.outputIndex}`)).toBe(coin.amountSat);
+        const confirmed = wallet.listUnspent().filter((utxo) => utxo.confirmations > 0);
+        for (const utxo of confirmed) expect(owned.get(`${utxo.txid}:${utxo.outputIndex}`)).toBe(utxo.amountSat);
         const missing = [...owned.keys()].filter(
-          (outpoint) => !confirmed.some((coin) => outpoint === `${coin.txid}:${coin.outputIndex}`),
+          (outpoint) => !confirmed.some((utxo) => outpoint === `${utxo.txid}:${utxo.outputIndex}`),
         );
         for (const outpoint of missing) expect(waiting.has(outpoint)).toBe(true);
         taken('confirmed', confirmed.length > 0);
@@ -207,20 +207,20 @@ describe('after whatever happened to the chain', () => {
         const fresh = newWallet(openDatabase({ path: ':memory:' }), 60);
         for (const block of chain.blocks) fresh.handleChainEvent({ type: 'blockConnected', block });
         for (const transaction of wallet.unconfirmedTransactions()) fresh.recordTransaction(transaction);
-        const coins = (of: Wallet): unknown[] =>
+        const utxos = (of: Wallet): unknown[] =>
           of
             .listUnspent()
-            .filter((coin) => coin.confirmations > 0)
-            .map((coin) => ({ ...coin, reserved: undefined }));
-        expect(coins(wallet)).toEqual(coins(fresh));
+            .filter((utxo) => utxo.confirmations > 0)
+            .map((utxo) => ({ ...utxo, reserved: undefined }));
+        expect(utxos(wallet)).toEqual(utxos(fresh));
 
         // Every satoshi is counted once, and reserved coins are those of the reservations that stand.
         const { confirmedSat, unconfirmedSat, reservedSat, immatureSat } = wallet.balance();
         const unspent = wallet.listUnspent();
         expect(confirmedSat + unconfirmedSat + reservedSat + immatureSat).toBe(
-          unspent.reduce((sum, coin) => sum + coin.amountSat, 0n),
+          unspent.reduce((sum, utxo) => sum + utxo.amountSat, 0n),
         );
-        expect(reservedSat > 0n).toBe(unspent.some((coin) => coin.reserved));
+        expect(reservedSat > 0n).toBe(unspent.some((utxo) => utxo.reserved));
         for (const reference of wallet.reservations()) wallet.release(reference);
         expect(wallet.balance().reservedSat).toBe(0n);
       }),

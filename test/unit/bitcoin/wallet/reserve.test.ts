@@ -46,13 +46,13 @@ describe('the reserve for the fees of channels', () => {
   it('is left by payments to the satoshi, the change counted', () => {
     const { wallet } = rigOf(2, 50_000n);
     const { feeSat } = pay(rigOf(0, 50_000n).wallet, 20_000n);
-    const mostSat = 50_000n - 20_000n - feeSat;
-    const refused = failure(() => pay(wallet, mostSat + 1n));
-    expect(refused).toMatchObject({ code: 'fee_reserve', details: { reserveSat: 20_000n, sendableSat: mostSat } });
+    const maxSat = 50_000n - 20_000n - feeSat;
+    const refused = failure(() => pay(wallet, maxSat + 1n));
+    expect(refused).toMatchObject({ code: 'fee_reserve', details: { reserveSat: 20_000n, sendableSat: maxSat } });
     expect(refused.message).toContain(`20000 sat`);
-    expect(refused.message).toContain(`at most ${mostSat} sat`);
+    expect(refused.message).toContain(`at most ${maxSat} sat`);
     expect(wallet.reservations()).toEqual([]);
-    expect(pay(wallet, mostSat).changeSat).toBe(20_000n);
+    expect(pay(wallet, maxSat).changeSat).toBe(20_000n);
   });
 
   it('is left by openings, the new channel counted', () => {

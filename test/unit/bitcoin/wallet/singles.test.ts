@@ -1,12 +1,12 @@
 /** A zero-fee channel with a large HTLC needs 89,470 sat in a single UTXO, however much the small UTXOs add up to. */
 import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { checkKeptCoins } from '../../../../src/bitcoin/sweep/coin-supply.ts';
 import { EmptyCloses } from '../../../../src/bitcoin/sweep/empty-closes.ts';
 import { enforcement } from '../../../../src/bitcoin/sweep/enforcement.ts';
 import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
 import { claimJob } from '../../../../src/bitcoin/sweep/job.ts';
 import { keptFunds } from '../../../../src/bitcoin/sweep/kept-funds.ts';
+import { checkKeptFunds } from '../../../../src/bitcoin/sweep/utxo-supply.ts';
 import type { Outpoint } from '../../../../src/bitcoin/wallet/records.ts';
 import { paysSingles, Singles } from '../../../../src/bitcoin/wallet/singles.ts';
 import { unsignedTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
@@ -52,14 +52,14 @@ describe('the single UTXO of a zero-fee channel', () => {
 
   it('may become the change of a payment, a fee bump or a sweep, and no smaller', () => {
     const { wallet, reserve, large } = walletWith(100_000n);
-    const leaving = (changeSat: bigint) => ({ coins: [large], changeSat, feeratePerKw: 1_000 });
+    const leaving = (changeSat: bigint) => ({ utxos: [large], changeSat, feeratePerKw: 1_000 });
     expect(reserve.leftSat(leaving(SINGLE_SAT))).toBe(SINGLE_SAT + 200_000n);
     expect(reserve.leftSat(leaving(SINGLE_SAT - 1n))).toBe(SINGLE_SAT - 1n);
     expect(() => reserve.checkBump(spending(large), SINGLE_SAT)).not.toThrow();
     expect(() => reserve.checkBump(spending(large), SINGLE_SAT - 1n)).toThrow('89\u202f469 sat of the 89\u202f470 sat');
     const [job, kept] = [claimJob([htlcClaimOf(OTHER, 50_000n)]), keptFunds(reserve.enforcement(), OTHER)];
-    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT), 1n, kept)).not.toThrow();
-    expect(() => checkKeptCoins(wallet, job, leaving(SINGLE_SAT - 1n), 1n, kept)).toThrow('deposit more');
+    expect(() => checkKeptFunds(wallet, job, leaving(SINGLE_SAT), 1n, kept)).not.toThrow();
+    expect(() => checkKeptFunds(wallet, job, leaving(SINGLE_SAT - 1n), 1n, kept)).toThrow('deposit more');
   });
 
   it('may go into a splice of its own channel, if small UTXOs remain for the others', () => {
@@ -73,8 +73,8 @@ describe('the single UTXO of a zero-fee channel', () => {
   it('pays only what it can spare in an RBF attempt that keeps it', () => {
     const { wallet, large } = walletWith(100_000n);
     const request = { inputs: [], outputs: [], lockTime: 0, feeratePerKw: 1_000, keep: [large], extraFeeSat: 20_000n };
-    const { coins } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
-    expect(coins.map((coin) => wallet.coinSat(coin))).toEqual([100_000n, 20_000n]);
+    const { utxos } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
+    expect(utxos.map((utxo) => wallet.coinSat(utxo))).toEqual([100_000n, 20_000n]);
   });
 
   it('pays no subsidy for an empty channel', () => {
@@ -97,8 +97,8 @@ describe('the single UTXO of a zero-fee channel', () => {
     const { wallet } = walletWith(largeSat);
     const outputs = [{ script: wallet.payoutScript(), amountSat: 400n }];
     const request = { inputs: [], outputs, lockTime: 0, feeratePerKw: 1_000, keep: [], extraFeeSat };
-    const { coins, transaction, feeSat } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
-    expect(coins.map((coin) => wallet.coinSat(coin)).sort((a, b) => Number(b - a))).toEqual(spentSat);
+    const { utxos, transaction, feeSat } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
+    expect(utxos.map((utxo) => wallet.coinSat(utxo)).sort((a, b) => Number(b - a))).toEqual(spentSat);
     expect(transaction.outs[1]!.value + 400n + feeSat).toBe(spentSat.reduce((a, b) => a + b));
   });
 

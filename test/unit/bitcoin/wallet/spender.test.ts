@@ -2,7 +2,7 @@
 import { address, networks } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { addressToScript } from '../../../../src/bitcoin/wallet/address.ts';
-import { Coins } from '../../../../src/bitcoin/wallet/coins.ts';
+import { UtxoSet } from '../../../../src/bitcoin/wallet/coins.ts';
 import { Spender } from '../../../../src/bitcoin/wallet/spender.ts';
 import { buildTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
 import { fake, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
@@ -19,17 +19,17 @@ const utxo = (number: number, amountSat: bigint, rest: object = {}): Fake => ({
   amountSat,
   ...rest,
 });
-const sumOf = (coins: Fake[]): bigint => coins.reduce((sum, { amountSat }) => sum + amountSat, 0n);
+const sumOf = (utxos: Fake[]): bigint => utxos.reduce((sum, { amountSat }) => sum + amountSat, 0n);
 
 /** The first UTXO is the one that the fee reserve keeps. */
 function spenderOf(confirmed: Fake[], reserveSat = 0n) {
-  const without = (taken: Fake[]) => confirmed.filter((coin) => !taken.includes(coin));
+  const without = (taken: Fake[]) => confirmed.filter((each) => !taken.includes(each));
   const spender = new Spender(
     fake({
       signer: signer.onchain,
       store: { tip: () => ({}) },
       reservations: { references: () => ['taken'], reserve() {} },
-      coins: { confirmed: () => confirmed, ownChange: () => [] },
+      utxos: { confirmed: () => confirmed, ownChange: () => [] },
       addresses: { next: (chain: 0 | 1) => ({ script: scriptOf(chain, 0), index: 0 }), scriptAt: () => script },
       children: { spendableChange: () => [] },
       reserve: {
@@ -37,7 +37,7 @@ function spenderOf(confirmed: Fake[], reserveSat = 0n) {
         worthSat: sumOf,
         keptCoins: () => confirmed.slice(0, 1),
         singlesSat: () => [],
-        leftSat: ({ coins, changeSat }: Fake) => sumOf(without(coins)) + changeSat,
+        leftSat: ({ utxos, changeSat }: Fake) => sumOf(without(utxos)) + changeSat,
         explained: (error: Error) => error,
       },
     }),
@@ -106,8 +106,8 @@ describe('a payment of the wallet', () => {
   });
 
   it('orders its inputs by BIP 69, and takes no wrong signature from the signer', () => {
-    const coins = [utxo(2, 1n), utxo(1, 1n, { outputIndex: 1 }), utxo(1, 1n), utxo(3, 1n)];
-    const { ins } = buildTransaction(coins, [], 0, signer.onchain);
+    const utxos = [utxo(2, 1n), utxo(1, 1n, { outputIndex: 1 }), utxo(1, 1n), utxo(3, 1n)];
+    const { ins } = buildTransaction(utxos, [], 0, signer.onchain);
     expect(ins.map(({ hash, index }) => [hash[0], index])).toEqual([
       [0x11, 0],
       [0x11, 1],
@@ -140,10 +140,10 @@ describe('the split of the fee reserve into three UTXOs, which costs 248 sat,', 
 
   it('is left out where it would push a payment of everything below the dust limit', () => {
     const sent = (amountSat: bigint) => spenderOf([utxo(1, amountSat)], 30_000n).sendAll();
-    const leastSat = 30_000n + sent(100_000n).feeSat + 294n;
-    expect([leastSat, leastSat - 1n].map((amountSat) => shapeOf(sent(amountSat)))).toEqual([
-      { outputs: 4, totalSat: leastSat },
-      { outputs: 2, totalSat: leastSat - 1n },
+    const minSat = 30_000n + sent(100_000n).feeSat + 294n;
+    expect([minSat, minSat - 1n].map((amountSat) => shapeOf(sent(amountSat)))).toEqual([
+      { outputs: 4, totalSat: minSat },
+      { outputs: 2, totalSat: minSat - 1n },
     ]);
   });
 });
@@ -152,11 +152,11 @@ it('change is spendable only if it is ours alone, uncontested, and fewer than 25
   const ancestries = [{ count: 24 }, { count: 25 }, { count: 1, isOwn: false }, { count: 1 }];
   const all = ancestries.map((_, number) => utxo(number, 1n, { blockHeight: undefined }));
   const store = fake({
-    coins: () => all,
+    utxos: () => all,
     unconfirmedSpenders: () => [all[3].txid],
     unconfirmedAncestry: (txid: string) => ({ isOwn: true, ...ancestries[Number(txid[0])] }),
   });
-  expect(new Coins(store, { contestedUtxos: () => [utxo(9, 1n)] }).ownChange()).toEqual([all[0]]);
+  expect(new UtxoSet(store, { contestedUtxos: () => [utxo(9, 1n)] }).ownChange()).toEqual([all[0]]);
 });
 
 it.each([

@@ -5,7 +5,7 @@ import { hash160 } from '../../../../protocols/crypto/hash.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from '../../../../src/lightning/chain/bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from '../../../../src/lightning/chain/mempool-view.ts';
-import { SeenCommitments, zeroFeeFundings } from '../../../../src/lightning/chain/seen-commitments.ts';
+import { SeenCommitments, zeroFeeFundingOutputs } from '../../../../src/lightning/chain/seen-commitments.ts';
 import {
   attemptOf,
   bytes,
@@ -166,8 +166,8 @@ it('no fee is paid for a withheld commitment, unless the mempool has it already'
   expect(allowed({ bump: way(ours) })).toBeUndefined();
   expect(allowed({ bump: way(ours, true) })).toEqual({ bump: way(ours, true) });
   expect(allowed({ bump: way(ours), other: way(theirs), replacement: way(ours) })).toEqual({ bump: way(theirs) });
-  const ways = { bump: way(theirs), other: way(madeUp), replacement: way(oursOnSplice) };
-  expect(allowed(ways)).toEqual(ways);
+  const strategies = { bump: way(theirs), other: way(madeUp), replacement: way(oursOnSplice) };
+  expect(allowed(strategies)).toEqual(strategies);
 });
 
 it.each([
@@ -207,6 +207,10 @@ describe("a peer's zero-fee commitment that the mempool has shown", () => {
 
   it('is looked for on the funding output and on splices, in zero-fee channels only', () => {
     const channels = [{ ...ZERO_FEE, splices: [attemptOf(splicing)] }, { ...ZERO_FEE, funding: undefined }, {}];
-    expect(channels.map((data) => zeroFeeFundings(fakeChannel(data)))).toEqual([[FUNDING, outputOf(splicing)], [], []]);
+    expect(channels.map((data) => zeroFeeFundingOutputs(fakeChannel(data)))).toEqual([
+      [FUNDING, outputOf(splicing)],
+      [],
+      [],
+    ]);
   });
 });

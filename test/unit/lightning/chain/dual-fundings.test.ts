@@ -48,8 +48,8 @@ function watching(channel: LiveChannel, light?: object) {
     reserveCoins: vi.fn(),
     listUnspent: () => world.unspent.map(named),
     coinSat: () => LARGE.amountSat,
-    buildSplit({ feeratePerKw, leastFeeSat }: { feeratePerKw: number; leastFeeSat: (weight: number) => bigint }) {
-      const feeSat = BigInt(Math.max((328 * feeratePerKw) / 1_000, Number(leastFeeSat(328))));
+    buildSplit({ feeratePerKw, minFeeSat }: { feeratePerKw: number; minFeeSat: (weight: number) => bigint }) {
+      const feeSat = BigInt(Math.max((328 * feeratePerKw) / 1_000, Number(minFeeSat(328))));
       return {
         transaction: Object.assign(transactionOf([LARGE], undefined, LARGE.amountSat - feeSat), {
           locktime: world.height,

@@ -204,7 +204,7 @@ describe('the claims of closed channels', () => {
       () => 600,
       () => true,
     );
-    expect(await look()).toMatchObject({ bumps: [], fundings: [{ channelIndex: 2 }] });
+    expect(await look()).toMatchObject({ bumps: [], fundingBumps: [{ channelIndex: 2 }] });
   });
 });
 

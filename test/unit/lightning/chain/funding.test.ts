@@ -4,7 +4,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
-import { Funding, zeroConfFundings } from '../../../../src/lightning/chain/funding.ts';
+import { Funding, zeroConfFundingTxids } from '../../../../src/lightning/chain/funding.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
   attemptOf,
@@ -158,7 +158,7 @@ describe('a funding transaction', () => {
       { funding: undefined },
     ];
     const all = changes.map((data) => fakeChannel({ ...UNCONFIRMED, isOpener: true, isZeroConf: true, ...data }));
-    expect(zeroConfFundings(fake(channelsOf(all)))).toEqual([displayTxid(FUNDING.txid)]);
+    expect(zeroConfFundingTxids(fake(channelsOf(all)))).toEqual([displayTxid(FUNDING.txid)]);
   });
 });
 

@@ -42,7 +42,7 @@ describe('many HTLCs that time out in one transaction', () => {
   it.each([1, 3])(
     'do not hold each other up for longer than there is time, with coins: %i',
     async (coins) => {
-      const rig = new SweepRig({ coinsSat: Array.from({ length: coins }, () => 500_000n) });
+      const rig = new SweepRig({ utxosSat: Array.from({ length: coins }, () => 500_000n) });
       const expiry = rig.height + 3;
       const ids = Array.from({ length: SMALL + 1 }, (_, id) => BigInt(id));
       const htlcs = ids.map((id) => htlcOf(id, 'offered', id === 0n ? LARGE_SAT : SMALL_SAT + id, expiry));

@@ -14,7 +14,7 @@ import type { KeptFunds } from './kept-funds.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
-import { coinsOf, outpointKey, type Sweep } from './sweep.ts';
+import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
 /** A job for which the free UTXOs cannot pay this feerate. */
@@ -23,7 +23,7 @@ export interface Shortage {
   readonly feeratePerKw: number;
 }
 
-export interface CoinSupplyOptions {
+export interface UtxoSupplyOptions {
   readonly book: SweepBook;
   readonly wallet: SweepWallet;
   readonly logger: Logger;
@@ -31,7 +31,7 @@ export interface CoinSupplyOptions {
 
 /** A UTXO that can be split. `holder` is the sweep that spends the UTXO now, which the split would replace. */
 interface Source {
-  readonly coin: Outpoint;
+  readonly utxo: Outpoint;
   readonly pieces: number;
   readonly holder: Sweep | undefined;
 }
@@ -54,7 +54,7 @@ const SPLIT_WEIGHT = 440;
 const COSTLY_WEIGHT = 4_000;
 
 /** Fee-bumps a sweep to this feerate if it pays less. Returns true if the sweep can then confirm. */
-export type Hasten = (sweep: Sweep, feeratePerKw: number) => boolean;
+export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
   const left = blocksLeft({ deadline, height }) ?? Infinity;
@@ -76,15 +76,15 @@ const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
  * replacement with a new unconfirmed input, which BIP 125 forbids in rule 2. And the next urgent job would again have
  * no UTXO.
  */
-export class CoinSupply {
-  readonly #options: CoinSupplyOptions;
+export class UtxoSupply {
+  readonly #options: UtxoSupplyOptions;
 
-  constructor(options: CoinSupplyOptions) {
+  constructor(options: UtxoSupplyOptions) {
     this.#options = options;
   }
 
   /** Creates a split for the jobs that lack UTXOs in this round, or fee-bumps the existing unconfirmed split. */
-  provide(shortages: readonly Shortage[], round: Round, hasten: Hasten): void {
+  provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep): void {
     const { height, estimates } = round;
     const urgent = shortages
       .filter(({ job }) => isUrgent(job.deadline, height))
@@ -92,7 +92,7 @@ export class CoinSupply {
     const [first] = urgent;
     if (first === undefined) return;
     // The budget is a quarter of the value at stake.
-    const budgetSat = sumOf(urgent.map(({ job }) => job.hasteBudgetSat)) / 2n;
+    const budgetSat = sumOf(urgent.map(({ job }) => job.urgencyBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
     const { book, wallet } = this.#options;
     // If the owner has spent an output of the split, RBF would invalidate that spend. So we hand the split over to the
@@ -100,15 +100,15 @@ export class CoinSupply {
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
-      const spared = this.#spared(first.job, urgent.length, round, hasten);
+      const spared = this.#spared(first.job, urgent.length, round, bumpSweep);
       for (const source of this.#sources(first, shortages.length, round))
         if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
       return;
     }
-    const [coin] = coinsOf(split);
-    if (coin === undefined || split.madeHeight >= height) return;
+    const [utxo] = walletInputsOf(split);
+    if (utxo === undefined || split.madeHeight >= height) return;
     const raised = Math.min(Math.max(estimate, Math.ceil(split.feeratePerKw * GROWTH)), MAX_FEERATE_PER_KW);
-    this.#split({ coin, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
+    this.#split({ utxo, pieces: split.transaction.outs.length, holder: split }, raised, budgetSat, height);
   }
 
   /**
@@ -116,10 +116,10 @@ export class CoinSupply {
    * abandoned transaction of ours that still spends the UTXO in the mempool, such as a CPFP transaction whose
    * commitment confirmed without it.
    */
-  reclaimCoin(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
-    const [coin] = coinsOf(holder);
-    if (coin === undefined || this.#options.book.split !== undefined || !isUrgent(job.deadline, height)) return false;
-    return this.#split({ coin, pieces: 1, holder }, estimateFor(estimates, 1), job.hasteBudgetSat / 2n, height);
+  reclaimUtxo(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
+    const [utxo] = walletInputsOf(holder);
+    if (utxo === undefined || this.#options.book.split !== undefined || !isUrgent(job.deadline, height)) return false;
+    return this.#split({ utxo, pieces: 1, holder }, estimateFor(estimates, 1), job.urgencyBudgetSat / 2n, height);
   }
 
   mustWait(job: Job, round: Round): boolean {
@@ -127,7 +127,7 @@ export class CoinSupply {
   }
 
   #heldSat(sweep: Sweep | undefined): Sat {
-    return sweep === undefined ? 0n : sumOf(coinsOf(sweep).map((coin) => this.#options.wallet.coinSat(coin)));
+    return sweep === undefined ? 0n : sumOf(walletInputsOf(sweep).map((utxo) => this.#options.wallet.coinSat(utxo)));
   }
 
   /**
@@ -135,7 +135,7 @@ export class CoinSupply {
    * and the reserve covers that fee only once. Instead we bump one of these sweeps to the next-block feerate, and fund
    * the job from its change. This takes one block per waiting job.
    */
-  #spared(job: Job, numJobs: number, round: Round, hasten: Hasten): ReadonlySet<Sweep | undefined> {
+  #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
     const costly = (): Sweep[] =>
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
@@ -146,7 +146,7 @@ export class CoinSupply {
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
-      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && hasten(holder, estimate);
+      holder !== this.#sweepOf(job) && changeSat(holder) >= costSat(job, estimate) && bumpSweep(holder, estimate);
     return new Set(hasTime && costly().some(serves) ? costly() : []);
   }
 
@@ -161,12 +161,12 @@ export class CoinSupply {
     // A zero-fee channel needs its reserve in a single UTXO. If no free UTXO is large enough, the split must create
     // one.
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
-    const sourceOf = (coin: Outpoint, holder: Sweep | undefined): Source => {
+    const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
-      const pieceSat = wallet.coinSat(coin) < singleSat ? marginSat : maxOf(marginSat, singleSat);
+      const pieceSat = wallet.coinSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
       // Add two outputs: one for the replaced sweep, and one for the next job.
-      const pieces = Math.min(Number(wallet.coinSat(coin) / pieceSat), numJobs + 2, MAX_PIECES);
-      return { coin, pieces: Math.max(pieces, 1), holder };
+      const pieces = Math.min(Number(wallet.coinSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
+      return { utxo, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;
     // Do not split a UTXO that is too small to get the job confirmed. The split would only waste it on fees.
@@ -174,10 +174,10 @@ export class CoinSupply {
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
-    const helps = ({ coin, holder }: Source): boolean => {
+    const helps = ({ utxo, holder }: Source): boolean => {
       // A split frees all UTXOs of the sweep that it replaces. If it spends change, it also confirms the parent's other
       // change outputs.
-      const siblings = wallet.ownChange().filter(({ txid }) => txid === coin.txid);
+      const siblings = wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
     };
@@ -187,7 +187,7 @@ export class CoinSupply {
       const other = jobOfSweep(holder, round);
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
-      const sources = coinsOf(holder).map((coin) => sourceOf(coin, holder));
+      const sources = walletInputsOf(holder).map((utxo) => sourceOf(utxo, holder));
       // A split wastes the whole fee of the sweep that it replaces. So a job that can already pay the estimated feerate
       // must not take the UTXO of another urgent job.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
@@ -195,19 +195,19 @@ export class CoinSupply {
     });
     const change = wallet
       .ownChange()
-      .map((coin) => sourceOf(coin, undefined))
+      .map((utxo) => sourceOf(utxo, undefined))
       .filter(helps);
-    return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.coin) - wallet.coinSat(a.coin)));
+    return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.utxo) - wallet.coinSat(a.utxo)));
   }
 
   /** Builds and records a split. Returns false if the UTXO or the budget cannot pay for it. */
-  #split({ coin, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
+  #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
     const { book, wallet, logger } = this.#options;
-    const leastFeeSat = (weight: number): Sat =>
+    const minFeeSat = (weight: number): Sat =>
       holder === undefined ? 0n : replacementFee({ ...holder, weight: holder.transaction.weight() }, weight);
     try {
       const { txid, feeSat } = book.make({ claimed: [], firstHeight: height, madeHeight: height }, holder, () => {
-        const built = wallet.buildSplit({ coin, pieces, feeratePerKw, leastFeeSat });
+        const built = wallet.buildSplit({ utxo, pieces, feeratePerKw, minFeeSat });
         if (built.feeSat > budgetSat) throw new BudgetExceededError(built.feeSat, budgetSat);
         return { feeratePerKw, ...built };
       });
@@ -235,7 +235,7 @@ export class CoinSupply {
  * - A confirmed commitment is useless if its HTLC transactions cannot be funded. So a job must also leave the fees for
  *   its own channel's HTLCs, up to half of the wallet.
  */
-export function checkKeptCoins(
+export function checkKeptFunds(
   { reserve }: SweepWallet,
   job: Job,
   spending: Spending,
@@ -245,7 +245,7 @@ export function checkKeptCoins(
   const { feeratePerKw } = spending;
   const { share, backedSat, largerSat, allSat, singlesSat } = kept;
   const canWait = job.deadline === undefined;
-  const entitledSat = job.hasteBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
+  const entitledSat = job.urgencyBudgetSat + (share?.isBacked === true ? job.paddingBudgetSat : 0n);
   const mustYield = canWait || (job.parent && (feeSat > entitledSat || paysForObstacle(job, feeratePerKw)));
   const firstSat = maxOf(backedSat, feeSat > (share?.baseSat ?? 0n) ? largerSat : 0n);
   const othersSat = maxOf(firstSat, mustYield ? allSat : 0n);

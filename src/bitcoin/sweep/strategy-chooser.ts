@@ -9,7 +9,7 @@ import {
   costSat,
   displacingFeerate,
   followingSat,
-  needsNoChild,
+  needsNoCpfp,
   obstacleBudgetSat,
   waitsForSplice,
   type Job,
@@ -17,12 +17,12 @@ import {
 import type { SweepBook } from './sweep-book.ts';
 import { type ChannelBump, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
 
-export interface WayChooserOptions {
+export interface StrategyChooserOptions {
   readonly book: SweepBook;
   readonly broadcaster: Pick<Broadcaster, 'rejectionOf'>;
   readonly isLight: () => boolean;
   /** Returns the amount that the wallet's free UTXOs can pay in fees. */
-  readonly coinsSat: () => Sat;
+  readonly utxosSat: () => Sat;
 }
 
 /** The owner's request to bump the commitment `txid` to this feerate. */
@@ -59,11 +59,11 @@ interface Trial {
  * Only the mempool knows which descendants a replacement must outbid, and whether they are replaceable at all. A
  * rejection costs nothing, so we double our bid until it is accepted, exceeds its budget, or costs more than following.
  */
-export class WayChooser {
-  readonly #options: WayChooserOptions;
+export class StrategyChooser {
+  readonly #options: StrategyChooserOptions;
   #trials = new Map<number, Trial>();
 
-  constructor(options: WayChooserOptions) {
+  constructor(options: StrategyChooserOptions) {
     this.#options = options;
   }
 
@@ -110,27 +110,27 @@ export class WayChooser {
     // Keep a strategy that already has a CPFP transaction. The owner may have chosen it, and no package can replace a
     // splice with two descendants. A light node alternates between the strategies, so it keeps each for one block only.
     const isLight = this.#options.isLight();
-    const isOutbidding = (this.#childOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
+    const isOutbidding = (this.#cpfpOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
     if (isOutbidding && (!isLight || trial.wasChosen)) return own;
-    const child = this.#childOf(bump);
-    if (child !== undefined && (isLight ? child.madeHeight === height : !trial.isBlocked)) return undefined;
+    const cpfp = this.#cpfpOf(bump);
+    if (cpfp !== undefined && (isLight ? cpfp.madeHeight === height : !trial.isBlocked)) return undefined;
     const isAsked = asked?.txid === own.ownTxid;
     if (!isAsked && (trial.offeredHeight ?? height) !== height) return undefined;
 
     const following = anchorJob({ channelIndex, claim: bump.anchor }, bump, { height, estimates });
-    const haste = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
-    const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, haste, budgetFeerates(replacing));
-    const isDearer = displacingFeerate(replacing) > feeratePerKw;
+    const timing = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
+    const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, timing, budgetFeerates(replacing));
+    const isMoreExpensive = displacingFeerate(replacing) > feeratePerKw;
     // We would have to fee-bump our own splice anyway, so we may spend the same amount to replace it.
-    const savedSat = bump.splice?.hasPeerPart === false ? childSat(following, feeratePerKw) : 0n;
-    const mostSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
-    if (!isAsked && isDearer && childSat(replacing, feeratePerKw) > mostSat) return undefined;
+    const savedSat = bump.splice?.hasPeerPart === false ? cpfpFeeSat(following, feeratePerKw) : 0n;
+    const maxSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
+    if (!isAsked && isMoreExpensive && cpfpFeeSat(replacing, feeratePerKw) > maxSat) return undefined;
     // If both strategies cost about the same, prefer to follow the mempool.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
     // Without enough UTXOs we can only fee-bump the peer's commitment, from our balance output, even if it costs more.
-    const lacksCoins = bump.balance !== undefined && this.#options.coinsSat() < priceSat(replacing, feeratePerKw);
-    if ((!isCheaper || lacksCoins) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
+    const lacksUtxos = bump.balance !== undefined && this.#options.utxosSat() < priceSat(replacing, feeratePerKw);
+    if ((!isCheaper || lacksUtxos) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;
     return own;
   }
@@ -143,23 +143,23 @@ export class WayChooser {
       if (chosen !== bump) trial.offeredHeight ??= trial.height;
       return false;
     }
-    const ofChild = broadcaster.rejectionOf(outpointKey(chosen.anchor.outpoint));
-    const rejection = broadcaster.rejectionOf(chosen.commitment.getId()) ?? ofChild;
+    const cpfpRejection = broadcaster.rejectionOf(outpointKey(chosen.anchor.outpoint));
+    const rejection = broadcaster.rejectionOf(chosen.commitment.getId()) ?? cpfpRejection;
     if (chosen === bump) {
       const isNews = rejection?.kind === 'other' && !trial.isBlocked;
       trial.isBlocked ||= isNews;
       return isNews;
     }
     if (rejection === undefined) return false;
-    const child = this.#childOf(chosen);
-    trial.displacedSat = 2n * maxOf(chosen.displacedSat ?? 0n, chosen.feeSat + (child?.feeSat ?? 0n));
-    if (child === undefined) return true;
-    trial.refused = { txid: child.txid, rejection };
-    book.drop(child);
+    const cpfp = this.#cpfpOf(chosen);
+    trial.displacedSat = 2n * maxOf(chosen.displacedSat ?? 0n, chosen.feeSat + (cpfp?.feeSat ?? 0n));
+    if (cpfp === undefined) return true;
+    trial.refused = { txid: cpfp.txid, rejection };
+    book.drop(cpfp);
     return true;
   }
 
-  #childOf({ anchor }: CommitmentBump): Sweep | undefined {
+  #cpfpOf({ anchor }: CommitmentBump): Sweep | undefined {
     return anchor && this.#options.book.takerOf(outpointKey(anchor.outpoint));
   }
 }
@@ -172,10 +172,11 @@ function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undef
   return { ...bump, displacedSat: other.splice.feeSat };
 }
 
-const childSat = (job: Job, feeratePerKw: number): Sat =>
-  needsNoChild(job, feeratePerKw) ? 0n : costSat(job, Math.max(feeratePerKw, displacingFeerate(job)));
+const cpfpFeeSat = (job: Job, feeratePerKw: number): Sat =>
+  needsNoCpfp(job, feeratePerKw) ? 0n : costSat(job, Math.max(feeratePerKw, displacingFeerate(job)));
 
 /**
  * The cost includes the wallet-funded HTLC transactions, which our commitment needs and the peer's commitment does not.
  */
-const priceSat = (job: Job, feeratePerKw: number): Sat => childSat(job, feeratePerKw) + followingSat(job, feeratePerKw);
+const priceSat = (job: Job, feeratePerKw: number): Sat =>
+  cpfpFeeSat(job, feeratePerKw) + followingSat(job, feeratePerKw);

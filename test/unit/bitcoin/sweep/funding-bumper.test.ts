@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { BudgetExceededError } from '../../../../src/bitcoin/sweep/errors.ts';
-import { FundingPayer } from '../../../../src/bitcoin/sweep/funding-payer.ts';
+import { FundingBumper } from '../../../../src/bitcoin/sweep/funding-bumper.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { RoundAlarms } from '../../../../src/common/alarms/round-alarms.ts';
 import { fake, notedAlarms, notedLog, outpoint, outputOf, transactionOf } from '../../../harness/chain/fakes.ts';
@@ -34,10 +34,10 @@ function paying(light?: object) {
     undoBump: vi.fn(),
   };
   const chain = { light, broadcast: vi.fn(async () => {}), submitPackage: vi.fn(async () => {}) };
-  const payer = new FundingPayer(fake({ wallet, chain, alarms: new RoundAlarms(alarms), logger: notedLog().logger }));
-  async function pay(fundings: ReturnType<typeof stake>[], height = 100) {
-    payer.keepOnly(fundings);
-    await payer.pay(fundings, height, estimatesOf(world.estimate), () => world.isStopped);
+  const payer = new FundingBumper(fake({ wallet, chain, alarms: new RoundAlarms(alarms), logger: notedLog().logger }));
+  async function pay(fundingBumps: ReturnType<typeof stake>[], height = 100) {
+    payer.keepOnly(fundingBumps);
+    await payer.pay(fundingBumps, height, estimatesOf(world.estimate), () => world.isStopped);
     return bumps.splice(0);
   }
   return { pay, world, waiting, wallet, chain, codes };

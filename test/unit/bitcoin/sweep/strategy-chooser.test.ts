@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Rejection } from '../../../../src/bitcoin/sweep/broadcaster.ts';
+import { StrategyChooser } from '../../../../src/bitcoin/sweep/strategy-chooser.ts';
 import type { SweepRequest, ChannelBump, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
-import { WayChooser } from '../../../../src/bitcoin/sweep/way-chooser.ts';
 import { fake } from '../../../harness/chain/fakes.ts';
 import {
   claimOf,
@@ -32,12 +32,12 @@ function choosing(theirs: object = {}, ours: object = {}, isLight = false) {
     drop: ({ claimed }: Sweep) => children.delete(claimed[0]!.key),
   };
   const world = { walletSat: 1_000_000n };
-  const chooser = new WayChooser(
+  const chooser = new StrategyChooser(
     fake({
       book,
       broadcaster: { rejectionOf: (name: string) => rejections.get(name) },
       isLight: () => isLight,
-      coinsSat: () => world.walletSat,
+      utxosSat: () => world.walletSat,
     }),
   );
   const requestAt = (height: number) => ({ height, claims: [], bumps: [each] });

@@ -9,11 +9,11 @@ import {
   netSat,
   P2WPKH_SCRIPT_LENGTH,
   sumOf,
-  worthyCoins,
+  economicalUtxos,
   type Selection,
 } from './coin-selection.ts';
 import { WalletError } from './errors.ts';
-import type { Coin } from './records.ts';
+import type { Utxo } from './records.ts';
 import { Singles } from './singles.ts';
 import type { MergeRequest } from './types.ts';
 
@@ -23,17 +23,17 @@ import type { MergeRequest } from './types.ts';
  */
 export function withSendable(
   error: WalletError,
-  coins: readonly Coin[],
+  utxos: readonly Utxo[],
   scripts: readonly Uint8Array[],
   feeratePerKw: number,
   keptSat: Sat,
 ): WalletError {
   const lengths = scripts.map(({ length }) => length);
-  const largest = largestFirst(worthyCoins(coins, feeratePerKw)).slice(
+  const largest = largestFirst(economicalUtxos(utxos, feeratePerKw)).slice(
     0,
     maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
   );
-  const missingSat = keptSat - (sumOf(coins) - sumOf(largest));
+  const missingSat = keptSat - (sumOf(utxos) - sumOf(largest));
   // Change below the dust limit would go to the fee, and leave less than `keptSat` in the wallet.
   const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
   const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
@@ -47,22 +47,22 @@ export function withSendable(
  * counts the UTXOs that did not fit. Throws `WalletError` `nothing_to_merge`.
  */
 export function selectMerge(
-  confirmed: readonly Coin[],
+  confirmed: readonly Utxo[],
   { feeratePerKw, belowSat }: MergeRequest,
   reserveSat: Sat,
   singlesSat: readonly Sat[] = [],
 ): Selection & { readonly numLeft: number } {
-  const worthy = largestFirst(worthyCoins(confirmed, feeratePerKw));
+  const worthy = largestFirst(economicalUtxos(confirmed, feeratePerKw));
   const singles = new Singles(worthy);
   for (const amountSat of singlesSat) singles.keep(amountSat);
-  const isWanted = (coin: Coin): boolean =>
-    singles.keptSat(coin) === 0n && (belowSat === undefined || coin.amountSat < belowSat);
-  const stayingSat = sumOf(worthy.filter((coin) => !isWanted(coin)));
+  const isWanted = (utxo: Utxo): boolean =>
+    singles.keptSat(utxo) === 0n && (belowSat === undefined || utxo.amountSat < belowSat);
+  const stayingSat = sumOf(worthy.filter((utxo) => !isWanted(utxo)));
   const wanted = withoutReserve(worthy.filter(isWanted), reserveSat - stayingSat);
-  const coins = wanted.slice(-maxInputs([P2WPKH_SCRIPT_LENGTH]));
-  const changeSat = netSat(coins, [], feeratePerKw);
-  if (coins.length >= 2 && changeSat >= CHANGE_DUST_SAT)
-    return { coins, changeSat, feeSat: sumOf(coins) - changeSat, numLeft: wanted.length - coins.length };
+  const utxos = wanted.slice(-maxInputs([P2WPKH_SCRIPT_LENGTH]));
+  const changeSat = netSat(utxos, [], feeratePerKw);
+  if (utxos.length >= 2 && changeSat >= CHANGE_DUST_SAT)
+    return { utxos, changeSat, feeSat: sumOf(utxos) - changeSat, numLeft: wanted.length - utxos.length };
   const below = belowSat === undefined ? '' : ` below ${formatSat(belowSat)}`;
   const beside =
     reserveSat === 0n ? '' : `, apart from the UTXOs that cover the fee reserve of ${formatSat(reserveSat)}`;
@@ -77,10 +77,10 @@ export function selectMerge(
  * Excludes enough UTXOs to cover the fee reserve. Only confirmed UTXOs can pay for a force close, and a consolidation
  * at a low feerate may stay unconfirmed for days. The UTXOs must be sorted largest first.
  */
-function withoutReserve(coins: readonly Coin[], reserveSat: Sat): readonly Coin[] {
-  if (reserveSat <= 0n) return coins;
+function withoutReserve(utxos: readonly Utxo[], reserveSat: Sat): readonly Utxo[] {
+  if (reserveSat <= 0n) return utxos;
   // Keep the largest UTXOs, since a close at high feerates may need more than the reserve.
   let keptSat = 0n;
-  const last = coins.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
-  return last < 0 ? [] : coins.slice(last + 1);
+  const last = utxos.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
+  return last < 0 ? [] : utxos.slice(last + 1);
 }

@@ -22,13 +22,13 @@ describe('more coins than a transaction takes', () => {
     ['all', equalAmounts(1_805), 0n, 'all', 14_588_000n],
     ['all but the reserve', equalAmounts(1_472), 100_000n, 'all', 14_518_000n],
     ['an amount', [...equalAmounts(1_805), 1_000_000n, 50n], 10_000n, 17_000_000n, 15_578_000n],
-  ] as const)('are refused with an amount that can be sent: %s', (_, amounts, reserveSat, asked, leastSat) => {
+  ] as const)('are refused with an amount that can be sent: %s', (_, amounts, reserveSat, asked, minSat) => {
     const { wallet } = walletWith(amounts, reserveSat);
     const { code, message, details } = refusal(() => send(wallet, asked));
     const sendableSat = details.sendableSat as Sat;
     expect(code).toBe('transaction_too_large');
     expect(message).toContain(`up to ${sendableSat} sat`);
-    expect(sendableSat).toBeGreaterThan(leastSat);
+    expect(sendableSat).toBeGreaterThan(minSat);
     expect(send(wallet, sendableSat).transaction.weight()).toBeLessThanOrEqual(400_000);
   });
 

@@ -34,7 +34,7 @@ describe('a split of a coin', () => {
   });
 
   it('takes no coin from a claim for a commitment that the coin cannot pay for', async () => {
-    const rig = new SweepRig({ coinsSat: [30_000n] });
+    const rig = new SweepRig({ utxosSat: [30_000n] });
     rig.feeratePerKw = 2_500;
     const claim = received(rig, 1, 200_000n);
     const htlcs = Array.from({ length: 120 }, (_, id) => htlcOf(BigInt(id), 'received', 1_000n, 5_000));
@@ -60,7 +60,7 @@ describe('a split of a coin', () => {
   });
 
   it('goes on after a reorg has removed the coin of another claim', async () => {
-    const rig = new SweepRig({ coinsSat: [30_000n] });
+    const rig = new SweepRig({ utxosSat: [30_000n] });
     const [first, second] = [received(rig, 1, 400_000n), received(rig, 2, 50_000n)];
     const [large, small] = [first(7), second(99)];
     await rig.update([large]);

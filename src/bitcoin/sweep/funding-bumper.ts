@@ -16,7 +16,7 @@ import {
   estimateFor,
   type FeeEstimates,
   feerateOf,
-  type Haste,
+  type DeadlineTiming,
   isWorthReplacing,
   wantedFeerate,
 } from './fee-policy.ts';
@@ -24,7 +24,7 @@ import { isUrgent } from './grouping.ts';
 import type { SweepWallet } from './sweep-wallet.ts';
 import type { FundingBump } from './sweep.ts';
 
-export interface FundingPayerOptions {
+export interface FundingBumperOptions {
   readonly wallet: SweepWallet;
   readonly chain: BroadcastChain;
   readonly alarms: RoundAlarms;
@@ -32,16 +32,16 @@ export interface FundingPayerOptions {
 }
 
 /** The weight of a CPFP transaction that spends the change and one more UTXO. */
-const CHILD_WEIGHT = 712;
+const CPFP_WEIGHT = 712;
 
 interface Task {
-  readonly haste: Haste;
+  readonly timing: DeadlineTiming;
   readonly estimates: FeeEstimates;
   readonly alarm: (code: AlarmCode, trouble: string) => void;
 }
 
-const mostFeerate = ({ feeSat, weight }: WaitingPackage, mostSat: Sat): number =>
-  feerateOf(mostSat + feeSat, weight + CHILD_WEIGHT);
+const maxPackageFeerate = ({ feeSat, weight }: WaitingPackage, maxSat: Sat): number =>
+  feerateOf(maxSat + feeSat, weight + CPFP_WEIGHT);
 
 /**
  * Fee-bumps our unconfirmed funding transactions while HTLCs depend on them, since a commitment cannot confirm before
@@ -51,18 +51,19 @@ const mostFeerate = ({ feeSat, weight }: WaitingPackage, mostSat: Sat): number =
  * The CPFP transaction belongs to the wallet, as if `bumpfee` had created it. So it survives a restart, and is
  * rebroadcast with each block.
  */
-export class FundingPayer {
-  readonly #options: FundingPayerOptions;
+export class FundingBumper {
+  readonly #options: FundingBumperOptions;
   /** The height since which each funding transaction has had a deadline. */
   readonly #since = new Map<DisplayTxid, number>();
 
-  constructor(options: FundingPayerOptions) {
+  constructor(options: FundingBumperOptions) {
     this.#options = options;
   }
 
   /** Forgets the funding transactions that no longer have a deadline. */
-  keepOnly(fundings: readonly FundingBump[]): void {
-    for (const txid of this.#since.keys()) if (!fundings.some((each) => each.txid === txid)) this.#since.delete(txid);
+  keepOnly(fundingBumps: readonly FundingBump[]): void {
+    for (const txid of this.#since.keys())
+      if (!fundingBumps.some((each) => each.txid === txid)) this.#since.delete(txid);
   }
 
   /**
@@ -70,14 +71,14 @@ export class FundingPayer {
    * channels.
    */
   async pay(
-    fundings: readonly FundingBump[],
+    fundingBumps: readonly FundingBump[],
     height: number,
     estimates: FeeEstimates,
     isStopped: () => boolean,
   ): Promise<void> {
-    for (const txid of new Set(fundings.toSorted((a, b) => a.deadline - b.deadline).map((each) => each.txid))) {
+    for (const txid of new Set(fundingBumps.toSorted((a, b) => a.deadline - b.deadline).map((each) => each.txid))) {
       if (isStopped()) return;
-      const channels = fundings.filter((each) => each.txid === txid);
+      const channels = fundingBumps.filter((each) => each.txid === txid);
       await this.#pay(txid, channels, height, estimates);
     }
   }
@@ -107,16 +108,16 @@ export class FundingPayer {
 
     const sinceHeight = this.#since.get(txid) ?? height;
     this.#since.set(txid, sinceHeight);
-    const mostSat = budgetSat(stakeSat, false);
-    if (Math.max(mostFeerate(waiting, mostSat), waiting.feeratePerKw) < estimateFor(estimates, left))
+    const maxSat = budgetSat(stakeSat, false);
+    if (Math.max(maxPackageFeerate(waiting, maxSat), waiting.feeratePerKw) < estimateFor(estimates, left))
       alarm('fee_budget_exceeded', 'the fee would cost more than the HTLCs are worth');
-    const task = { haste: { height, deadline, sinceHeight }, estimates, alarm };
-    const refusal = await this.#raise(txid, mostSat, task);
+    const task = { timing: { height, deadline, sinceHeight }, estimates, alarm };
+    const refusal = await this.#raise(txid, maxSat, task);
     if (refusal === undefined) return;
     alarm('broadcast_rejected', `its CPFP transaction was rejected: ${refusal}`);
     // A mempool may reject a long chain but accept a package of one parent and one child. So we fee-bump the oldest
     // ancestors first, one generation per block.
-    const shareSat = mostSat / BigInt(waiting.numAncestors + 1);
+    const shareSat = maxSat / BigInt(waiting.numAncestors + 1);
     for (const ancestor of waiting.firstAncestors) await this.#raise(ancestor, shareSat, { ...task, alarm: () => {} });
   }
 
@@ -124,16 +125,16 @@ export class FundingPayer {
    * Creates and broadcasts a CPFP transaction if `txid` pays too little. Returns the reason if the broadcast is
    * rejected.
    */
-  async #raise(txid: DisplayTxid, mostSat: Sat, { haste, estimates, alarm }: Task): Promise<string | undefined> {
+  async #raise(txid: DisplayTxid, maxSat: Sat, { timing, estimates, alarm }: Task): Promise<string | undefined> {
     const waiting = this.#options.wallet.waitingPackage(txid);
     if (waiting === undefined) return undefined;
-    const most = mostFeerate(waiting, mostSat);
-    const wanted = wantedFeerate(estimates, haste, { most, inHaste: most });
+    const most = maxPackageFeerate(waiting, maxSat);
+    const wanted = wantedFeerate(estimates, timing, { most, inHaste: most });
     // If the UTXOs or the budget cannot pay the target feerate, halve the increase until they can.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;
-      if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(haste))) return undefined;
-      const made = this.#child(txid, feeratePerKw, mostSat);
+      if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(timing))) return undefined;
+      const made = this.#cpfp(txid, feeratePerKw, maxSat);
       if (made instanceof BudgetExceededError) continue;
       if (!(made instanceof WalletError)) return this.#offer(made);
       if (made.code === 'fee_too_low') return undefined;
@@ -142,9 +143,9 @@ export class FundingPayer {
     }
   }
 
-  #child(txid: DisplayTxid, feeratePerKw: number, mostSat: Sat): FeeBump | WalletError | BudgetExceededError {
+  #cpfp(txid: DisplayTxid, feeratePerKw: number, maxSat: Sat): FeeBump | WalletError | BudgetExceededError {
     try {
-      return this.#options.wallet.bumpTransaction(txid, feeratePerKw, { budgetSat: mostSat });
+      return this.#options.wallet.bumpTransaction(txid, feeratePerKw, { budgetSat: maxSat });
     } catch (error) {
       if (error instanceof WalletError || error instanceof BudgetExceededError) return error;
       throw error;
@@ -179,11 +180,11 @@ export class FundingPayer {
    * funding transaction's descendant limit. The CPFP carve-out then admits one more child, but not in a package. The
    * package is needed if the funding transaction was evicted from the mempool.
    */
-  async #broadcast(child: Transaction): Promise<void> {
+  async #broadcast(cpfp: Transaction): Promise<void> {
     const { wallet, chain } = this.#options;
-    const transactions = packageOf(child, wallet.unconfirmedTransactions());
+    const transactions = packageOf(cpfp, wallet.unconfirmedTransactions());
     try {
-      if (chain.light === undefined) return await chain.broadcast(child);
+      if (chain.light === undefined) return await chain.broadcast(cpfp);
     } catch (error) {
       if (!(error instanceof BroadcastRejectedError)) throw error;
     }

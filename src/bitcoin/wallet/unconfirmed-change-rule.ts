@@ -1,27 +1,27 @@
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { BumpStore } from './bump-store.ts';
 import { largestFirst } from './coin-selection.ts';
-import { MAX_UNCONFIRMED_CHAIN, without, type Coins } from './coins.ts';
-import type { Coin } from './records.ts';
+import { MAX_UNCONFIRMED_CHAIN, without, type UtxoSet } from './coins.ts';
+import type { Utxo } from './records.ts';
 import type { WalletOptions } from './types.ts';
 
 /**
  * Decides which unconfirmed change a new transaction may spend. HTLCs depend on our zero-conf funding transactions
  * before they confirm, so each of these transactions must stay valid and must remain bumpable by CPFP.
  */
-export class ChildRule {
-  readonly #coins: Coins;
+export class UnconfirmedChangeRule {
+  readonly #utxoSet: UtxoSet;
   readonly #bumps: BumpStore;
-  readonly #zeroConfFundings: () => readonly DisplayTxid[];
+  readonly #zeroConfFundingTxids: () => readonly DisplayTxid[];
 
   constructor(
-    coins: Coins,
+    utxos: UtxoSet,
     bumps: BumpStore,
-    { zeroConfFundings = () => [] }: Pick<WalletOptions, 'zeroConfFundings'>,
+    { zeroConfFundingTxids = () => [] }: Pick<WalletOptions, 'zeroConfFundingTxids'>,
   ) {
-    this.#coins = coins;
+    this.#utxoSet = utxos;
     this.#bumps = bumps;
-    this.#zeroConfFundings = zeroConfFundings;
+    this.#zeroConfFundingTxids = zeroConfFundingTxids;
   }
 
   /**
@@ -29,10 +29,10 @@ export class ChildRule {
    * would not work: Bitcoin Core needs a direct child to bump a parent that was evicted or has reached its descendant
    * limit.
    */
-  spendableChange(isForZeroConf: boolean): Coin[] {
-    const change = this.#coins.ownChange();
-    const kept = this.#zeroConfFundings().flatMap((txid) =>
-      largestFirst(change.filter((coin) => coin.txid === txid)).slice(-1),
+  spendableChange(isForZeroConf: boolean): Utxo[] {
+    const change = this.#utxoSet.ownChange();
+    const kept = this.#zeroConfFundingTxids().flatMap((txid) =>
+      largestFirst(change.filter((utxo) => utxo.txid === txid)).slice(-1),
     );
     return without(change, kept).filter(({ txid }) => !isForZeroConf || this.#carriesZeroConf(txid));
   }
