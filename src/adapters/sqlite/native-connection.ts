@@ -5,6 +5,8 @@ import type { Connection } from './connection.ts';
 export const connectNative = (name: string, readOnly = false): Connection =>
   new DatabaseSync(name, { readOnly, readBigInts: true, returnArrays: true });
 
-/** Copies the pages that a connection sees into a new file, in another thread. The connection must stay open meanwhile. */
+/**
+ * Copies the pages that a connection sees into a new file, in another thread. The connection must stay open meanwhile.
+ */
 export const copyNative = (connection: Connection, path: string): Promise<unknown> =>
   backup(connection as DatabaseSyncInstance, path);

@@ -56,7 +56,9 @@ function firstAnswer(database: Database, sql: string): string {
 const scratchOf = (path: string): string => `${path}.repairing`;
 const asideOf = (path: string): string => `${path}.damaged`;
 
-/** Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid. */
+/**
+ * Copies all tables into a new file beside the database. Throws `StorageError` if a row cannot be read or is invalid.
+ */
 export function copySoundParts(database: Database, { isCacheHit, isJournalHit }: Damage): void {
   const path = scratchOf(database.path);
   rmSync(path, { force: true });

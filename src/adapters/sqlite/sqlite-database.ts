@@ -12,7 +12,9 @@ export interface OpenOptions {
    * If true, the database is only read: the file must exist, may be in use by the node, and is never changed.
    */
   readonly readonly?: boolean;
-  /** A new file gets pages of this size, a power of two, instead of 4,096. A file keeps the size that it was made with. */
+  /**
+   * A new file gets pages of this size, a power of two, instead of 4,096. A file keeps the size that it was made with.
+   */
   readonly pageBytes?: number;
 }
 

@@ -10,8 +10,8 @@ const METHOD_NOT_FOUND = -32_601;
 const TRIALS = { sendrawtransaction: ['00'], submitpackage: [['00']] };
 
 /**
- * Says why bitcoind cannot broadcast, or returns undefined. Rejects if it does not answer. Do not use this on regtest,
- * where a bitcoind mines by itself and needs no connection.
+ * Returns the reason why bitcoind cannot broadcast, if any. Rejects if bitcoind is unreachable. Do not use this on
+ * regtest, where a bitcoind mines by itself and needs no connection.
  */
 export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefined> {
   const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');
@@ -31,7 +31,9 @@ export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefi
   return undefined;
 }
 
-/** Passes the result of `broadcastProblemOf` to `onCheck`, now and every ten seconds. Resolves after the first check. */
+/**
+ * Passes the result of `broadcastProblemOf` to `onCheck`, now and every ten seconds. Resolves after the first check.
+ */
 export async function watchBroadcasts(
   options: { readonly rpc: ChainRpc; readonly clock: Clock; readonly signal: AbortSignal },
   onCheck: (problem: string | undefined) => void,

@@ -9,7 +9,9 @@ export const CHAIN_HASHES = {
   regtest: '06226e46111a0b59caaf126043eb5bbf28c34f3a5e332a1fc7b2b73cf188910f',
 } as const;
 
-/** All signets have the same first block. This script, which each block must satisfy, marks the default one (BIP 325). */
+/**
+ * All signets have the same first block. This script, which each block must satisfy, marks the default one (BIP 325).
+ */
 export const DEFAULT_SIGNET_CHALLENGE =
   '512103ad5e0edad18cb1f0fc0d28a3d4f1f3e445640337489abb10404f2d1e086be430' +
   '210359ef5021964fe22d6f8e05b2463c9540ce96883fe3b278760f048f5189f2e6c452ae';

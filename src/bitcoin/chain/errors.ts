@@ -1,7 +1,7 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
 
-/** Thrown when the backend refused a call. `rpcCode` and the message are bitcoind's own. */
+/** Thrown when the backend rejects a call. `rpcCode` and the message are bitcoind's own. */
 export class ChainRpcError extends RunnelError {
   readonly rpcCode: number;
 
@@ -21,18 +21,18 @@ export class ChainUnavailableError extends RunnelError {
 /** Thrown when the node deliberately withholds one transaction. Other broadcasts still work. */
 export class WithheldError extends ChainUnavailableError {}
 
-/** Thrown when bitcoind answers, but refuses this node's user and password. */
+/** Thrown when bitcoind responds, but rejects this node's user and password. */
 export class ChainLoginError extends ChainUnavailableError {}
 
-/** Thrown when bitcoind answers, but does not allow this node's address or this call. */
+/** Thrown when bitcoind responds, but does not allow this node's address or this call. */
 export class ChainForbiddenError extends ChainUnavailableError {}
 
-/** Thrown when bitcoind answers, but is still loading its data from disk. */
+/** Thrown when bitcoind responds, but is still loading its data from disk. */
 export class ChainStartingError extends ChainUnavailableError {}
 
 /**
- * Thrown when bitcoind answers, but lacks blocks that this node has seen. It is reindexing, or downloads blocks that it
- * lost in a crash.
+ * Thrown when bitcoind responds, but lacks blocks that this node has seen. It is reindexing, or downloading blocks that
+ * it lost in a crash.
  */
 export class ChainBehindError extends ChainUnavailableError {
   constructor(tipHeight: number, height: number) {

@@ -174,7 +174,7 @@ class Follower {
     let header = await this.#rewind();
     while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
-      // The header is that of the block's parent, which has two confirmations if the block is the tip.
+      // `header` belongs to the block's parent, which has exactly two confirmations if the block is the tip.
       await this.#notify({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // A reorg may have happened while the block was handled.
       header = await this.#rewind();

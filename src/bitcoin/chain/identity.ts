@@ -11,8 +11,8 @@ import { ChainForbiddenError, OtherChainError } from './errors.ts';
  * Bitcoin Knots left mainnet at block 961,632, and eCash at block 973,728. Bitcoin's hash for that height is the one in
  * `network.ts` of smolcars/ecashjr-wallet, which has it from mempool.space and blockstream.info.
  *
- * Bitcoin Core 32 names the other blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it assumes
- * valid. Knots changed the proof of work of testnet4 at block 150,308.
+ * Bitcoin Core 32 names the other blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it
+ * assumes valid. Knots changed the proof of work of testnet4 at block 150,308.
  */
 export const KNOWN_BLOCKS: Readonly<Record<string, BlockRef>> = {
   main: { height: 973_728, hash: '0000000000000000000104150b08ff89bbb2d11bab42c245c82b8165ab2e2c11' },

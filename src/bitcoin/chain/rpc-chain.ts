@@ -202,7 +202,7 @@ export class RpcChain implements Chain {
     const { rpc, maxFeeratePerKw = DEFAULT_MAX_FEERATE_PER_KW } = this.#options;
     const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks]);
     const estimate = feerate === undefined ? await this.#fallback(targetBlocks) : perKw(feerate);
-    // A feerate that the backend's own mempool refuses would be of no use.
+    // Never return less than the mempool minimum, which the backend would reject.
     return Math.max(
       FLOOR_FEERATE_PER_KW,
       Math.min(Math.max(estimate, await this.floorFeeratePerKw()), maxFeeratePerKw),
@@ -245,7 +245,7 @@ export class RpcChain implements Chain {
       const said = new Map(Object.values(results).map(({ txid, error }) => [txid, error]));
       const refusals = new Map<string, string>();
       for (const txid of transactions.map((transaction) => transaction.getId())) {
-        // If the whole package is refused, bitcoind says nothing about its transactions.
+        // If the package is rejected as a whole, bitcoind returns no per-transaction results.
         const error = said.has(txid) ? said.get(txid) : UNEVALUATED;
         if (error !== undefined) refusals.set(txid, error);
       }

@@ -108,7 +108,7 @@ export class ColdAddresses {
     } while (this.#watchGap());
   }
 
-  /** Returns whether more addresses are watched than before. */
+  /** Returns true if this extends the set of watched addresses. */
   #watchGap(): boolean {
     if (this.#wallet === undefined) return false;
     const { descriptor, gapLimit, firstIndex } = this.#wallet;

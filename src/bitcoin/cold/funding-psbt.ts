@@ -109,7 +109,7 @@ export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readon
 function witnessWeight(witnessScript: Uint8Array | undefined): number {
   if (witnessScript === undefined) return 1 + SIGNATURE_WEIGHT + KEY_WEIGHT;
   const needed = multisigThreshold(witnessScript);
-  // `OP_CHECKMULTISIG` takes an empty item too.
+  // `OP_CHECKMULTISIG` also consumes an empty dummy item.
   return 2 + witnessScript.length + (needed === undefined ? SIGNATURE_WEIGHT : 1 + needed * SIGNATURE_WEIGHT);
 }
 
@@ -189,7 +189,7 @@ function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
   for (const [place, input] of psbt.data.inputs.entries()) {
     const { finalScriptWitness, finalScriptSig, tapKeySig } = Object.assign(input, inputs[place]);
     if (finalScriptWitness !== undefined || finalScriptSig !== undefined) continue;
-    // The library refuses multisig with more signatures than it needs.
+    // Drop surplus multisig signatures, which bitcoinjs-lib would reject.
     input.partialSig?.splice(multisigThreshold(input.witnessScript) ?? Infinity);
     try {
       // Finalize a taproot key spend by hand, since bitcoinjs-lib would need an ECC library. The witness is just the

@@ -5,10 +5,10 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 const HARDENED = 2 ** 31;
 
 /**
- * Derives secret keys as BIP32 does. `@scure/bip32`, against which this is tested, computes the public key of each child
- * in JavaScript: that takes a tenth of a second at a node's start, and several times as long as signing an input.
+ * Derives BIP32 secret keys. We use `@scure/bip32` only to test this class, since it computes each child's public key
+ * in JavaScript. That would add a tenth of a second to startup, and cost several times as much as signing an input.
  *
- * One derivation in 2^127 gives no key, and throws `CryptoError`.
+ * About one derivation in 2^127 gives an invalid key, and throws `CryptoError`.
  */
 export class ExtendedKey {
   readonly secretKey: Uint8Array;

@@ -124,9 +124,9 @@ export interface ChannelSigner {
     readonly htlcSignatures: Uint8Array[];
   };
   /**
-   * Signs our own commitment, to broadcast it. `lowestUnrevoked` is the lowest number whose secret was not released,
-   * which is the number of `revoke_and_ack` sent. Throws `KeysError` `commitment_revoked` for a commitment below it,
-   * since the peer could take everything.
+   * Signs our own commitment for broadcast. `lowestUnrevoked` is our lowest unrevoked commitment number, which equals
+   * the count of `revoke_and_ack` messages sent. Throws `KeysError` `commitment_revoked` for a lower commitment, since
+   * broadcasting it would forfeit all our funds.
    */
   signLocalCommitment(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
   signMutualClose(sighash: Uint8Array): Uint8Array;

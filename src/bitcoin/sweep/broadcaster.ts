@@ -22,7 +22,7 @@ export interface Rejection {
   readonly hasUtxoConflict?: boolean;
   /** The reason, in bitcoind's words if it gave one. */
   readonly reason: string;
-  /** The height at which the transaction was first refused. */
+  /** The height at which the transaction was first rejected. */
   readonly sinceHeight: number;
 }
 

@@ -57,8 +57,9 @@ export interface EnforcementTerms {
   /** The owner's limit on the total of the HTLCs in channels that the wallet does not back. */
   readonly maxUnbackedMsat: Msat;
   /**
-   * These channels rank last, since they were not backed when the node accepted its latest HTLC. Otherwise a peer could
-   * change the order by settling HTLCs, and let one expensive channel take the backing of several cheap ones.
+   * These channels rank last, because they were unbacked when the node accepted its latest HTLC. Otherwise a peer could
+   * reorder the ranking by settling HTLCs, so that one expensive channel uses up the funds that back several cheap
+   * channels.
    */
   readonly last?: ReadonlySet<number> | undefined;
   readonly heldSat?: HeldSat | undefined;

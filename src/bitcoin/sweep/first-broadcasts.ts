@@ -13,7 +13,7 @@ export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();
   #parents: Round['parents'] = new Map();
 
-  /** Forgets the claims that are gone, and notes the commitments that are new. */
+  /** Starts a round: forgets resolved claims, and records the current height for new commitments. */
   begin({ claims, parents, height }: Round): void {
     this.#parents = parents;
     const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));

@@ -37,7 +37,8 @@ export interface Job {
    */
   readonly paddingBudgetSat: Sat;
   /**
-   * The cost of the current padding. It is added to `urgencyBudgetSat`, so that padding cannot stop the fee from rising.
+   * The cost of the current padding. It is added to `urgencyBudgetSat`, so that padding cannot stop the fee from
+   * rising.
    */
   readonly presentPaddingSat?: Sat;
   /** The part of `budgetSat` that our funds in the channel do not justify. `EmptyCloses` limits its use. */
@@ -59,7 +60,9 @@ export interface Moment {
 const FEE_INPUT_WEIGHT = 272;
 /** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;
-/** This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim. */
+/**
+ * This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim.
+ */
 const MIN_BUDGET_PER_KW = 300;
 /**
  * After a peer fails a zero-fee channel, we wait this many blocks for it to fee-bump its own commitment, in which our

@@ -30,7 +30,10 @@ export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNo
   return budget < most || claims.some(isFundedByWallet) ? budget : most;
 }
 
-/** Whether the wallet must pay the claim's fee: an HTLC transaction's whole input goes into an output that the peer signed. */
+/**
+ * Whether the wallet must pay the claim's fee: an HTLC transaction's whole input goes into an output that the peer
+ * signed.
+ */
 export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) === 0n;
 
 /**

@@ -78,7 +78,7 @@ export class AddressBook {
     return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
   }
 
-  /** Watches the addresses that the gap limit asks for. Returns whether more are watched than before. */
+  /** Watches the addresses that the gap limit asks for. Returns true if this extends the set of watched addresses. */
   watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
     const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
     const watched = this.#store.watchedCount(chain);
@@ -125,7 +125,7 @@ export class AddressBook {
     return segwitAddress(script, this.#network);
   }
 
-  /** Notes that the addresses up to this one are in use. Returns whether more are watched than before. */
+  /** Marks all addresses up to this index as used. Returns true if this extends the set of watched addresses. */
   #giveOut({ chain, index }: AddressPath): boolean {
     this.#store.setNextIndex(chain, index + 1);
     return this.watchGap(chain, index + 1);

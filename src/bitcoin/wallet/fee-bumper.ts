@@ -308,7 +308,7 @@ export class FeeBumper {
 interface Replacement {
   readonly utxos: readonly SpendableUtxo[];
   readonly outputs: readonly Payment[];
-  /** The output from which a still higher fee could be taken. */
+  /** The output that would pay for a further fee bump. */
   readonly feeOutput: Payment | undefined;
   readonly weight: number;
 }

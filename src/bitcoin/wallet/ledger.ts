@@ -65,7 +65,7 @@ export class Ledger {
     this.#store.setTip(block.height, block.hash);
   }
 
-  /** Returns whether more scripts are watched than before. */
+  /** Returns true if this extends the set of watched addresses. */
   #scan(block: Block, mayConflict: boolean): boolean {
     let grew = false;
     for (const [position, transaction] of block.transactions.entries()) {
@@ -85,7 +85,7 @@ export class Ledger {
     this.#store.setTip(block.height - 1, undefined);
   }
 
-  /** Checks that `hash` is that of our last block, and that this block is `distance` below `height`. */
+  /** Throws unless the wallet's tip has this `hash` and is at `height - distance`. */
   #expect(height: number, hash: string, distance: number): void {
     const tip = this.#store.tip();
     if (tip.height === undefined || (height === tip.height + distance && (tip.hash === undefined || hash === tip.hash)))
@@ -125,7 +125,7 @@ export class Ledger {
     }
   }
 
-  /** Records the transaction if it concerns us. Returns whether more scripts are watched than before. */
+  /** Records the transaction if it concerns us. Returns true if this extends the set of watched addresses. */
   #put(transaction: Transaction, blockHeight: number | undefined, isCoinbase: boolean): boolean {
     const inputs = isCoinbase ? [] : outpoints(transaction);
     const spent = inputs.map((outpoint) => this.#store.output(outpoint)?.amountSat);

@@ -5,7 +5,9 @@ import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { WalletError } from './errors.ts';
 
-/** `tx_add_input` has room for a transaction of this size beside its other fields (BOLT 1, "Lightning Message Format"). */
+/**
+ * `tx_add_input` has room for a transaction of this size beside its other fields (BOLT 1, "Lightning Message Format").
+ */
 const MAX_BYTES = 65_000;
 
 /**

@@ -232,8 +232,8 @@ export class Wallet implements SweepWallet {
    * Returns a signed transaction to these outputs, with change unless that would be dust.
    *
    * The inputs stay reserved, even across restarts, until the transaction is recorded or released. Selection prefers
-   * confirmed UTXOs, and falls back to the unconfirmed change that `UnconfirmedChangeRule` allows. The fee reserve is preserved.
-   * Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
+   * confirmed UTXOs, and falls back to the unconfirmed change that `UnconfirmedChangeRule` allows. The fee reserve is
+   * preserved. Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
    * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large` (details
    * `sendableSat`), `reservation_exists`.
    */

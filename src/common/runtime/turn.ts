@@ -48,8 +48,8 @@ export interface TurnParticipant<E> {
   /** Called when the turn is written, before any output is sent. It must not throw. */
   committed?(): void;
   /**
-   * Called when the turn was discarded: drops the state in memory and loads it from disk. If `isRepeated`, one actor was
-   * at fault, and all messages of the turn are handled again.
+   * Called when the turn was discarded: drops the state in memory and loads it from disk. If `isRepeated`, one actor
+   * was at fault, and all messages of the turn are handled again.
    */
   reset(isRepeated?: boolean): void;
 }

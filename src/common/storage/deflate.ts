@@ -8,7 +8,7 @@ import { nodeZlib } from '../../../protocols/platform.ts';
 export interface DeflateOptions {
   readonly level?: 1 | 2 | 6;
   readonly dictionary?: Uint8Array;
-  /** These three change only how much memory and time zlib takes. */
+  /** These three options affect only zlib's memory use and speed. */
   readonly windowBits?: number;
   readonly memLevel?: number;
   readonly chunkSize?: number;

@@ -24,7 +24,7 @@ export type StorageErrorCode =
   | 'storage_constraint'
   | 'storage_misuse';
 
-/** Thrown for everything that storage refuses or fails at; see {@link StorageErrorCode}. */
+/** Thrown for any storage failure or misuse; see {@link StorageErrorCode}. */
 export class StorageError extends RunnelError {
   declare readonly code: StorageErrorCode;
 

@@ -85,7 +85,7 @@ export class ChainFollower {
     return this.#isCurrent;
   }
 
-  /** The backend's best block; undefined if the backend does not answer at once. */
+  /** Returns the backend's best block, or undefined if the call fails or times out. */
   async tip(): Promise<BlockRef | undefined> {
     const { chain, clock } = this.#options;
     // All callers share one request, so that requests do not pile up at an unresponsive backend.

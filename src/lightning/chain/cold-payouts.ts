@@ -55,7 +55,10 @@ export function coldClosingScript(parts: ClosingParts, channel: LiveChannel): Ui
   return isValidShutdownScript(next.script, { anySegwit }) ? coldPayout(parts, channel) : undefined;
 }
 
-/** Gives a channel its cold script before it answers the peer's `shutdown`. Must be called within a turn. */
+/**
+ * Sets a channel's shutdown script to cold storage before we reply to the peer's `shutdown`. Must be called within a
+ * turn.
+ */
 export function closeToCold(parts: ClosingParts, channel: LiveChannel, turn: Turn): void {
   const script = channel.lifecycle === 'normal' ? coldClosingScript(parts, channel) : undefined;
   if (script === undefined || equals(script, channel.data.localShutdownScript)) return;

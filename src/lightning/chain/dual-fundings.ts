@@ -132,7 +132,8 @@ export class DualFundings {
     const rival = spender && attemptWithTxid(channel.data, spender.getHash());
     const waiting = this.#waitingReclaim(utxo);
     if (waiting !== undefined) {
-      // The lock time is the height at which the transaction was made. A light node cannot tell a pin from a full block.
+      // The lock time is the height at which the transaction was made. A light node cannot tell a pin from a full
+      // block.
       const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }

@@ -46,7 +46,7 @@ export class TrustedFundings {
     this.#options = options;
   }
 
-  /** Must be called when all blocks up to `height` are processed. Rejects if the chain does not answer. */
+  /** Must be called when all blocks up to `height` are processed. Rejects if the chain backend is unreachable. */
   async watch(height: number): Promise<void> {
     const waiting = [...this.#options.channels.all()].flatMap((channel) => {
       const { isZeroConf, funding } = channel.data;
