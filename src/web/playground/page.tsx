@@ -8,10 +8,10 @@ import { App } from '../dashboard/app.tsx';
 import { harmless } from '../dashboard/lib/text.ts';
 import { Field, FormAction } from '../dashboard/ui/action.tsx';
 import { toast } from '../dashboard/ui/toasts.tsx';
+import { MeshActions, Pay } from '../dashboard/views/mesh/mesh-actions.tsx';
 import { isOutgrown, openFragment, startAgain, updateAddress } from './address.ts';
 import { ExportAudit } from './export-audit.tsx';
 import { Guide } from './guide.tsx';
-import { Pay } from './pay.tsx';
 import { fragmentIn } from './situation.ts';
 import { Stepper } from './stepper.tsx';
 import { failure, progress, warning } from './worker-client.ts';
@@ -43,7 +43,7 @@ export function Page() {
     <App>
       <section class="playground-bar screen-only" aria-label="Playground">
         <Stepper />
-        <Pay />
+        {view !== 'mesh' && <Pay />}
         <div class="buttons">
           <button type="button" aria-expanded={hasGuide} onClick={toggleGuide}>
             Guide
@@ -174,7 +174,7 @@ function Welcome({ onMore, children }: { readonly onMore: () => void; readonly c
           <p class="muted">
             These are real nodes with play money. Each bar is a channel. Pay, and watch the money move.
           </p>
-          <Pay />
+          <MeshActions />
         </div>
       )}
     </section>

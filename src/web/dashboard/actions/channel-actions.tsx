@@ -3,12 +3,12 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { DOUBT_WARNINGS } from '../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
-import { isForeign } from '../api/server.ts';
+import { isForeign, nameOfNode, nodeClient } from '../api/server.ts';
 import { clusterMesh, isPlayground } from '../api/server.ts';
 import type { NodeClient } from '../api/types.ts';
-import { nameOr, satText } from '../lib/text.ts';
+import { nameOr, satText, shortId } from '../lib/text.ts';
 import { Check, Field, Form, FormAction } from '../ui/action.tsx';
-import { DialogButton, Step } from '../ui/dialog.tsx';
+import { DialogButton, Result, Step } from '../ui/dialog.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { Loaded, Warnings } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
@@ -179,11 +179,100 @@ export function ForceClose(props: Closing) {
   );
 }
 
+/** Lets the user choose any open channel of a cluster, and the node that closes it. */
+export const CloseAnyChannel = () => (
+  <DialogButton
+    title="Close a channel"
+    button={
+      <>
+        Close<span class="hidden"> a channel</span> …
+      </>
+    }
+  >
+    <ChannelChoice />
+  </DialogButton>
+);
+
+function ChannelChoice() {
+  const names = (clusterMesh.value?.nodes ?? []).filter(({ state }) => state === 'up').map(({ name }) => name);
+  const [actor, chosen, isForced] = [useSignal(names[0]), useSignal(''), useSignal(false)];
+  const client = nodeClient(actor.value);
+  const loader = useLoader(
+    `open channels ${actor.value}`,
+    async (abort) => (actor.value === undefined ? [] : (await client.call('channels', {}, abort)).channels),
+    () => false,
+  );
+  const open = (loader.data.value ?? [])
+    .filter(({ state }) => state === 'normal')
+    .map(({ channelId, shortChannelId, nodeId, alias }) => ({
+      channelId,
+      id: shortChannelId ?? shortId(channelId),
+      peerName: alias === undefined ? nameOfNode(nodeId) : nameOr(alias, nodeId),
+    }));
+  const channel = open.find(({ channelId }) => channelId === chosen.value) ?? open[0];
+  return (
+    <div class="stack">
+      <div class="field">
+        <label for="field-closer">Closing node</label>
+        <select
+          id="field-closer"
+          value={actor.value}
+          onChange={({ currentTarget }) => (actor.value = currentTarget.value)}
+        >
+          {names.map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+      </div>
+      <div class="field">
+        <label for="field-channel">Channel with</label>
+        <select
+          id="field-channel"
+          value={channel?.channelId}
+          onChange={({ currentTarget }) => (chosen.value = currentTarget.value)}
+        >
+          {open.map(({ channelId, peerName, id }) => (
+            <option key={channelId} value={channelId}>
+              {peerName} ({id})
+            </option>
+          ))}
+        </select>
+      </div>
+      <Check name="force" state={isForced}>
+        Force close: broadcast the latest commitment
+      </Check>
+      <Loaded from={loader}>
+        {() =>
+          channel === undefined ? (
+            <Result>
+              <p>This node has no open channel.</p>
+            </Result>
+          ) : (
+            <CloseForm
+              key={`${channel.channelId} ${isForced.value}`}
+              client={client}
+              {...channel}
+              {...(isForced.value && { force: true })}
+              keepsFocus
+              done={`${who(actor.value)}Closing the channel with ${channel.peerName}`}
+            />
+          )
+        }
+      </Loaded>
+    </div>
+  );
+}
+
 const WAITS_FOR_SPLICE = 'The close waits until the pending splice is locked, whose fee can then no longer be raised.';
 
 /** Names the balance and the fee before it offers the button. A channel closes only once, so the call needs no key. */
 function CloseForm(
-  props: Closing & { readonly force?: true; readonly done: string; readonly children: ComponentChildren },
+  props: Closing & {
+    readonly force?: true;
+    readonly done: string;
+    readonly keepsFocus?: boolean;
+    readonly children?: ComponentChildren;
+  },
 ) {
   const { client, channelId: channel, force } = props;
   const breaksLease = useSignal(false);
@@ -213,7 +302,7 @@ function CloseForm(
   return (
     <Loaded from={loader}>
       {({ localMsat, waitsForSplice, feeSat, doubt, reserveWarning, leaseWarning }) => (
-        <Step>
+        <Step keepsFocus={props.keepsFocus}>
           <Form
             submit={doubt !== 'suspect' && (leaseWarning === undefined || breaksLease.value) ? submit : undefined}
             isDangerous={force === true}

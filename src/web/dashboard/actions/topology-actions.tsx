@@ -82,23 +82,31 @@ export function TopologyControls() {
         <NodeChoice name="to" label="It opens a channel with" at={0} none="no node" />
         <ChannelTerms />
       </FormAction>
-      <FormAction
-        title="Add a channel"
-        button="Add channel …"
-        submit="Add"
-        act={async ({ from, to, ...terms }) => {
-          await control('/cluster/channels', { from, to, ...termsOf(terms) });
-          return `${from} and ${to} can use their new channel`;
-        }}
-      >
-        <NodeChoice name="from" label="Opener" at={0} />
-        <NodeChoice name="to" label="Other node" at={-1} />
-        <ChannelTerms />
-      </FormAction>
       {!isPlayground.value && <ActionButton act={saveAsFile}>Save as file</ActionButton>}
     </>
   );
 }
+
+/** Funds, opens and confirms a channel between two nodes of the cluster. */
+export const AddChannel = () => (
+  <FormAction
+    title="Open a channel"
+    button={
+      <>
+        Open<span class="hidden"> a channel</span> …
+      </>
+    }
+    submit="Open"
+    act={async ({ from, to, ...terms }) => {
+      await control('/cluster/channels', { from, to, ...termsOf(terms) });
+      return `${from} and ${to} can use their new channel`;
+    }}
+  >
+    <NodeChoice name="from" label="Opener" at={0} />
+    <NodeChoice name="to" label="Other node" at={-1} />
+    <ChannelTerms />
+  </FormAction>
+);
 
 async function saveAsFile(): Promise<string> {
   const { text } = (await send('GET', '/cluster/topology/yaml')) as { text: string };

@@ -53,9 +53,18 @@ export function DialogButton(props: DialogProps) {
  * Shows a later step of a dialog, which one gesture cannot pass together with the step before. The focus is on no
  * button, where a held Enter would press it, and the second click of a double click does nothing.
  */
-export function Step({ children }: { readonly children: ComponentChildren }) {
+export function Step({
+  children,
+  keepsFocus,
+}: {
+  readonly children: ComponentChildren;
+  /** Leaves the focus where it is, for a step that appears below the field being edited. */
+  readonly keepsFocus?: boolean | undefined;
+}) {
   const step = useRef<HTMLDivElement>(null);
-  useLayoutEffect(() => step.current?.focus({ preventScroll: true }), []);
+  useLayoutEffect(() => {
+    if (!keepsFocus) step.current?.focus({ preventScroll: true });
+  }, []);
   const ignoreRepeated = (event: MouseEvent): void => {
     if (event.detail < 2) return;
     event.preventDefault();

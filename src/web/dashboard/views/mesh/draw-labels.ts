@@ -1,7 +1,8 @@
 import { LINE_HEIGHT, type Label, type Line, type Measure } from './label-board.ts';
 import type { Palette } from './palette.ts';
 
-const fontOf = ({ isBold }: Line): string => `${isBold === true ? 600 : 400} 12px system-ui, sans-serif`;
+const fontOf = ({ isBold }: Line, scale = 1): string =>
+  `${isBold === true ? 600 : 400} ${12 * scale}px system-ui, sans-serif`;
 
 export function measureOn(context: CanvasRenderingContext2D): Measure {
   return (line) => {
@@ -10,7 +11,12 @@ export function measureOn(context: CanvasRenderingContext2D): Measure {
   };
 }
 
-export function drawLabels(context: CanvasRenderingContext2D, labels: readonly Label[], palette: Palette): void {
+export function drawLabels(
+  context: CanvasRenderingContext2D,
+  labels: readonly Label[],
+  palette: Palette,
+  scale: number,
+): void {
   context.textAlign = 'center';
   context.textBaseline = 'middle';
   context.lineWidth = 1;
@@ -29,9 +35,9 @@ export function drawLabels(context: CanvasRenderingContext2D, labels: readonly L
     context.fill();
     if (anchor !== undefined) context.stroke();
     for (const [index, line] of lines.entries()) {
-      context.font = fontOf(line);
+      context.font = fontOf(line, scale);
       context.fillStyle = palette[line.colour ?? 'text'];
-      context.fillText(line.text, x, y + 1 + (index - (lines.length - 1) / 2) * LINE_HEIGHT);
+      context.fillText(line.text, x, y + 1 + (index - (lines.length - 1) / 2) * LINE_HEIGHT * scale);
     }
   }
 }

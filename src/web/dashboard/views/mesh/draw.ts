@@ -4,7 +4,7 @@
 import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 import { share } from '../../../../common/short-amounts.ts';
 import { drawLabels } from './draw-labels.ts';
-import { endsOf, pointAlong, radiusOf } from './geometry.ts';
+import { endsOf, pointAlong, radiusOf, shapeScaleOf } from './geometry.ts';
 import type { Label } from './label-board.ts';
 import type { ChannelLook } from './model.ts';
 import type { Palette } from './palette.ts';
@@ -37,7 +37,7 @@ export function draw(context: CanvasRenderingContext2D, scene: Frame): void {
   drawRoute(context, scene);
   drawParticles(context, scene);
   drawNodes(context, scene);
-  drawLabels(context, scene.labels, palette);
+  drawLabels(context, scene.labels, palette, scene.textScale);
 }
 
 const DASHES: Readonly<Record<ChannelLook, readonly number[]>> = {
@@ -75,14 +75,14 @@ const WIDTHS = [3.5, 5, 6.5, 8] as const;
 const GAP = 2;
 
 /** Draws a bar along each channel whose balances are known. Each side's share is at its own end, in its own colour. */
-function drawBalances(context: CanvasRenderingContext2D, { channels, transform, palette }: Frame): void {
+function drawBalances(context: CanvasRenderingContext2D, { channels, textScale, transform, palette }: Frame): void {
   for (const placed of channels) {
     const { balance, capacityMsat } = placed.channel;
     const ends = endsOf(placed, transform);
     const length = Math.hypot(ends[2] - ends[0], ends[3] - ends[1]);
     if (balance === undefined || length < SHORTEST) continue;
     const split = FROM + (TO - FROM) * share(balance.aMsat, balance.aMsat + balance.bMsat);
-    context.lineWidth = widthOf(capacityMsat);
+    context.lineWidth = widthOf(capacityMsat) * shapeScaleOf(textScale);
     for (const [{ colour }, start, end] of [
       [placed.source, FROM, split - GAP / 2 / length],
       [placed.target, split + GAP / 2 / length, TO],
@@ -104,14 +104,14 @@ function widthOf(capacityMsat: Msat): number {
 
 function drawSelectedChannel(
   context: CanvasRenderingContext2D,
-  { channels, transform, palette, selectedChannel }: Frame,
+  { channels, transform, palette, selectedChannel, textScale }: Frame,
 ): void {
   context.strokeStyle = palette.accent;
   for (const placed of channels) {
     if (placed.key !== selectedChannel) continue;
     const [x1, y1, x2, y2] = endsOf(placed, transform);
     context.globalAlpha = 0.35;
-    context.lineWidth = 13;
+    context.lineWidth = 13 * shapeScaleOf(textScale);
     context.beginPath();
     context.moveTo(x1, y1);
     context.lineTo(x2, y2);
@@ -120,12 +120,18 @@ function drawSelectedChannel(
   }
 }
 
-function drawParticles(context: CanvasRenderingContext2D, { particles, transform, palette }: Frame): void {
+function drawParticles(context: CanvasRenderingContext2D, { particles, transform, textScale, palette }: Frame): void {
   for (const { particle, progress } of particles) {
     const [x1, y1, x2, y2] = endsOf(particle.channel, transform);
     const along = particle.isForward ? progress : 1 - progress;
     context.beginPath();
-    context.arc(x1 + (x2 - x1) * along, y1 + (y2 - y1) * along, particle.isReturn ? 3 : 4.5, 0, 2 * Math.PI);
+    context.arc(
+      x1 + (x2 - x1) * along,
+      y1 + (y2 - y1) * along,
+      (particle.isReturn ? 4 : 5.5) * shapeScaleOf(textScale),
+      0,
+      2 * Math.PI,
+    );
     context.fillStyle = particle.isReturn ? palette.good : palette.text;
     context.fill();
     context.lineWidth = 1.5;
@@ -134,23 +140,34 @@ function drawParticles(context: CanvasRenderingContext2D, { particles, transform
   }
 }
 
+const MIN_RADIUS_WITH_INITIAL = 14;
+
 function drawNodes(context: CanvasRenderingContext2D, scene: Frame): void {
   const { seenNodes, transform, palette, selectedNode, hovered, focus } = scene;
-  for (const { id, node, colour, degree, x, y } of seenNodes) {
+  for (const placed of seenNodes) {
+    const { id, node, colour, x, y } = placed;
     const [left, top] = [x * transform.k + transform.x, y * transform.k + transform.y];
-    const radius = radiusOf(degree, transform.k);
+    const radius = radiusOf(placed, transform.k);
     context.globalAlpha = focus.isAlone && !focus.nodes.has(id) ? FADED : 1;
     context.beginPath();
     if (node.watches === undefined) context.arc(left, top, radius, 0, 2 * Math.PI);
     else context.rect(left - radius, top - radius, 2 * radius, 2 * radius);
     const isDown = node.state === 'down';
     const own = palette[colour ?? 'node'];
-    context.fillStyle = isDown || node.state === 'starting' || node.isOfRoute ? palette.surface : own;
+    const isHollow = isDown || node.state === 'starting' || node.isOfRoute || node.isExternal;
+    context.fillStyle = isHollow ? palette.surface : own;
     context.fill();
     context.lineWidth = 2;
     context.strokeStyle = isDown ? palette.bad : node.isOwn ? palette.text : own;
     context.stroke();
     if (isDown) cross(context, left, top, radius * 0.45);
+    else if (radius >= MIN_RADIUS_WITH_INITIAL) {
+      context.font = `600 ${Math.round(radius)}px system-ui, sans-serif`;
+      context.textAlign = 'center';
+      context.textBaseline = 'middle';
+      context.fillStyle = isHollow ? own : palette.surface;
+      context.fillText([...node.name][0]?.toUpperCase() ?? '', left, top + radius / 16);
+    }
     context.globalAlpha = 1;
     if (id !== selectedNode && id !== hovered) continue;
     context.beginPath();
@@ -172,14 +189,14 @@ function cross(context: CanvasRenderingContext2D, x: number, y: number, size: nu
 
 // Draws a band under each link that a cluster has slowed down.
 
-function drawSlowLinks(context: CanvasRenderingContext2D, { channels, transform, palette }: Frame): void {
+function drawSlowLinks(context: CanvasRenderingContext2D, { channels, textScale, transform, palette }: Frame): void {
   context.strokeStyle = palette.warn;
   context.globalAlpha = 0.25;
   for (const placed of channels) {
     const { shape } = placed.channel.link ?? {};
     if (shape === undefined) continue;
     const [x1, y1, x2, y2] = endsOf(placed, transform);
-    context.lineWidth = 5 + 4 * Math.log10(1 + shape.latencyMs);
+    context.lineWidth = (5 + 4 * Math.log10(1 + shape.latencyMs)) * shapeScaleOf(textScale);
     context.beginPath();
     context.moveTo(x1, y1);
     context.lineTo(x2, y2);
@@ -196,7 +213,7 @@ function drawRoute(context: CanvasRenderingContext2D, { legs, transform, palette
   for (const { leg, ends, target } of legs) {
     const [x1, y1, x2, y2] = ends;
     const length = Math.hypot(x2 - x1, y2 - y1);
-    const tip = length - radiusOf(target.degree, transform.k) - 3;
+    const tip = length - radiusOf(target, transform.k) - 3;
     context.save();
     context.translate(x1, y1);
     context.rotate(Math.atan2(y2 - y1, x2 - x1));

@@ -1,5 +1,5 @@
 /** Finds the node or channel at a point of the screen. */
-import { endsOf, radiusOf, type Transform } from './geometry.ts';
+import { distanceTo, endsOf, radiusOf, type Transform } from './geometry.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
 
 const NEAR_NODE = 6;
@@ -17,7 +17,7 @@ export function hitAt({ nodes, channels, transform }: Placed, x: number, y: numb
   let nearest: { readonly hit: Hit; readonly distance: number } | undefined;
   for (const node of nodes) {
     const distance = Math.hypot(node.x * transform.k + transform.x - x, node.y * transform.k + transform.y - y);
-    const isHit = distance <= radiusOf(node.degree, transform.k) + NEAR_NODE;
+    const isHit = distance <= radiusOf(node, transform.k) + NEAR_NODE;
     if (isHit && (nearest === undefined || distance < nearest.distance)) nearest = { hit: { node }, distance };
   }
   if (nearest !== undefined) return nearest.hit;
@@ -27,12 +27,4 @@ export function hitAt({ nodes, channels, transform }: Placed, x: number, y: numb
       nearest = { hit: { channel }, distance };
   }
   return nearest?.hit;
-}
-
-/** Returns the distance from a point to the line between two others. */
-function distanceTo([x1, y1, x2, y2]: readonly [number, number, number, number], x: number, y: number): number {
-  const [dx, dy] = [x2 - x1, y2 - y1];
-  const square = dx * dx + dy * dy;
-  const along = square === 0 ? 0 : Math.min(1, Math.max(0, ((x - x1) * dx + (y - y1) * dy) / square));
-  return Math.hypot(x1 + dx * along - x, y1 + dy * along - y);
 }

@@ -35,8 +35,10 @@ export class LabelBoard {
   readonly #width: number;
   readonly #height: number;
   readonly #measure: Measure;
+  readonly #textScale: number;
 
-  constructor(width: number, height: number, measure: Measure) {
+  constructor(width: number, height: number, measure: Measure, textScale: number) {
+    this.#textScale = textScale;
     this.#width = width;
     this.#height = height;
     this.#measure = measure;
@@ -44,8 +46,8 @@ export class LabelBoard {
 
   /** Makes a label that has no place yet. */
   sized(lines: readonly Line[], padding = 0): Label {
-    const width = Math.max(...lines.map(this.#measure)) + 6 + 2 * padding;
-    return { lines, x: 0, y: 0, width, height: lines.length * LINE_HEIGHT + 2 * padding };
+    const width = Math.max(...lines.map(this.#measure)) * this.#textScale + 6 + 2 * padding;
+    return { lines, x: 0, y: 0, width, height: lines.length * LINE_HEIGHT * this.#textScale + 2 * padding };
   }
 
   reserve(box: Box): void {

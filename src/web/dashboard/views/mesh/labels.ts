@@ -1,10 +1,10 @@
-/** Decides which names and numbers the picture has room for. What is selected or on a route comes first. */
 import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 import { formatWholeSat } from '../../../../common/short-amounts.ts';
-import { labelOf } from '../../../../devnet/cluster/choices.ts';
-import { endsOf, pointAlong, pointOf, radiusOf, type Ends } from './geometry.ts';
+import { endsOf, pointAlong, pointOf, radiusOf, shapeScaleOf, type Ends } from './geometry.ts';
 import { around, beside, crosses, LabelBoard, type Label, type Line, type Measure } from './label-board.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
+/** Decides which names and numbers the picture has room for. What is selected or on a route comes first. */
+import { titleOf } from './model.ts';
 import type { Scene } from './scene.ts';
 
 /** If there are more nodes than this, those with the most channels show their names. */
@@ -14,10 +14,10 @@ const MOST_NUMBERED = 40;
 
 export function labelsOf(scene: Scene, measure: Measure): Label[] {
   const { width, height, transform, focus, route, legs, seenNodes, selectedNode, selectedChannel, hovered } = scene;
-  const board = new LabelBoard(width, height, measure);
+  const board = new LabelBoard(width, height, measure, scene.textScale);
   const isFaded = ({ id }: PlacedNode): boolean => focus.isAlone && !focus.nodes.has(id);
   const reserve = (node: PlacedNode): void => {
-    const [[x, y], size] = [pointOf(node, transform), 2 * radiusOf(node.degree, transform.k)];
+    const [[x, y], size] = [pointOf(node, transform), 2 * radiusOf(node, transform.k)];
     board.reserve({ x, y, width: size, height: size });
   };
   const screen = { x: width / 2, y: height / 2, width, height };
@@ -49,8 +49,8 @@ export function labelsOf(scene: Scene, measure: Measure): Label[] {
   for (const node of seenNodes) if (isFaded(node)) reserve(node);
   for (const node of named) {
     if (!isFaded(node) || (scene.isCrowded && node.id !== hovered)) continue;
-    const label = board.sized([{ text: labelOf(node.node), colour: 'strongLine' }]);
-    board.placeFirst(around(label, ...pointOf(node, transform), radiusOf(node.degree, transform.k) + 2), lines);
+    const label = board.sized([{ text: titleOf(node.node), colour: 'strongLine' }]);
+    board.placeFirst(around(label, ...pointOf(node, transform), radiusOf(node, transform.k) + 2), lines);
   }
   return board.labels;
 }
@@ -64,10 +64,13 @@ const FAR = [10, 30, 56, 90, 130];
 
 function placeName(board: LabelBoard, scene: Scene, node: PlacedNode, lines: readonly Ends[], isNeeded: boolean): void {
   const { transform, route, selectedNode, isCrowded, focus } = scene;
-  const name: Line = { text: labelOf(node.node), colour: node.colour, isBold: !isCrowded || focus.nodes.has(node.id) };
-  const all = [name, ...(route?.notes.get(node.id) ?? [])];
+  const name: Line = { text: titleOf(node.node), colour: node.colour, isBold: !isCrowded || focus.nodes.has(node.id) };
+  const { balanceMsat } = node.node;
+  const hasRoom = route === undefined ? !isCrowded || isNeeded : scene.textScale > 1;
+  const balance = hasRoom && balanceMsat !== undefined ? [{ text: `${formatWholeSat(balanceMsat)} sat` }] : [];
+  const all: Line[] = [name, ...balance, ...(route?.notes.get(node.id) ?? [])];
   const anchor = pointOf(node, transform);
-  const gap = radiusOf(node.degree, transform.k) + (node.id === selectedNode ? 7 : 2);
+  const gap = radiusOf(node, transform.k) + (node.id === selectedNode ? 7 : 2);
   const near = (text: readonly Line[]): Label[] =>
     around(board.sized(text), ...anchor, gap).slice(0, isCrowded && !isNeeded ? 4 : undefined);
   const framed = (text: readonly Line[]): Label[] =>
@@ -78,7 +81,7 @@ function placeName(board: LabelBoard, scene: Scene, node: PlacedNode, lines: rea
   const brief = all.filter(({ colour }) => colour !== 'bad');
   if (brief.length < all.length) brief.push({ text: 'failure', colour: 'bad' });
   const clear = all.length === 1 ? near(all) : [all, brief].flatMap((text) => [...near(text), ...framed(text)]);
-  if (!board.placeFirst(clear, lines)) board.placeFirst([...near(brief), ...framed(brief)]);
+  if (!board.placeFirst(clear, lines)) board.placeFirst([...near(brief), ...framed(brief), ...near([name])]);
 }
 
 /** Places a framed label with a pointer to a line, and clear of all `lines` if that is possible. */
@@ -136,7 +139,7 @@ function placeNumbers(board: LabelBoard, scene: Scene, placed: PlacedChannel, li
     !others.some((line) => crosses(line, { x, y, width: width + 18, height: height + 18 }));
   const isLong = Math.hypot(ends[2] - ends[0], ends[3] - ends[1]) >= LONG;
   // Balances stand above a channel if they can, whichever of its nodes is on the left.
-  const up = ends[0] < ends[2] ? -1 : 1;
+  const up = (ends[0] < ends[2] ? -1 : 1) * shapeScaleOf(scene.textScale);
   return (isLong ? [formatWholeSat, shortSat] : [shortSat]).some((format) => {
     const capacity = capacityLines(placed, format).map((line) => board.sized([line]));
     const sides = (balance === undefined ? [] : [balance.aMsat, balance.bMsat]).map((amountMsat, side) =>

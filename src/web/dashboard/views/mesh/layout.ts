@@ -1,7 +1,3 @@
-/**
- * Places the nodes with d3's forces. The code that draws also advances the forces, so that nothing moves without being
- * drawn.
- */
 import {
   forceCollide,
   forceLink,
@@ -14,6 +10,12 @@ import {
   type SimulationNodeDatum,
 } from 'd3-force';
 import type { NodeColour } from '../../lib/node-colour.ts';
+import { arrangement, type Pair } from './arrangement.ts';
+/**
+ * Places the nodes. A small mesh is stretched to fill the canvas, and a larger one is laid out by d3's forces. The code
+ * that draws also advances the forces, so that nothing moves without being drawn.
+ */
+import { FEW_NODES, marginOf, MAX_FIT, shapeScaleOf, textScaleOf, type Point } from './geometry.ts';
 import { coloursOf, realNodes, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export interface PlacedNode extends SimulationNodeDatum {
@@ -21,6 +23,8 @@ export interface PlacedNode extends SimulationNodeDatum {
   node: MeshNode;
   colour?: NodeColour | undefined;
   degree: number;
+  /** In pixels, at a zoom of 1. */
+  radius: number;
   x: number;
   y: number;
 }
@@ -39,15 +43,12 @@ export interface PlacedChannel extends SimulationLinkDatum<PlacedNode> {
 
 /** This is the golden angle. A spiral with it spreads nodes evenly, and the same mesh always begins in the same way. */
 const ANGLE = Math.PI * (3 - Math.sqrt(5));
-/** Up to this many nodes begin in a ring. If the mesh is mostly a ring itself, its lines then do not cross. */
-const MOST_IN_RING = 24;
+/** Up to this many nodes are stretched to the canvas. */
+const MAX_STRETCHED = 24;
 const CHANNEL_LENGTH = 170;
 
-/** Returns the first position of one of `count` nodes. */
-function beginning(index: number, count: number): { readonly x: number; readonly y: number } {
-  const isRing = count <= MOST_IN_RING;
-  const radius = isRing ? 20 * count : 18 * Math.sqrt(index + 0.5);
-  const angle = isRing ? (2 * Math.PI * index) / count - Math.PI / 2 : index * ANGLE;
+function beginning(index: number): Point {
+  const [radius, angle] = [18 * Math.sqrt(index + 0.5), index * ANGLE];
   return { x: radius * Math.cos(angle), y: radius * Math.sin(angle) };
 }
 
@@ -57,7 +58,9 @@ export class Layout {
   readonly #byId = new Map<string, PlacedNode>();
   readonly #byKey = new Map<string, PlacedChannel>();
   readonly #simulation: Simulation<PlacedNode, PlacedChannel>;
-  #isLine = false;
+  /** The place of each node in the unit square, if the mesh is small. */
+  #places: ReadonlyMap<string, Point | undefined> | undefined;
+  #size = { width: 900, height: 640 };
 
   constructor() {
     this.#simulation = forceSimulation<PlacedNode, PlacedChannel>([]).alphaMin(0.01).alphaDecay(0.03).stop();
@@ -84,7 +87,13 @@ export class Layout {
     if (this.#simulation.alpha() < alpha) this.#simulation.alpha(alpha);
   }
 
-  /** Takes a new state of the mesh. Nodes that are already there keep their places. */
+  resize(width: number, height: number): void {
+    if (width === 0 || height === 0) return;
+    this.#size = { width, height };
+    this.#stretch();
+  }
+
+  /** Applies a new state of the mesh. Nodes move only if a node or a channel was added or removed. */
   take(mesh: Mesh): void {
     const before = `${this.#byId.size} ${this.#byKey.size}`;
     let isChanged = this.#takeNodes(mesh);
@@ -95,15 +104,9 @@ export class Layout {
     this.nodes.splice(0, this.nodes.length, ...this.#byId.values());
     this.channels.splice(0, this.channels.length, ...this.#byKey.values());
     this.#arrange();
-    const line = lineOf(mesh);
-    // The forces could not unfold nodes that stand exactly in a row.
-    const beginsAgain = this.#isLine && line === undefined;
-    if (beginsAgain) this.nodes.forEach((node, index) => Object.assign(node, beginning(index, this.nodes.length)));
-    this.#isLine = line !== undefined;
-    if (line !== undefined) this.#lineUp(line);
-    this.#simulation.alpha(
-      before === '0 0' || beginsAgain || this.#isLine ? 1 : Math.max(this.#simulation.alpha(), 0.4),
-    );
+    this.#places = this.nodes.length > MAX_STRETCHED ? undefined : placesOf(mesh);
+    this.#stretch();
+    this.#simulation.alpha(before === '0 0' ? 1 : Math.max(this.#simulation.alpha(), 0.4));
   }
 
   #takeNodes(mesh: Mesh): boolean {
@@ -112,7 +115,7 @@ export class Layout {
       const known = this.#byId.get(node.id);
       if (known !== undefined) known.node = node;
       else {
-        this.#byId.set(node.id, { id: node.id, node, degree: 0, ...beginning(this.#byId.size, mesh.nodes.size) });
+        this.#byId.set(node.id, { id: node.id, node, degree: 0, radius: 0, ...beginning(this.#byId.size) });
         isChanged = true;
       }
     }
@@ -139,15 +142,23 @@ export class Layout {
     return isChanged;
   }
 
-  /** Pulls each node to its place in a row, and a tower above the middle. */
-  #lineUp(line: readonly string[]): void {
-    const placeOf = ({ id }: PlacedNode): number => (line.includes(id) ? line.indexOf(id) - (line.length - 1) / 2 : 0);
-    this.#simulation
-      .force('charge', null)
-      .force('link', null)
-      .force('collide', null)
-      .force('x', forceX<PlacedNode>((node) => placeOf(node) * CHANNEL_LENGTH).strength(0.5))
-      .force('y', forceY<PlacedNode>(({ id }) => (line.includes(id) ? 0 : -CHANNEL_LENGTH)).strength(0.5));
+  /** Moves the nodes of a small mesh to their places. On an upright canvas, left to right becomes top to bottom. */
+  #stretch(): void {
+    if (this.#places === undefined) return;
+    for (const force of ['charge', 'link', 'collide', 'x', 'y']) this.#simulation.force(force, null);
+    const { width, height } = this.#size;
+    const { length } = this.nodes;
+    const margins = 2 * marginOf(length, width, height);
+    // With more nodes, the view must still be able to zoom in on a selection.
+    const zoom = length > FEW_NODES ? 1 : MAX_FIT;
+    for (const node of this.nodes) {
+      const { x = 0, y = 0 } = this.#places.get(node.id) ?? {};
+      const [across, down] = width < 0.9 * height ? [y, x] : [x, y];
+      node.x = ((across - 0.5) * (width - margins)) / zoom;
+      node.y = ((down - 0.5) * (height - margins)) / zoom;
+      node.vx = node.vy = 0;
+      if (length <= FEW_NODES) node.radius = 11 * shapeScaleOf(textScaleOf(length, width, height));
+    }
   }
 
   #arrange(): void {
@@ -163,9 +174,10 @@ export class Layout {
     }
     for (const beside of pairs.values())
       beside.forEach((channel, index) => (channel.lane = index - (beside.length - 1) / 2));
+    for (const node of this.nodes) node.radius = Math.min(13, 5 + Math.sqrt(node.degree) * 1.6);
     const isLarge = this.nodes.length > 120;
     // Many nodes keep a name's width apart, and spread sideways as a screen does.
-    const isSpread = !isLarge && this.nodes.length > MOST_IN_RING;
+    const isSpread = !isLarge;
     this.#simulation
       .nodes(this.nodes)
       .force('x', forceX<PlacedNode>().strength(isSpread ? 0.03 : 0.05))
@@ -187,30 +199,13 @@ export class Layout {
   }
 }
 
-/** A longer line would leave its channels no room for their numbers. */
-const MOST_IN_LINE = 8;
-
-/**
- * Returns the ids of the nodes from left to right, if the mesh has neither a fork nor a ring. A line stays one when a
- * channel in it closes. It begins with the end that the mesh lists first.
- */
-function lineOf(mesh: Mesh): string[] | undefined {
-  const nodes = realNodes(mesh);
-  if (nodes.length > MOST_IN_LINE || mesh.channels.size === 0) return undefined;
-  const neighbours = new Map(nodes.map(({ id }) => [id, new Set<string>()]));
-  for (const { a, b } of mesh.channels.values()) {
-    if (!neighbours.has(a) || !neighbours.has(b)) continue;
-    neighbours.get(a)?.add(b);
-    neighbours.get(b)?.add(a);
-  }
-  const line: string[] = [];
-  for (const [end, { size }] of neighbours) {
-    if (size > 2) return undefined;
-    let next = size === 2 || line.includes(end) ? undefined : end;
-    while (next !== undefined) {
-      line.push(next);
-      next = [...(neighbours.get(next) ?? [])].find((id) => !line.includes(id));
-    }
-  }
-  return line.length === nodes.length ? line : undefined;
+function placesOf(mesh: Mesh): Map<string, Point | undefined> {
+  const ids = realNodes(mesh).map(({ id }) => id);
+  const towers = [...mesh.nodes.keys()].filter((id) => !ids.includes(id));
+  const joined = new Set([...mesh.channels.values()].flatMap(({ a, b }) => [`${a} ${b}`, `${b} ${a}`]));
+  const pairs = ids.flatMap((a, first) =>
+    ids.flatMap((b, second): Pair[] => (first < second && joined.has(`${a} ${b}`) ? [[first, second]] : [])),
+  );
+  const points = arrangement(ids.length, pairs, towers.length > 0);
+  return new Map([...ids, ...towers].map((id, index) => [id, points[index]]));
 }

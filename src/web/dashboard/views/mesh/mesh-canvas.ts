@@ -236,6 +236,7 @@ export class MeshCanvas {
   #resize(): void {
     const { clientWidth: width, clientHeight: height } = this.#canvas;
     this.#size = { width, height };
+    this.#layout.resize(width, height);
     this.#canvas.width = Math.round(width * devicePixelRatio);
     this.#canvas.height = Math.round(height * devicePixelRatio);
     this.redraw();

@@ -5,10 +5,9 @@
 import { useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
 import { formatWholeSat } from '../../../../common/short-amounts.ts';
-import { labelOf } from '../../../../devnet/cluster/choices.ts';
-import { BalanceBar } from '../../ui/amount.tsx';
+import { BalanceBar, Sat } from '../../ui/amount.tsx';
 import { words } from '../../ui/badge.tsx';
-import { coloursOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
+import { coloursOf, titleOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export type Selection = { readonly node: string } | { readonly channel: string };
 
@@ -81,12 +80,13 @@ function found(
 }
 
 function NodeRow({ node, colour }: { readonly node: MeshNode; readonly colour: string | undefined }) {
-  const { name, state, isOwn, watches, implementation } = node;
+  const { state, isOwn, balanceMsat } = node;
   return (
     <>
       <span class={`dot dot-${state}`} style={{ color: colour }} aria-hidden="true" />
-      <span class="name">{watches === undefined ? labelOf({ name, implementation }) : `${name} (tower)`}</span>
+      <span class="name">{titleOf(node)}</span>
       <span class="muted">{isOwn ? 'this node' : state === 'unknown' ? '' : state}</span>
+      {balanceMsat !== undefined && <Sat msat={balanceMsat} whole />}
     </>
   );
 }

@@ -1,6 +1,5 @@
 /** Shows the selected node or channel of the mesh, with its actions. */
 import { useSignal } from '@preact/signals';
-import { labelOf } from '../../../../devnet/cluster/choices.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
@@ -16,7 +15,7 @@ import { Facts } from '../../ui/panel.tsx';
 import { ForeignNote } from '../foreign.tsx';
 import { ClusterTowerFacts } from '../towers/cluster-tower.tsx';
 import type { Selection } from './mesh-list.tsx';
-import { coloursOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
+import { coloursOf, titleOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export function MeshPanel({ mesh, selection }: { readonly mesh: Mesh; readonly selection: Selection }) {
   const node = 'node' in selection ? mesh.nodes.get(selection.node) : undefined;
@@ -40,15 +39,21 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
   return (
     <>
       <header>
-        <h2 style={{ color: coloursOf(mesh).get(node.id) }}>{labelOf(node)}</h2>
+        <h2 style={{ color: coloursOf(mesh).get(node.id) }}>{titleOf(node)}</h2>
         {node.state !== 'unknown' && <Badge tone={tones[node.state]}>{node.isOwn ? 'this node' : node.state}</Badge>}
       </header>
-      <Facts pairs={{ Id: <Id of={node.id} what="node id" />, Channels: own.length }} />
+      <Facts
+        pairs={{
+          Id: <Id of={node.id} what="node id" />,
+          Channels: own.length,
+          'Balance in channels': node.balanceMsat === undefined ? undefined : <Sat msat={node.balanceMsat} />,
+        }}
+      />
       <ForeignNote name={inCluster?.name} />
       {inCluster !== undefined && (
         <div class="buttons">
           <a class="button" href={formatRoute({ view: 'overview', node: inCluster.name })}>
-            Its overview
+            Overview
           </a>
           <NodeControls node={inCluster} />
           <RemoveNode name={inCluster.name} />
@@ -76,7 +81,7 @@ function ActOn({ node }: { readonly node: MeshNode }) {
   const actor = chosen.value ?? others[0]?.name;
   if (node.state === 'down' && isCluster.value) return <p class="muted">This node is down: start it first.</p>;
   if (isCluster.value && actor === undefined)
-    return <p class="muted">No other node is running that could act on it.</p>;
+    return <p class="muted">Start another node to pay this one or open a channel with it.</p>;
   const client = nodeClient(actor);
   return (
     <>
@@ -84,7 +89,9 @@ function ActOn({ node }: { readonly node: MeshNode }) {
         <Actor names={others.map(({ name }) => name)} chosen={actor ?? ''} onChoose={(name) => (chosen.value = name)} />
       )}
       <div class="buttons">
-        {isCluster.value && <InvoiceAndPay payer={client} payee={nodeClient(node.name)} payeeName={node.name} />}
+        {isCluster.value && !node.isExternal && (
+          <InvoiceAndPay payer={client} payee={nodeClient(node.name)} payeeName={node.name} />
+        )}
         <Keysend client={client} nodeId={node.id} name={node.name} />
         <OpenChannel client={client} nodeId={node.id} name={node.name} />
         {node.state !== 'up' || isCluster.value ? (
@@ -128,6 +135,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
   const ownerName = isCluster.value ? owner?.name : undefined;
   const peer = ends.find((end) => end !== owner);
   const peerName = peer?.name ?? '';
+  const isInCluster = isCluster.value && !ends.some(({ isExternal }) => isExternal);
   const all = coloursOf(mesh);
   const colours = [all.get(a), all.get(b)];
   return (
@@ -160,7 +168,7 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
       {balance === undefined && (
         <p class="muted">
           {state === 'closing'
-            ? 'The transactions on chain decide who gets what.'
+            ? 'The balances are being resolved on chain.'
             : "Only the channel's two nodes know its balances."}
         </p>
       )}
@@ -185,12 +193,12 @@ function ChannelPanel({ channel, mesh }: { readonly channel: MeshChannel; readon
           {look === 'offline' && ups.length === 2 && peer !== undefined && (
             <ConnectPeer client={nodeClient(ownerName)} nodeId={peer.id} name={peerName} />
           )}
-          {isCluster.value && <LinkControl a={nameA} b={nameB} />}
-          {isCluster.value && look === 'open' && <RemoveChannels a={nameA} b={nameB} />}
-          {look === 'open' && <StartCheat channelId={channelId} ends={[nameA, nameB]} />}
+          {isInCluster && <LinkControl a={nameA} b={nameB} />}
+          {isInCluster && look === 'open' && <RemoveChannels a={nameA} b={nameB} />}
+          {isInCluster && look === 'open' && <StartCheat channelId={channelId} ends={[nameA, nameB]} />}
         </div>
       )}
-      {isCluster.value && <LinkShapeControl key={key} a={nameA} b={nameB} />}
+      {isInCluster && <LinkShapeControl key={key} a={nameA} b={nameB} />}
     </>
   );
 }

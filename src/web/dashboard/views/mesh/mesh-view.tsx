@@ -1,9 +1,10 @@
 import { useEffect, useRef } from 'preact/hooks';
+import { FEW_NODES } from './geometry.ts';
 import type { Hit } from './hit.ts';
 import { MeshCanvas } from './mesh-canvas.ts';
 import { realNodes, type Mesh } from './model.ts';
 import type { DrawnRoute, Leg } from './route.ts';
-import { FEW_NODES, type Marks } from './scene.ts';
+import type { Marks } from './scene.ts';
 
 const ZOOM = 1.4;
 const PAN = 80;
@@ -82,7 +83,7 @@ function Legend(props: { readonly mesh: Mesh; readonly route: DrawnRoute | undef
   const { mesh, route, hasTower } = props;
   const entries: Entry[] = [
     ...(route === undefined ? ofMesh(mesh) : ofRoute(route)),
-    ['key-line watch', 'the tower watches for this node', hasTower],
+    ['key-line watch', 'watchtower client', hasTower],
   ];
   return (
     <ul class="mesh-legend" aria-label="Legend">
@@ -100,11 +101,11 @@ function Legend(props: { readonly mesh: Mesh; readonly route: DrawnRoute | undef
 
 function ofMesh({ nodes, channels }: Mesh): Entry[] {
   return [
-    ['key-bar', "balances in sat, in their owners' colours", true],
+    ['key-bar', 'channel balances in sat; each node shows its total', true],
     ['key-line plain', 'balances unknown', [...channels.values()].some(({ balance }) => balance === undefined)],
     ['key-line', 'opening, offline or closing', [...channels.values()].some(({ look }) => look !== 'open')],
     ['key-dot', 'HTLC', true],
-    ['key-dot back', 'its answer', true],
+    ['key-dot back', 'fulfill or fail', true],
     ['', 'Zoom in or select a node for more numbers.', nodes.size > FEW_NODES],
   ];
 }
@@ -112,9 +113,9 @@ function ofMesh({ nodes, channels }: Mesh): Entry[] {
 function ofRoute({ legs }: DrawnRoute): Entry[] {
   const has = (wanted: Leg['look']): boolean => legs.some(({ look }) => look === wanted);
   return [
-    ['key-line carried', 'HTLC and its time lock', has('carried')],
-    ['key-line returned', 'HTLC that came back', has('returned')],
-    ['key-line', 'planned beyond the failure', has('beyond')],
+    ['key-line carried', 'HTLC and its CLTV expiry', has('carried')],
+    ['key-line returned', 'failed HTLC', has('returned')],
+    ['key-line', 'hop not reached', has('beyond')],
     ['key-line blinded', 'blinded path', legs.some(({ shortChannelId }) => shortChannelId === undefined)],
     ['key-line plain', 'unknown to the chosen node', has('unseen')],
   ];

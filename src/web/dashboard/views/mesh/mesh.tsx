@@ -18,6 +18,7 @@ import { useLoader } from '../../ui/use-loader.ts';
 import { Cheat } from '../towers/cheat.tsx';
 import { placeOf, useChosenPayment, useDrawnRoute } from './chosen-payment.ts';
 import type { Hit } from './hit.ts';
+import { MeshActions } from './mesh-actions.tsx';
 import type { MeshCanvas } from './mesh-canvas.ts';
 import { MeshList, type Selection } from './mesh-list.tsx';
 import { Actor, MeshPanel } from './mesh-panel.tsx';
@@ -77,6 +78,7 @@ export function MeshPage() {
         <p class="muted">
           {counted(realNodes(mesh).length, 'node')}, {counted(mesh.channels.size, 'channel')}
         </p>
+        {isCluster.value && <MeshActions />}
         <div class="end buttons">
           <button type="button" aria-expanded={hasLists} onClick={toggleLists}>
             Find

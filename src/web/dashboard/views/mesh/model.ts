@@ -5,7 +5,7 @@
 import { isPendingOpen } from '../../../../../machines/channel/lifecycle.ts';
 import type { Msat } from '../../../../../protocols/units.ts';
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
-import type { Implementation } from '../../../../devnet/cluster/choices.ts';
+import { labelOf, type Implementation } from '../../../../devnet/cluster/choices.ts';
 import type { LinkView } from '../../../../devnet/link-shaping/inputs.ts';
 import type { ClusterMesh, ClusterTower, Output } from '../../api/types.ts';
 import { nodeColours, type NodeColour } from '../../lib/node-colour.ts';
@@ -22,6 +22,10 @@ export interface MeshNode {
   readonly implementation?: Implementation | undefined;
   /** True for the node that serves the page. */
   readonly isOwn: boolean;
+  /** The node has a channel with a node of the cluster, but the cluster does not run it and cannot call its API. */
+  readonly isExternal?: true;
+  /** The sum of the node's balances in the drawn channels. A single node knows only its own. */
+  readonly balanceMsat?: Msat;
   /** Only a cluster's tower has this. It has no node id, so its `id` is its name. */
   readonly watches?: readonly Watch[];
   /** Only the drawn route tells of this node. */
@@ -59,6 +63,11 @@ export interface Mesh {
 }
 
 export const emptyMesh: Mesh = { nodes: new Map(), channels: new Map() };
+
+export function titleOf(node: MeshNode): string {
+  if (node.watches !== undefined) return `${node.name} (tower)`;
+  return node.isExternal ? `${node.name} (external)` : labelOf(node);
+}
 
 /** Returns the nodes without a tower that is drawn among them. */
 export const realNodes = ({ nodes }: Mesh): MeshNode[] =>
@@ -119,7 +128,7 @@ export function meshOfNode(known: {
     const own = channelOf(channel, info.nodeId);
     drawn.set(own.key, own);
   }
-  return { nodes, channels: drawn };
+  return withBalances({ nodes, channels: drawn }, ({ isOwn }) => isOwn);
 }
 
 /** Returns the mesh of a whole cluster. Each channel is described by one of its two nodes. */
@@ -141,16 +150,39 @@ export function meshOfCluster(cluster: ClusterMesh, channels: ReadonlyMap<string
     if (id === undefined) continue;
     for (const summary of summaries) {
       const channel = channelOf(summary, id);
+      const { nodeId, alias, state } = summary;
+      // A node that was removed from the cluster leaves closing channels behind, and must not return as external.
+      if (!nodes.has(nodeId) && state !== 'closing')
+        nodes.set(nodeId, {
+          id: nodeId,
+          name: nameOr(alias, nodeId),
+          state: 'unknown',
+          isOwn: false,
+          isExternal: true,
+        });
       const isKnown = nodes.has(channel.a) && nodes.has(channel.b);
       if (!isKnown || (drawn.has(channel.key) && nodes.get(id)?.state !== 'up')) continue;
-      const isDown = [channel.a, channel.b].some((end) => nodes.get(end)?.state !== 'up');
+      const isDown = [channel.a, channel.b].some(
+        (end) => !nodes.get(end)?.isExternal && nodes.get(end)?.state !== 'up',
+      );
       const link = links.get(pairKey(channel.a, channel.b));
       const isCut = link?.isCut === true || link?.muted !== undefined;
       const look = isCut ? 'cut' : channel.look === 'open' && isDown ? 'offline' : channel.look;
       drawn.set(channel.key, { ...channel, look, ...((link?.shape ?? link?.muted) && link && { link }) });
     }
   }
-  return { nodes, channels: drawn };
+  return withBalances({ nodes, channels: drawn }, ({ name, isExternal }) => isExternal ?? channels.has(name));
+}
+
+function withBalances({ nodes, channels }: Mesh, isKnown: (node: MeshNode) => boolean): Mesh {
+  const sums = new Map<string, Msat>();
+  for (const { a, b, balance } of channels.values()) {
+    sums.set(a, (sums.get(a) ?? 0n) + (balance?.aMsat ?? 0n));
+    sums.set(b, (sums.get(b) ?? 0n) + (balance?.bMsat ?? 0n));
+  }
+  const withSum = (node: MeshNode): MeshNode =>
+    isKnown(node) ? { ...node, balanceMsat: sums.get(node.id) ?? 0n } : node;
+  return { nodes: new Map([...nodes].map(([id, node]) => [id, withSum(node)])), channels };
 }
 
 function towerNode({ name, state, watches, breaches }: ClusterTower, nodes: Mesh['nodes']): MeshNode {

@@ -17,7 +17,8 @@ export function showPulses(source: MeshSource, canvas: () => MeshCanvas | undefi
     const channel = source.channelOf(event.channelId);
     if (tellerId === undefined || channel === undefined) return;
     const peerId = channel.a === tellerId ? channel.b : channel.a;
-    const pulse = filter.pulseOf(event, tellerId, peerId, name !== undefined);
+    const doBothReport = name !== undefined && !source.mesh.peek().nodes.get(peerId)?.isExternal;
+    const pulse = filter.pulseOf(event, tellerId, peerId, doBothReport);
     if (pulse !== undefined) canvas()?.pulse(channel.key, pulse.fromId, pulse.isReturn);
   };
   /** A single node hears of no HTLC beyond its own channels, but it knows the routes of its own payments. */

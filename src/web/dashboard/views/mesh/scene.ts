@@ -1,5 +1,5 @@
 /** Works out what the picture shows and what stands out in it. A scene holds while only particles move. */
-import { endsOf, pointOf, type Ends, type Transform } from './geometry.ts';
+import { endsOf, FEW_NODES, marginOf, MAX_FIT, pointOf, textScaleOf, type Ends, type Transform } from './geometry.ts';
 import type { Layout, PlacedChannel, PlacedNode } from './layout.ts';
 import type { DrawnRoute, Leg } from './route.ts';
 
@@ -34,12 +34,11 @@ export interface Scene extends Marks, Viewport {
   readonly focus: Focus;
   /** There are too many nodes in view for every channel to show its balances. */
   readonly isCrowded: boolean;
+  readonly textScale: number;
 }
 
 /** The picture is crowded if a node in view has less than this many square pixels. */
 const ROOM = 140 * 140;
-/** A selection needs no help to stand out among so few nodes. */
-export const FEW_NODES = 10;
 
 export function sceneOf(layout: Layout, viewport: Viewport, marks: Marks): Scene {
   const { width, height, transform } = viewport;
@@ -75,6 +74,7 @@ export function sceneOf(layout: Layout, viewport: Viewport, marks: Marks): Scene
     focus,
     detailed: channels.filter(isDetailed),
     isCrowded,
+    textScale: textScaleOf(layout.nodes.length, width, height),
   };
 }
 
@@ -90,10 +90,11 @@ function focusOf({ nodes, channels }: Layout, { selectedNode, selectedChannel, r
   };
 }
 
-/** Returns the view that has the whole mesh in it, or only the focus if that stands alone. */
+/** Returns the view that has the whole mesh in it, or only the focus of a large mesh. */
 export function fitted(layout: Layout, marks: Marks, width: number, height: number): Transform | undefined {
   const focus = focusOf(layout, marks);
-  const nodes = layout.nodes.filter(({ id }) => !focus.isAlone || focus.nodes.has(id));
+  const { length } = layout.nodes;
+  const nodes = layout.nodes.filter(({ id }) => length <= FEW_NODES || !focus.isAlone || focus.nodes.has(id));
   if (nodes.length === 0 || width === 0 || height === 0) return undefined;
   let [left, top, right, bottom] = [Infinity, Infinity, -Infinity, -Infinity];
   for (const { x, y } of nodes) {
@@ -103,7 +104,8 @@ export function fitted(layout: Layout, marks: Marks, width: number, height: numb
     bottom = Math.max(bottom, y);
   }
   // The labels of a route are larger than names.
-  const margins = 2 * Math.min(marks.route === undefined ? 40 : 90, width / 7, height / 6);
-  const k = Math.min(2.2, (width - margins) / (right - left || 1), (height - margins) / (bottom - top || 1));
+  const forRoute = marks.route === undefined ? 0 : Math.min(110, width / 7, height / 6);
+  const margins = 2 * Math.max(forRoute, marginOf(length, width, height));
+  const k = Math.min(MAX_FIT, (width - margins) / (right - left || 1), (height - margins) / (bottom - top || 1));
   return { k, x: width / 2 - ((left + right) / 2) * k, y: height / 2 - ((top + bottom) / 2) * k };
 }

@@ -1,14 +1,28 @@
-import { withResolvers } from '../../common/runtime/with-resolvers.ts';
-import { msatField, type Fields } from '../dashboard/actions/fields.ts';
-import { outcomeOf } from '../dashboard/actions/spending.ts';
-import { NodeChoice } from '../dashboard/actions/topology-actions.tsx';
-import { onEvent } from '../dashboard/api/events.ts';
-import { ApiFailure } from '../dashboard/api/failure.ts';
-import { go, route } from '../dashboard/api/location.ts';
-import { nodeClient } from '../dashboard/api/server.ts';
-import { Field, FormAction } from '../dashboard/ui/action.tsx';
-import { toast } from '../dashboard/ui/toasts.tsx';
-import { placeOf } from '../dashboard/views/mesh/chosen-payment.ts';
+import { withResolvers } from '../../../../common/runtime/with-resolvers.ts';
+import { CloseAnyChannel } from '../../actions/channel-actions.tsx';
+import { isPreparing } from '../../actions/cluster-actions.tsx';
+import { msatField, type Fields } from '../../actions/fields.ts';
+import { outcomeOf } from '../../actions/spending.ts';
+import { AddChannel, NodeChoice } from '../../actions/topology-actions.tsx';
+import { onEvent } from '../../api/events.ts';
+import { ApiFailure } from '../../api/failure.ts';
+import { go, route } from '../../api/location.ts';
+import { nodeClient } from '../../api/server.ts';
+import { Field, FormAction } from '../../ui/action.tsx';
+import { toast } from '../../ui/toasts.tsx';
+import { placeOf } from './chosen-payment.ts';
+
+/** The everyday actions of a cluster, which need no selection. */
+export function MeshActions() {
+  if (isPreparing()) return null;
+  return (
+    <div class="buttons mesh-actions">
+      <Pay />
+      <AddChannel />
+      <CloseAnyChannel />
+    </div>
+  );
+}
 
 /** Makes an invoice, pays it and draws its route. Play money needs no confirmation. */
 export const Pay = () => (
