@@ -2,12 +2,13 @@ import { Hangup } from '../common/hangup.ts';
 import { refundAmountsOf } from '../common/paid-amount.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
-import type { CoreContract, Output } from './contract.ts';
+import type { CoreContract, Input, Output } from './contract.ts';
 import { ApiError, invalidRequest, problemsOf, type InputProblem } from './errors.ts';
 import type { NodeEvents } from './events.ts';
 import type { Answers, Methods } from './method.ts';
 import { outputJson } from './output-json.ts';
 import { PaymentWaiters, type Underway } from './payment-waiters.ts';
+import { withShortfall } from './refund-shortfall.ts';
 import { requireRight } from './rights.ts';
 import type { Token } from './tokens/token.ts';
 
@@ -15,7 +16,7 @@ const PAY_TIMEOUT_SECONDS = 60;
 /** The server waits this much longer than the node tries to pay, since the failure still has to come back. */
 const PAY_GRACE_MS = 1_000;
 
-type Api = Answers<Pick<CoreContract, 'payment' | 'invoices' | 'probes'>>;
+type Api = Answers<Pick<CoreContract, 'payment' | 'invoices' | 'probes' | 'channels' | 'channel'>>;
 
 export interface MethodCall<Name extends string = string> {
   readonly name: Name;
@@ -63,7 +64,11 @@ export class Answerer<Table extends Methods> {
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,
         }));
-    return outputJson(spec.output, output);
+    if (spec.waitsFor !== 'refund') return outputJson(spec.output, output);
+    return outputJson(
+      spec.output,
+      await withShortfall(this.#api, input as Input<'refund'>, output as Output<'refund'>),
+    );
   }
 
   /** Answers the calls that wait with the present state. */

@@ -1,8 +1,14 @@
 import { formatMsat } from '../../../common/amounts.ts';
-/** Settles and cancels invoices. */
+/** Settles, cancels and refunds invoices. */
 import { msatOf } from '../../../common/short-amounts.ts';
+import { ApiFailure } from '../api/failure.ts';
+import { isForeign, nameOfNode } from '../api/server.ts';
 import type { NodeClient, Output } from '../api/types.ts';
+import { refundableMsat, refundStatusOf } from '../lib/refunds.ts';
 import { Field, FormAction } from '../ui/action.tsx';
+import { optionalMsat, type Fields } from './fields.ts';
+import { SpendAction } from './spend-action.tsx';
+import type { Quote } from './spending.ts';
 
 type Invoice = Output<'invoices'>['invoices'][number];
 
@@ -48,5 +54,56 @@ export function HeldPayment({ client, invoice }: { readonly client: NodeClient; 
         <p>The payer gets the payment back, and nobody can pay this invoice any more.</p>
       </FormAction>
     </>
+  );
+}
+
+/** Offers to refund a paid invoice to an invoice that the payer has created. */
+export function Refund({ client, invoice: sale }: { readonly client: NodeClient; readonly invoice: Invoice }) {
+  if (sale.status !== 'paid' || isForeign(client)) return null;
+  const leftMsat = refundableMsat(sale);
+  const quote = async (fields: Fields): Promise<Quote> => {
+    const invoice = fields.invoice?.trim() ?? '';
+    const amountMsat = optionalMsat(fields, 'amountSat') ?? leftMsat.toString();
+    if (msatOf(amountMsat) > leftMsat)
+      throw new ApiFailure('invalid_input', `expected at most ${formatMsat(leftMsat)}`);
+    const { payee, amountMsat: askedMsat } = await client.call('decode', { invoice });
+    const total = formatMsat(msatOf(amountMsat));
+    return {
+      method: 'refund',
+      input: { paymentHash: sale.paymentHash, invoice, amountMsat },
+      facts: {
+        'Refund of': sale.description,
+        To: payee && nameOfNode(payee),
+        'Amount of the invoice': askedMsat && formatMsat(msatOf(askedMsat)),
+        'Total with fees, at most': total,
+      },
+      warnings: [],
+      confirm: `Refund at most ${total}`,
+    };
+  };
+  // A refund in flight already counts as refunded. Only the button is hidden then, so that the open dialog stays.
+  return (
+    <SpendAction
+      client={client}
+      needs="refund"
+      title="Refund a payment"
+      button="Refund …"
+      class={refundStatusOf(sale) === 'refunded' ? 'absent' : undefined}
+      quote={quote}
+    >
+      <Field
+        name="invoice"
+        label="The payer's invoice"
+        required
+        hint="Ask the payer for an invoice without an amount."
+      />
+      <Field
+        name="amountSat"
+        label="Amount in sat"
+        inputMode="decimal"
+        isAmount
+        hint={`If empty: ${formatMsat(leftMsat)}. The routing fee is deducted from this amount.`}
+      />
+    </SpendAction>
   );
 }

@@ -8,7 +8,7 @@ import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { isForeign } from '../api/server.ts';
 import type { Input, NodeClient, Output } from '../api/types.ts';
-import { nameOr, roughSatText, satText, shortId } from '../lib/text.ts';
+import { nameOr, satText, shortId } from '../lib/text.ts';
 import { newKey, type Quote } from './spending.ts';
 
 /** The command line warns at the same share. */
@@ -27,7 +27,7 @@ function lightningBill(payee: Quote['facts'], { amountMsat, feeMsat, maxFeeMsat 
     facts: {
       ...payee,
       Amount: satText(msatOf(amountMsat)),
-      'Expected fee': feeMsat && roughSatText(msatOf(feeMsat)),
+      'Expected fee': feeMsat && satText(msatOf(feeMsat)),
       'Fee limit': satText(msatOf(maxFeeMsat)),
       'Total, at most': most,
     },

@@ -9,7 +9,16 @@ import { satText } from '../lib/text.ts';
 import { rights } from '../state/rights.ts';
 import { toast } from '../ui/toasts.tsx';
 
-type Method = 'pay' | 'keysend' | 'withdraw' | 'open' | 'spliceIn' | 'spliceOut' | 'bumpfee' | 'liquidityBuy';
+type Method =
+  | 'pay'
+  | 'refund'
+  | 'keysend'
+  | 'withdraw'
+  | 'open'
+  | 'spliceIn'
+  | 'spliceOut'
+  | 'bumpfee'
+  | 'liquidityBuy';
 type Call = { [Name in Method]: { readonly method: Name; readonly input: Input<Name> } }[Method];
 
 /** A call together with what the owner reads before confirming it. This is plain data, so that it survives a reload. */
@@ -26,7 +35,7 @@ export const newKey = (client: NodeClient): { readonly idempotencyKey?: string }
 
 /** Every implementation pays an invoice only once. */
 export const isRepeatable = ({ method, input }: Quote): boolean =>
-  method === 'pay' || ('idempotencyKey' in input && input.idempotencyKey !== undefined);
+  method === 'pay' || method === 'refund' || ('idempotencyKey' in input && input.idempotencyKey !== undefined);
 
 const KEY = 'runnel-unanswered';
 
@@ -72,6 +81,8 @@ export async function spend(client: NodeClient, quote: Quote): Promise<string> {
 async function call(client: NodeClient, { method, input, facts }: Quote): Promise<string> {
   switch (method) {
     case 'pay':
+      return outcomeOf(await client.call(method, input));
+    case 'refund':
       return outcomeOf(await client.call(method, input));
     case 'keysend':
       return outcomeOf(await client.call(method, input));

@@ -2,7 +2,6 @@
 import { harmless as withoutControls } from '../../../../protocols/harmless-text.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import { formatWholeSat } from '../../../common/short-amounts.ts';
 
 const ACCENT = '(?=\\p{M})\\p{Script=Inherited}';
 /**
@@ -33,9 +32,3 @@ export function nameOr(alias: string | undefined, id: string): string {
 export const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? '' : 's'}`;
 
 export const satText = (amountMsat: Msat): string => formatMsat(amountMsat);
-
-/** Writes a small amount without decimals, since many people read `1.420` as 1420. */
-export function roughSatText(amountMsat: Msat): string {
-  if (amountMsat % 1_000n === 0n) return satText(amountMsat);
-  return amountMsat < 1_000n ? 'less than 1 sat' : `about ${formatWholeSat(amountMsat + 500n)} sat`;
-}

@@ -113,3 +113,22 @@ it('tells wallet apps, the feed and the lists the whole payment, and refunds no 
   expect(second.refundedMsat).toBeGreaterThan(19_990_000n);
   expect(second.refundedMsat).toBeLessThanOrEqual(20_000_000n);
 }, 60_000);
+
+it('names the amount that a failed refund lacks, and refunds the whole sale once that has arrived', async () => {
+  const mesh = await newShop();
+  const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
+  const { invoice, paymentHash } = await shop.invoice({ amountMsat: 5_000_000n });
+  await alice.pay({ invoice });
+  await mesh.mine(6);
+  const refund = async () => shop.refund({ paymentHash, invoice: (await alice.invoice({})).invoice });
+  const { status, failure, leftMsat } = await refund();
+  expect([status, failure?.code, leftMsat]).toEqual(['failed', 'no_route', 5_000_000n]);
+  const [, missing = ''] =
+    /To refund 5\u202f000 sat, the node needs at least (\S+\u202f\d+) sat more.*channel reserve\. Try again/.exec(
+      failure!.message,
+    ) ?? expect.fail(failure!.message);
+  await pay(alice, shop, (BigInt(missing.replace('\u202f', '')) - 4_000n) * 1_000n);
+  expect((await refund()).failure?.message).toMatch(/at least 4\u202f000 sat more in its channels\. .*smaller amount/);
+  await pay(alice, shop, 4_000_000n);
+  expect((await refund()).refundedMsat).toBeGreaterThanOrEqual(4_950_000n);
+}, 60_000);

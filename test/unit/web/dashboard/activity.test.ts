@@ -1,7 +1,7 @@
-/** What the overview lists, and how pages write amounts. */
 import { expect, it } from 'vitest';
 import { contract } from '../../../../src/features/all/contract.ts';
-import { roughSatText } from '../../../../src/web/dashboard/lib/text.ts';
+/** What the overview lists. */
+import { refundStatusOf } from '../../../../src/web/dashboard/lib/refunds.ts';
 import { activityOf, type Recent } from '../../../../src/web/dashboard/views/overview/activity.ts';
 
 const examples = {
@@ -40,14 +40,24 @@ it("keeps a busy node's own payments among its forwards", () => {
   expect(rows.map(({ kind }) => kind)).toEqual([...Array(3).fill('forwarded'), ...Array(5).fill('sent')]);
 });
 
-it('writes fees without decimals', () => {
-  expect([0n, 420n, 1_420n, 1_500n, 3_000n].map(roughSatText)).toEqual([
-    '0 sat',
-    'less than 1 sat',
-    'about 1 sat',
-    'about 2 sat',
-    '3 sat',
+it("adds up to a new shop's balance, with the price of its channel and the fee of a refund", () => {
+  const sale = { ...invoice, status: 'paid', description: 'Coffee', paidMsat: '5000000' } as const;
+  const invoices = [
+    { ...sale, paymentHash: 'aa', paidAt: 1, liquidityFeeMsat: '3288000' },
+    { ...sale, paymentHash: 'bb', paidAt: 2, refundedMsat: '4996998' },
+  ];
+  const refund = { createdAt: 3, refundOf: 'bb', amountMsat: '4994000', feeMsat: '2998' };
+  const rows = activityOf(
+    { ...examples, payments: [{ ...payment, ...refund }], invoices, forwards: [] },
+    () => 'alice',
+  );
+  expect(rows).toMatchObject([
+    { title: 'Refund to alice', amountMsat: 4_996_998n },
+    { title: 'Received', amountMsat: 5_000_000n, note: 'refunded · Coffee' },
+    { title: 'Channel price', amountMsat: 3_288_000n },
+    { title: 'Received', amountMsat: 5_000_000n, note: 'Coffee' },
   ]);
+  expect(refundStatusOf({ ...sale, refundedMsat: '1712000' })).toBe('partly refunded');
 });
 
 it("tells a payer's message from the node's own description", () => {

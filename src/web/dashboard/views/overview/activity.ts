@@ -1,9 +1,11 @@
-/** Joins a node's latest payments, receipts and forwards into one list, in which nodes have their names. */
 import type { Msat } from '../../../../../protocols/units.ts';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
+import { formatMsat } from '../../../../common/amounts.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
-import { harmless, nameOr, roughSatText } from '../../lib/text.ts';
+/** Joins a node's latest payments, receipts and forwards into one list, in which nodes have their names. */
+import { refundStatusOf } from '../../lib/refunds.ts';
+import { harmless, nameOr } from '../../lib/text.ts';
 
 export const MOST_RECENT = 8;
 /** A busy node's forwards leave the other rows to its own payments. */
@@ -11,12 +13,15 @@ const FORWARDS_AMONG_OTHERS = 3;
 
 export interface Activity {
   readonly key: string;
-  readonly kind: 'sent' | 'received' | 'forwarded';
+  readonly kind: 'sent' | 'received' | 'forwarded' | 'channelPrice';
   readonly paymentHash: string;
   readonly title: string;
   readonly note: string;
   readonly timeMs: number;
+  /** A payment includes its routing fee, so that the rows add up to the change of the balance. */
   readonly amountMsat: Msat;
+  /** The invoice of a receipt. */
+  readonly invoice?: Recent['invoices'][number];
   /** Only what has not succeeded has this. */
   readonly status: string | undefined;
 }
@@ -38,31 +43,22 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
     const { paymentHash, destination, destinationAlias, status, feeMsat } = payment;
     const alias = nameOf(destination) ?? destinationAlias ?? peers.find(({ nodeId }) => nodeId === destination)?.alias;
     const payee = isPayeeHidden(payment) ? 'a hidden payee' : nameOr(alias, '') || 'an unnamed node';
-    const fee = status === 'succeeded' && msatOf(feeMsat) > 0n && `fee ${roughSatText(msatOf(feeMsat))}`;
+    const paidFeeMsat = status === 'succeeded' ? msatOf(feeMsat) : 0n;
+    const fee = paidFeeMsat > 0n && `including a fee of ${formatMsat(paidFeeMsat)}`;
     return {
       key: `sent ${paymentHash}`,
       kind: 'sent',
       paymentHash,
-      title: `To ${payee}`,
+      title: `${payment.refundOf === undefined ? 'To' : 'Refund to'} ${payee}`,
       note: noteOf(payment.description || payment.label, fee),
       timeMs: payment.createdAt * 1_000,
-      amountMsat: msatOf(payment.amountMsat),
+      amountMsat: msatOf(payment.amountMsat) + paidFeeMsat,
       status: status === 'succeeded' ? undefined : status,
     };
   });
   const received = [...new Map(recent.invoices.map((invoice) => [invoice.paymentHash, invoice])).values()]
     .filter(({ status }) => status === 'paid' || status === 'accepted')
-    .map(({ paymentHash, status, ...invoice }): Activity => ({
-      key: `received ${paymentHash}`,
-      kind: 'received',
-      paymentHash,
-      title: status === 'paid' ? 'Received' : 'Incoming',
-      // A payer's message must not pass for the description of an order.
-      note: noteOf(invoice.description || (invoice.message && `the payer writes: ${invoice.message}`) || invoice.label),
-      timeMs: (invoice.paidAt ?? invoice.createdAt) * 1_000,
-      amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat),
-      status: status === 'paid' ? undefined : status,
-    }));
+    .flatMap(rowsOfInvoice);
   const peerAt = (end: { readonly channelId?: string | undefined }): string => {
     const peer = peers.find(({ channelId }) => channelId === end.channelId);
     return peer === undefined ? 'another node' : nameOr(nameOf(peer.nodeId) ?? peer.alias, peer.nodeId);
@@ -74,10 +70,40 @@ export function activityOf(recent: Recent, nameOf: (nodeId: string) => string | 
       kind: 'forwarded',
       paymentHash,
       title: `From ${peerAt(incoming)} to ${peerAt(outgoing)}`,
-      note: noteOf('forward', status === 'settled' ? `earned ${roughSatText(msatOf(feeMsat))}` : failureCode),
+      note: noteOf('forward', status === 'settled' ? `earned ${formatMsat(msatOf(feeMsat))}` : failureCode),
       timeMs: createdAtMs,
       amountMsat: msatOf(outgoing.amountMsat),
       status: status === 'settled' ? undefined : status,
     }));
   return [...sent, ...received, ...forwarded].sort((a, b) => b.timeMs - a.timeMs).slice(0, MOST_RECENT);
+}
+
+/** A payment that bought a channel gets a second row, for the price that the LSP deducted. */
+function rowsOfInvoice(invoice: Recent['invoices'][number]): Activity[] {
+  const { paymentHash, status, description, message, label, liquidityFeeMsat } = invoice;
+  const shared = {
+    paymentHash,
+    timeMs: (invoice.paidAt ?? invoice.createdAt) * 1_000,
+    status: status === 'paid' ? undefined : status,
+  };
+  const receipt: Activity = {
+    key: `received ${paymentHash}`,
+    kind: 'received',
+    title: status === 'paid' ? 'Received' : 'Incoming',
+    // A payer's message must not pass for the description of an order.
+    note: noteOf(refundStatusOf(invoice), description || (message && `the payer writes: ${message}`) || label),
+    amountMsat: msatOf(invoice.paidMsat ?? invoice.amountMsat),
+    invoice,
+    ...shared,
+  };
+  if (status !== 'paid' || msatOf(liquidityFeeMsat) === 0n) return [receipt];
+  const price: Activity = {
+    key: `price ${paymentHash}`,
+    kind: 'channelPrice',
+    title: 'Channel price',
+    note: 'deducted by the LSP',
+    amountMsat: msatOf(liquidityFeeMsat),
+    ...shared,
+  };
+  return [price, receipt];
 }

@@ -3,6 +3,7 @@ import { RISK_FEES_NOTE, RISK_LIMITS_NOTE, RISK_PART_NAMES, worstFeesNote } from
 import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { ConnectAnyPeer } from '../../actions/channel-actions.tsx';
+import { Refund } from '../../actions/invoice-actions.tsx';
 import { hrefOf, routeNode } from '../../api/location.ts';
 import {
   clusterMesh,
@@ -31,7 +32,7 @@ import { towerLoads } from '../towers/loads.ts';
 import { TowerOverview } from '../towers/tower-overview.tsx';
 import './overview.css';
 import { Towers } from '../towers/towers.tsx';
-import { activityOf, MOST_RECENT, type Recent } from './activity.ts';
+import { activityOf, MOST_RECENT, type Activity, type Recent } from './activity.ts';
 import { Alarms } from './alarms.tsx';
 import { Balance } from './balance.tsx';
 import { ClusterSummary } from './cluster-summary.tsx';
@@ -109,10 +110,15 @@ function NodeOverview() {
   );
 }
 
-const ARROWS = { sent: '↑', received: '↓', forwarded: '→' } as const;
-const SIGNS = { sent: '−', received: '+', forwarded: '' } as const;
+const ARROWS = { sent: '↑', received: '↓', forwarded: '→', channelPrice: '↑' } as const;
+const SIGNS = { sent: '−', received: '+', forwarded: '', channelPrice: '−' } as const;
 
-/** Each row leads to its payment, or to the messages of a receipt or a forward. */
+/** A row links to its payment, to the purchased channels, or to the messages of a receipt or a forward. */
+function linkOf(kind: Activity['kind'], id: string): string {
+  if (kind === 'channelPrice') return hrefOf({ view: 'liquidity' });
+  return kind === 'sent' ? hrefOf({ view: 'payment', id }) : formatRoute({ view: 'sequence', id });
+}
+
 function ActivityList({ recent }: { readonly recent: Recent }) {
   const rows = activityOf(recent, (id) => clusterMesh.value?.nodes.find(({ nodeId }) => nodeId === id)?.name);
   const all = (
@@ -125,9 +131,9 @@ function ActivityList({ recent }: { readonly recent: Recent }) {
     <Panel title="Activity" class="activity" aside={all}>
       {rows.length === 0 && <p class="muted">No payments yet.</p>}
       <ul>
-        {rows.map(({ key, kind, paymentHash: id, title, note, timeMs, amountMsat, status }) => (
+        {rows.map(({ key, kind, paymentHash: id, title, note, timeMs, amountMsat, status, invoice }) => (
           <li key={key} class={status === undefined ? kind : undefined}>
-            <a href={kind === 'sent' ? hrefOf({ view: 'payment', id }) : formatRoute({ view: 'sequence', id })}>
+            <a href={linkOf(kind, id)}>
               <span class="direction" aria-hidden="true">
                 {ARROWS[kind]}
               </span>
@@ -138,13 +144,14 @@ function ActivityList({ recent }: { readonly recent: Recent }) {
               <span class="moved">
                 <span>
                   {status === undefined && SIGNS[kind]}
-                  <Sat msat={amountMsat} whole={amountMsat >= 1_000n} />
+                  <Sat msat={amountMsat} />
                 </span>
                 <small class="muted">
                   {status !== undefined && <Status status={status} />} <Ago timeMs={timeMs} />
                 </small>
               </span>
             </a>
+            {invoice !== undefined && <Refund client={currentClient()} invoice={invoice} />}
           </li>
         ))}
       </ul>

@@ -1,8 +1,9 @@
 import { msatOf } from '../../../../common/short-amounts.ts';
-import { HeldPayment } from '../../actions/invoice-actions.tsx';
+import { HeldPayment, Refund } from '../../actions/invoice-actions.tsx';
 import { LiveInvoice, Receive } from '../../actions/receive-actions.tsx';
 import { currentClient } from '../../api/server.ts';
 import type { NodeClient, Output } from '../../api/types.ts';
+import { refundStatusOf } from '../../lib/refunds.ts';
 import { Sat } from '../../ui/amount.tsx';
 import { Status } from '../../ui/badge.tsx';
 import { DialogButton, Result } from '../../ui/dialog.tsx';
@@ -41,6 +42,7 @@ export function Invoices() {
 function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices'>['invoices'][number] }) {
   const { client, of } = props;
   const { paymentHash, createdAt, description, label, invoice, amountMsat, paidMsat, status } = of;
+  const refundStatus = refundStatusOf(of);
   return (
     <tr>
       <td>
@@ -58,7 +60,13 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
       <td class="number">{amountMsat === undefined ? 'any' : <Sat msat={msatOf(amountMsat)} />}</td>
       <td class="number">{paidMsat !== undefined && <Sat msat={msatOf(paidMsat)} />}</td>
       <td>
-        <Status status={status} />
+        <Status status={refundStatus ?? status} />
+        {refundStatus !== undefined && (
+          <>
+            {' '}
+            <Sat msat={msatOf(of.refundedMsat)} />
+          </>
+        )}
         <HeldPayment client={client} invoice={of} />
       </td>
       <td>
@@ -71,7 +79,8 @@ function Row(props: { readonly client: NodeClient; readonly of: Output<'invoices
               </Result>
             </DialogButton>
           </>
-        )}
+        )}{' '}
+        <Refund client={client} invoice={of} />
       </td>
       <td>{status !== 'open' && <SequenceLink paymentHash={paymentHash} />}</td>
     </tr>

@@ -1,0 +1,13 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import { msatOf } from '../../../common/short-amounts.ts';
+import type { Output } from '../api/types.ts';
+
+type Sale = Pick<Output<'invoices'>['invoices'][number], 'paidMsat' | 'refundedMsat'>;
+
+export const refundableMsat = ({ paidMsat, refundedMsat }: Sale): Msat => msatOf(paidMsat) - msatOf(refundedMsat);
+
+/** A full refund reserves up to 1 % for a more expensive route, so a remainder of that size counts as refunded. */
+export function refundStatusOf(sale: Sale): 'refunded' | 'partly refunded' | undefined {
+  if (msatOf(sale.refundedMsat) === 0n) return undefined;
+  return refundableMsat(sale) * 100n <= msatOf(sale.paidMsat) ? 'refunded' : 'partly refunded';
+}
