@@ -94,7 +94,11 @@ export function Income() {
 function DayTable({ days }: { readonly days: readonly Day[] }) {
   return (
     <Panel title="Each day, in sat">
-      <Table label="Income and fees of each day" head={['Day', ...SERIES.map(({ title }) => ({ number: title }))]}>
+      <Table
+        label="Income and fees of each day"
+        hasCards
+        head={['Day', ...SERIES.map(({ title }) => ({ number: title }))]}
+      >
         {days.toReversed().map((each) => (
           <tr key={each.day}>
             <th scope="row">{each.day}</th>

@@ -61,7 +61,7 @@ export function Purchases({ purchases }: { readonly purchases: readonly Purchase
   return (
     <>
       <Panel title="Purchases">
-        <Table label="Purchased channels" head={['Purchase', 'Provider', ...COLUMNS, 'Lease']}>
+        <Table label="Purchased channels" hasCards head={['Purchase', 'Provider', ...COLUMNS, 'Lease']}>
           {page.map((each) => (
             <Row
               key={each.paymentHash}

@@ -24,7 +24,7 @@ export function Sales({ sold, offset }: { readonly sold: Sold; readonly offset: 
         {total === 0 ? (
           <p class="muted">No channel is sold yet. Buyers find this node by gossip if it has a public channel.</p>
         ) : (
-          <Table label="Sold channels" head={['Sale', 'Buyer', ...COLUMNS, 'Lease left']}>
+          <Table label="Sold channels" hasCards head={['Sale', 'Buyer', ...COLUMNS, 'Lease left']}>
             {sales.map((each) => (
               <Row key={each.id} id={each.id} nodeId={each.nodeId} of={each} isShown={each === shown} chosen={chosen}>
                 <td>{each.leaseBlocksLeft > 0 && blocksText(each.leaseBlocksLeft)}</td>

@@ -28,17 +28,21 @@ export type ColumnTitle = string | { readonly number: string };
 export function Table(props: {
   readonly label: string;
   readonly head: readonly ColumnTitle[];
+  /** On a phone, each row becomes a card whose cells carry the titles of their columns. */
+  readonly hasCards?: boolean;
   readonly children: ComponentChildren;
 }) {
+  const titles = props.head.map((title) => (typeof title === 'string' ? title : title.number));
+  const style = Object.fromEntries(titles.map((title, index) => [`--title-${index + 1}`, JSON.stringify(title)]));
   return (
     // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- what scrolls must be reachable by keyboard
     <div class="table" role="group" aria-label={props.label} tabIndex={0}>
-      <table>
+      <table {...(props.hasCards && { class: 'cards', style })}>
         <thead>
           <tr>
             {props.head.map((title, index) => (
               <th key={index} scope="col" class={typeof title === 'string' ? undefined : 'number'}>
-                {typeof title === 'string' ? title : title.number}
+                {titles[index]}
               </th>
             ))}
           </tr>

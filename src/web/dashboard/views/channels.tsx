@@ -57,7 +57,7 @@ export function Channels() {
             <p class="muted">No channels yet.</p>
           ) : (
             <div class="panel">
-              <Table label="Channels" head={HEAD}>
+              <Table label="Channels" hasCards head={HEAD}>
                 {channels.map((channel) => {
                   const [ours, theirs] = [msatOf(channel.localMsat), msatOf(channel.remoteMsat)];
                   const status =
@@ -85,7 +85,7 @@ export function Channels() {
                         <Sat msat={satToMsat(channel.capacitySat)} />
                       </td>
                       <td class="number">
-                        <Sat msat={ours} />
+                        <Sat msat={ours} whole />
                       </td>
                       <td class="bar-cell">
                         <BalanceBar
@@ -96,7 +96,7 @@ export function Channels() {
                         />
                       </td>
                       <td class="number">
-                        <Sat msat={theirs} />
+                        <Sat msat={theirs} whole />
                       </td>
                       <td class="number">
                         <Sat msat={msatOf(channel.spendableMsat)} whole />

@@ -88,6 +88,7 @@ export function ClusterSummary() {
       <Panel title="Nodes">
         <Table
           label="Nodes"
+          hasCards
           head={[
             'Node',
             'State',

@@ -52,7 +52,7 @@ export function Listing<Item>(props: {
           ) : (
             <>
               <div class="panel">
-                <Table label={title} head={head}>
+                <Table label={title} hasCards head={head}>
                   {items.map(row)}
                 </Table>
               </div>

@@ -46,6 +46,7 @@ function Htlcs({ sequence, nameOf }: Props) {
     <Panel title="Its HTLCs">
       <Table
         label="HTLCs of the payment"
+        hasCards
         head={['Way', { number: 'Sat' }, 'Outcome', 'Channel', { number: 'HTLC' }, { number: 'Expires at block' }]}
       >
         {sequence.htlcs.map(({ key, channel, offererId, receiverId, htlcId, amountMsat, cltvExpiry, outcome }) => (

@@ -91,7 +91,7 @@ export function Streams() {
           return (
             <div class="stack">
               <div class="panel">
-                <Table label="Stream channels" head={HEAD}>
+                <Table label="Stream channels" hasCards head={HEAD}>
                   {streams.map((stream) => (
                     <Row
                       key={stream.channel}

@@ -34,7 +34,7 @@ export function Towers(props: {
   };
   return (
     <Panel title="Towers" class="towers">
-      <Table label="Towers" head={['Tower', 'State', 'Not covered by it', 'Last check', 'Action']}>
+      <Table label="Towers" hasCards head={['Tower', 'State', 'Not covered by it', 'Last check', 'Action']}>
         {towers.map((tower) => (
           <tr key={tower.name}>
             <th scope="row">

@@ -111,6 +111,7 @@ function Latest({ purchases }: { readonly purchases: Output<'purchases'>['purcha
     <Panel title="Latest purchases">
       <Table
         label="Latest purchases"
+        hasCards
         head={['When', 'Address', { number: 'Paid, sat' }, { number: 'Left, sat' }, 'Status']}
       >
         {purchases.map(({ paymentHash, createdAt, url, amountMsat, leftMsat, status }) => (

@@ -36,7 +36,7 @@ export function Ranking<Sum>(props: {
             <p class="muted">Nothing in these {days} days.</p>
           ) : (
             <>
-              <Table label={title} head={head}>
+              <Table label={title} hasCards head={head}>
                 {sums.map(row)}
               </Table>
               <Pager offset={offset} size={PAGE} total={total} back="Larger" on="Smaller" />
