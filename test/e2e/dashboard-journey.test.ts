@@ -52,7 +52,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     if (logs !== undefined) rmSync(logs, { recursive: true });
   });
 
-  /** Waits for a transaction in the mempool, since a node answers before it has broadcast. */
+  /** Waits for a transaction in the mempool, since a node responds before it has broadcast. */
   const broadcast = () => expect.poll(() => cluster.chain.mempool()).not.toEqual([]);
 
   /** Chooses a node or a channel in the mesh's lists. */
@@ -140,7 +140,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
   it('follows that payment message by message, into a journal and back', { timeout: TIMEOUT_MS }, async () => {
     const paymentHash = visitor.place.slice(-64);
     const arrows = visitor.find('list', 'Messages and events').getByRole('listitem');
-    await visitor.clicks('link', 'Its messages as a sequence');
+    await visitor.clicks('link', 'Message sequence');
     await expect.poll(() => arrows.getByRole('link').count(), { timeout: TIMEOUT_MS / 3 }).toBe(2 * 20);
     expect(await visitor.find('list', 'Nodes').locator('strong').allTextContents()).toEqual(['alice', 'bob', 'carol']);
     expect(await visitor.accessibilityProblems()).toEqual([]);
@@ -204,8 +204,8 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await select('Channels', /^(bob – carol|carol – bob)/);
     await visitor.clicks('button', 'Cut the link');
     await visitor.sees(/^The link between .* is cut/);
-    await visitor.clicks('button', 'Mend the link');
-    await visitor.sees(/^The link between .* is mended/);
+    await visitor.clicks('button', 'Restore the link');
+    await visitor.sees(/^The link between .* is restored/);
   });
 
   it(

@@ -30,7 +30,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await visitor.goTo('#/@shop/invoices');
     await visitor.clicks('button', 'Receive');
     await visitor.fills('Amount', amount);
-    await visitor.clicks('button', 'Make the invoice');
+    await visitor.clicks('button', 'Create invoice');
   };
   const expectFitsPhone = async (): Promise<void> => {
     await visitor.page.setViewportSize({ width: 390, height: 844 });

@@ -112,7 +112,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.clicks('button', 'Receive');
     await visitor.fills('Amount', '20 USD');
     await visitor.clicks('checkbox', /on chain/);
-    await visitor.clicks('button', 'Make the invoice');
+    await visitor.clicks('button', 'Create invoice');
     const uri = await scans(visitor);
     expect(uri).toMatch(/^bitcoin:bcrt1\w+\?amount=0\.0002&.*lightning=lnbcrt/i);
     await mesh.carol.withdraw({ address: uri, amountSat: 20_000n });
@@ -158,8 +158,8 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.fills('Budget in sat', '10000');
     await visitor.page.getByLabel('Period').selectOption('a day');
     await expectSound(visitor);
-    await visitor.clicks('button', 'Make the connection');
-    await visitor.sees('Whoever has it can spend 10 000 sat a day');
+    await visitor.clicks('button', 'Create connection');
+    await visitor.sees('Anyone who has it can spend 10 000 sat a day');
     const uri = await scans(visitor);
     expect(await albyApp(uri).getBudget()).toMatchObject({ total_budget: 10_000_000, renewal_period: 'daily' });
     await revokes(new URL(uri).searchParams.get('secret')!);
@@ -177,7 +177,7 @@ describeInBrowser('an owner at the dashboard', () => {
     await visitor.page.getByRole('alert').getByText(/500/).waitFor();
     receiver.answer = status(204);
     await visitor.clicks('button', 'Test');
-    await visitor.sees('The receiver answered with status 204');
+    await visitor.sees('The receiver responded with status 204');
     await visitor.clicks('button', 'Replay …');
     await visitor.clicks('checkbox', /earlier/);
     await visitor.fills('After the event with the id', '0');
@@ -210,7 +210,7 @@ describeInBrowser('an owner at the dashboard', () => {
     }
     await visitor.sees('This token may only read');
     for (const [view, text] of [
-      ['overview', 'Can be sent'],
+      ['overview', 'Can send'],
       ['wallet', 'channel open'],
       ['offers', 'No offers yet'],
       ['webhooks', 'Only the owner has this page'],

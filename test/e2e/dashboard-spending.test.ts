@@ -84,7 +84,7 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.sees('In sat. If empty, the payer chooses.');
     await visitor.press('Escape');
     expect(await visitor.page.locator('main').innerText()).not.toMatch(/`|runnel |[0-9a-f]{8}…/);
-    await submits(visitor, 'Add a tower', { Address: 'attic' });
+    await submits(visitor, 'Add a tower', { 'Tower URI': 'attic' });
     await visitor
       .find('dialog', 'Add a tower')
       .getByRole('alert')
@@ -122,7 +122,7 @@ describeInBrowser('spending from the dashboard', () => {
     await losesAnswer(visitor, '/v1/payments');
     await submits(visitor, 'Send', { To: offer, Quantity: '3', Note: 'with milk' });
     await visitor.clicks('button', 'Pay at most 305 sat');
-    await visitor.sees('the money may have left');
+    await visitor.sees('the funds may have been sent');
     await visitor.page.reload();
     await visitor.clicks('button', 'Send');
     await visitor.clicks('button', 'Try again');

@@ -33,11 +33,11 @@ describeInBrowser('splicing from the dashboard', () => {
     await visitor.press('Enter');
     await visitor.sees(/^New capacity899.637 sat$/);
     expect((await channel()).splice).toBeUndefined();
-    await visitor.clicks('button', /^Take 100.363 sat out/);
+    await visitor.clicks('button', /^Splice out 100.363 sat/);
     await visitor.seesHeading('Pending splice');
     await visitor.find('button', /Funding pending, active/).waitFor();
 
-    await submits(visitor, 'Raise the fee …', { 'Feerate in sat/vB': '2.5' });
+    await submits(visitor, 'Bump fee …', { 'Feerate in sat/vB': '2.5' });
     await visitor.sees('expected a feerate of at least 3.1 sat/vB');
     await visitor.fills('Feerate in sat/vB', '5');
     await visitor.press('Enter');

@@ -105,7 +105,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
   it('shows the tower’s guests in the tower’s own `runnel dashboard`', SLOW, async () => {
     const args = [programPath('runnel'), '--datadir', cluster.tower!.options.dataDir, 'dashboard'];
     const owner = await Visitor.open(browser, execFileSync(process.execPath, args, { encoding: 'utf8' }).trim());
-    await owner.seesHeading('Guests of this tower');
+    await owner.seesHeading('Watchtower clients');
     await owner.find('row', /^bob own connected/).waitFor();
     await owner.sees('live');
     expect(await owner.page.getByRole('navigation').getByRole('link').allTextContents()).toEqual([

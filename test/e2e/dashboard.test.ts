@@ -138,7 +138,7 @@ const places: readonly (readonly [hash: string, heading: RegExp])[] = [
   ['#/invoices', /^Invoices$/],
   ['#/offers', /^Offers$/],
   ['#/wallet', /^On-chain wallet$/],
-  ['#/backup', /^Your copy$/],
+  ['#/backup', /^Static channel backup$/],
   ['#/income', /^Payments received$/],
   ['#/connections', /^Wallet apps$/],
   ['#/webhooks', /^Webhooks$/],
@@ -379,7 +379,7 @@ describeInBrowser("a node's dashboard", () => {
     await open();
     await visitor.goTo(`#/channel/${channelId}`);
     await visitor.clicks('button', 'Close …');
-    await visitor.sees(/^Our balance, before fees[0-9]/);
+    await visitor.sees(/^Local balance, before fees[0-9]/);
     await visitor.clicks('button', 'Close the channel');
     await visitor.sees('Working …');
     await visitor.find('button', 'Working …').click({ force: true });
@@ -394,7 +394,7 @@ describeInBrowser("a node's dashboard", () => {
     await open();
     await visitor.clicks('button', 'Send');
     await visitor.fills('To', contract.pay.example.input.invoice);
-    await visitor.sees('It asks for 1 000 sat');
+    await visitor.sees('The payee asks for 1 000 sat');
     await visitor.fills('Amount in sat', '1.2345');
     await visitor.clicks('button', 'Review');
     await visitor.sees('expected an amount in sat');

@@ -77,7 +77,7 @@ describe('a paid API', () => {
         // `./scripts/screenshots` asks for a picture.
         const pictures = process.env.RUNNEL_SCREENSHOTS;
         if (pictures !== undefined) await visitor.page.screenshot({ path: resolve(repo, pictures, 'shop.png') });
-        await visitor.clicks('button', 'Take it back');
+        await visitor.clicks('button', 'Refund the credit');
         await visitor.sees(/sat came back/);
 
         const [dashboard] = await Promise.all([

@@ -145,7 +145,7 @@ describeInBrowser('the playground', () => {
     await visitor.find('button', 'Cut the link').dblclick({ delay: 100 });
     await visitor.find('option', /(alice – bob|bob – alice).*cut/).waitFor();
     await refusesCheat(/link between alice and bob is cut/);
-    await press('Mend the link');
+    await press('Restore the link');
     await press('Kill');
     await visitor.find('option', 'bob down').waitFor();
     await refusesCheat(/\bstart bob first/i);
@@ -219,7 +219,7 @@ describeInBrowser('the playground', () => {
     await visitor.clicks('link', 'Payments');
     await visitor.find('row', /321/).waitFor();
     await visitor.goTo(`#${pack({ seed: 'other', steps: [{ '<img src=x>': 1 }] })}/mesh`);
-    await visitor.seesHeading('The playground cannot go on');
+    await visitor.seesHeading('The playground cannot continue');
     expect(await visitor.page.locator('img').count()).toBe(0);
     await visitor.page.evaluate('history.back()');
     await visitor

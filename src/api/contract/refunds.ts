@@ -1,4 +1,4 @@
-/** The method that gives back what an invoice received. */
+/** The method that refunds a paid invoice. */
 import { z } from 'zod';
 import { bolt11, msat, paymentRef } from '../fields.ts';
 import { method } from '../method.ts';
@@ -7,7 +7,7 @@ import { examplePayment, limitFlags, limitsOfPayment, payment } from './payments
 
 const refund = payment
   .extend({
-    refundedMsat: msat.meta({ description: 'Total of all refunds of the invoice, fees included' }),
+    refundedMsat: msat.meta({ description: 'Total of all refunds of the invoice, including fees' }),
     leftMsat: msat.meta({ description: 'Amount that can still be refunded' }),
   })
   .meta({ id: 'Refund' });
@@ -18,22 +18,21 @@ export const refundsMethods = {
   refund: method({
     summary: 'Refund a paid invoice, in full or in part',
     description:
-      'Ask the payer for an invoice, preferably without an amount. An invoice without an amount receives the whole ' +
-      'refundable balance, less the routing fee. An invoice with an amount receives exactly that amount. Refunds and ' +
-      "their fees never total more than the original invoice's `paidMsat`, which includes any fee that an LSP " +
-      'deducted.\n\n' +
-      'Repeating a refund to the same invoice does not pay twice. You can retry a failed refund. A restricted token ' +
-      'can refund only invoices that it created.',
+      'Ask the payer for an invoice without an amount. The node pays it the refundable amount, less the routing fee. ' +
+      'An invoice with an amount is paid exactly that amount. All refunds of an invoice, including their fees, never ' +
+      'exceed its `paidMsat`, which includes the price of a channel that the payment bought.\n\n' +
+      'Repeating a refund to the same invoice pays only once, and a failed refund can be retried. If the node lacks ' +
+      'outbound liquidity, the failure names the missing amount. A restricted token can refund only its own invoices.',
     http: { method: 'POST', path: '/v1/invoices/{paymentHash}/refund', onlyReads: false, needsChain: true },
     waitsFor: 'refund',
     spends: { done: 'the payment was made' },
     needs: ['refund'],
     input: z.strictObject({
       paymentHash: paymentRef,
-      invoice: bolt11.meta({ description: "The payer's BOLT 11 invoice that receives the refund" }),
+      invoice: bolt11.meta({ description: 'BOLT 11 invoice that the payer created to receive the refund' }),
       amountMsat: msat
         .optional()
-        .meta({ description: 'Maximum cost of the refund, fee included (default: the whole refundable balance)' }),
+        .meta({ description: 'Maximum to refund, including the fee (default: the whole refundable amount)' }),
       ...limitsOfPayment,
     }),
     output: refund,

@@ -19,7 +19,7 @@ const checkout: Demo = {
   summary: 'Open a shop that sells to people, with a QR code and a price in dollars',
   description:
     "Starts three nodes on a chain of their own, and shows a shop's checkout page, its web component and a paid " +
-    'article. A button lets one of the nodes pay. The money is play money. Ctrl+C ends all.',
+    'article. A button lets one of the nodes pay. The money is play money. Ctrl+C stops everything.',
   nodes: 3,
   load: async () => (await import('./checkout.ts')).createCheckout,
 };
@@ -29,7 +29,7 @@ const shop: Demo = {
   summary: 'Open a shop that sells by the request, and a page that buys there',
   description:
     'Starts three nodes on a chain of their own, a shop that sells the weather for a fraction of a satoshi, and a page ' +
-    'that pays for it. The money is play money. Ctrl+C ends all.',
+    'that pays for it. The money is play money. Ctrl+C stops everything.',
   nodes: 3,
   load: async () => (await import('./shop.ts')).createShop,
 };
@@ -39,7 +39,7 @@ const radio: Demo = {
   summary: 'Open a radio that is paid by the second, and a page that listens',
   description:
     'Starts two nodes on a chain of their own. One plays a tune, and the other pays it by the second through a stream ' +
-    'channel, with one signature a payment. The money is play money. Ctrl+C ends all.',
+    'channel, with one signature a payment. The money is play money. Ctrl+C stops everything.',
   nodes: 2,
   load: async () => (await import('./radio.ts')).createRadio,
 };

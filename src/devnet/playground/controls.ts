@@ -66,9 +66,12 @@ export function controlsOf(world: World, onError: (error: unknown) => void): Pla
       throw new ApiError('conflict', 'messages_paused', 'the messages are paused', { hint: 'resume them first' });
     const down = nodes.find(({ state }) => state !== 'up');
     if (down !== undefined)
-      throw new ApiError('unavailable', 'node_down', `${down.name} does not run`, { hint: `start ${down.name} first` });
+      throw new ApiError('unavailable', 'node_down', `${down.name} is not running`, {
+        hint: `start ${down.name} first`,
+      });
     const cut = topology.layout().channels.find(({ from, to }) => links.isBroken(from, to));
-    if (cut !== undefined) throw refusal(`the link between ${cut.from} and ${cut.to} is cut`, 'mend their link first');
+    if (cut !== undefined)
+      throw refusal(`the link between ${cut.from} and ${cut.to} is cut`, 'restore their link first');
   }
 
   function room(): Classroom {

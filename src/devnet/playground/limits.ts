@@ -23,7 +23,7 @@ const badLink = (why: string): ApiError =>
 /** Returns the steps of a link. Throws `ApiError`. */
 export function checkedLink(seed: unknown, steps: unknown = []): Step[] {
   if (typeof seed !== 'string' || seed.length > MAX_SEED)
-    throw badLink(`its seed is no text of at most ${MAX_SEED} characters`);
+    throw badLink(`its seed is not a string of at most ${MAX_SEED} characters`);
   if (!Array.isArray(steps)) throw badLink('it holds no list of steps');
   if (steps.length > MAX_STEPS) throw badLink(`it has ${steps.length} steps, and the limit is ${MAX_STEPS}`);
   let at = 0;

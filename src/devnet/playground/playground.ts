@@ -14,7 +14,7 @@ import { World } from './world.ts';
 const REPORT_MS = 1_000;
 /** A replay reports its progress after so many timers. */
 const PROGRESS_TIMERS = 200;
-const FULL = 'A link can hold no more. The mesh goes on, but its link leads only up to here.';
+const FULL = 'The link is full. The mesh keeps running, but its link replays only the steps so far.';
 
 /** Resolves once the steps are replayed. Rejects with `ApiError` for a link that is damaged or above the limits. */
 export async function startPlayground(options: PlaygroundOptions): Promise<Playground> {
@@ -182,6 +182,6 @@ class Session {
   }
 
   readonly #onBug = (error: unknown): void => {
-    if (!this.#isStopped) this.#options.onWarning?.(`The playground has met a bug: ${messageOf(error)}`);
+    if (!this.#isStopped) this.#options.onWarning?.(`The playground hit a bug: ${messageOf(error)}`);
   };
 }

@@ -6,15 +6,15 @@ import type { Credit, Purchase } from './credit.ts';
 import { PayError } from './errors.ts';
 import type { Terms } from './terms.ts';
 
-/** Servers pay back no less than this. */
+/** The minimum amount that servers refund. */
 const LEAST_MSAT = 1_000n;
-/** For so long after a payment, the paywall is taken to stand before its route still. */
+/** For this long after a payment, we assume that the route is still behind the paywall. */
 const SAME_ROUTE_MS = 60_000;
 
 export interface Refunded {
   /** What the server paid back. */
   readonly refundedMsat: Msat;
-  /** Present if a provider deducted this much of it, for a channel that the payer's node had to buy. */
+  /** The fee that an LSP deducted from the refund, for a channel that the payer's node had to buy. */
   readonly liquidityFeeMsat?: Msat;
 }
 
@@ -37,12 +37,12 @@ export async function refundCredit(credit: Credit, host: string, terms: Terms): 
       throw failed(host, (error as Error).message, error);
     });
     if (refundStatus === 'failed') throw failed(host, 'its payment failed');
-    if (refundStatus === undefined) throw failed(host, 'its payment has not ended yet');
+    if (refundStatus === undefined) throw failed(host, 'its payment is still in flight');
     if (refundStatus === 'skipped') break;
     // The node knows what arrived. The server only says what it sent.
     const { invoices } = await terms.node.invoices({ paymentHash });
     const [arrived = {}] = invoices;
-    if (!paidMsatOf(arrived)) throw failed(host, 'it says that it has paid, and nothing arrived');
+    if (!paidMsatOf(arrived)) throw failed(host, 'it claims to have paid, but nothing arrived');
     paid.push(arrived);
     leftMsat = BigInt(restMsat);
   }
@@ -67,8 +67,8 @@ function harmless(purchase: Purchase): Purchase {
 }
 
 const failed = (host: string, why: string, cause?: unknown): PayError =>
-  new PayError('refund_failed', `${host} did not pay back what is left: ${why}`, {
-    hint: 'try again later. `runnel invoices --status paid` shows what has come back',
+  new PayError('refund_failed', `${host} did not refund the remaining credit: ${why}`, {
+    hint: 'try again later. `runnel invoices --status paid` shows the refunds received',
     cause,
   });
 
@@ -81,11 +81,15 @@ async function makeInvoice(
     if (invoice !== undefined) return { invoice, paymentHash };
     throw new Error('it made none');
   } catch (cause) {
-    throw new PayError('refund_failed', `the node makes no invoice for the refund: ${(cause as Error).message}`, {
-      hint:
-        'credit belongs to the token that paid for it, and only one of `--can pay,invoice` can have it paid back. ' +
-        "The node's own token, in the file api-token, can do so for all",
-      cause,
-    });
+    throw new PayError(
+      'refund_failed',
+      `the node could not create an invoice for the refund: ${(cause as Error).message}`,
+      {
+        hint:
+          'credit belongs to the token that paid for it, and a refund requires a token with `--can pay,invoice`. ' +
+          "The node's own token, in the file api-token, can request a refund of any credit",
+        cause,
+      },
+    );
   }
 }

@@ -11,15 +11,15 @@ import type { Shown } from './use-view.ts';
 const STATUS: Readonly<Record<PaymentView['status'], string>> = {
   open: 'Waiting for your payment',
   paid: 'Paid. Thank you!',
-  expired: 'The time to pay is over. Nothing was charged.',
+  expired: 'This invoice has expired. Nothing was charged.',
   canceled: 'This payment was canceled. Nothing was charged.',
   confirm: 'You came here from another site, so your credit is spent only if you continue.',
-  noCookies: 'Please allow cookies for this site. A cookie keeps what you have paid for.',
+  noCookies: 'Please allow cookies for this site. A cookie records what you have paid for.',
   unavailable: 'Payments are not possible at the moment. Please try again in a minute.',
 };
 
 const UNPAYABLE =
-  'The shop cannot receive this payment at the moment, and has been told. This page shows the code as soon as it can.';
+  'The shop cannot receive this payment at the moment, and has been notified. The QR code will appear here once the shop is ready.';
 
 interface CardProps extends Shown {
   readonly heading: 'h1' | 'h2';
@@ -51,7 +51,7 @@ export function Card({ view, isLost, heading: Heading, children }: CardProps): J
           <path d="m7 12.5 3.5 3.5 6.5-7.5" />
         </svg>
       )}
-      <p role="status">{isLost ? 'The shop does not answer. This page keeps trying.' : state}</p>
+      <p role="status">{isLost ? 'The shop is not responding. This page keeps trying.' : state}</p>
       {children}
     </section>
   );
@@ -93,7 +93,7 @@ function WaysToPay(props: { readonly invoice: string; readonly secondsLeft: numb
       setTimeout(() => setCopied(false), 3_000);
     } catch {
       text.current?.select();
-      setProblem('This browser lets no page copy. The invoice is selected, so that you can copy it yourself.');
+      setProblem('This browser blocks automatic copying. The invoice is selected, so that you can copy it yourself.');
     }
   }
 

@@ -124,7 +124,7 @@ function CurrentView() {
       <>
         <h1>This daemon is only a tower</h1>
         <p>
-          It has no channels and no wallet. The <a href={homeHref()}>overview</a> shows for whom it watches.
+          It has no channels and no wallet. The <a href={homeHref()}>overview</a> lists its watchtower clients.
         </p>
       </>
     );

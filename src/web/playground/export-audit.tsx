@@ -40,7 +40,7 @@ function Choice() {
       {({ answers, silent }) => (
         <Form submit="Export" act={save}>
           <p>
-            The file holds one node's signed journal of a channel. Whoever has Runnel installed can check every
+            The file holds one node's signed journal of a channel. Anyone who has Runnel installed can check every
             signature in it with <code>runnel audit verify</code>.
           </p>
           <div class="field">

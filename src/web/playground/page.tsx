@@ -94,7 +94,7 @@ function Starting() {
 function Failed({ reason }: { readonly reason: string }) {
   return (
     <main class="playground-start stack">
-      <h1>The playground cannot go on</h1>
+      <h1>The playground cannot continue</h1>
       <p class="problem warning" role="alert">
         {harmless(reason, 500)}
       </p>
@@ -116,7 +116,7 @@ async function copyLink(): Promise<void> {
   if (isOutgrown.value) toast('A link cannot hold so many steps: this one ends at an earlier moment.', 'warn');
   try {
     await navigator.clipboard.writeText(location.href);
-    toast('The link is copied. Whoever has this file can replay your steps with “Open link”.', 'good');
+    toast('The link is copied. Anyone who has this file can replay your steps with “Open link”.', 'good');
   } catch {
     toast('The browser did not allow copying. Copy the link from the address bar.', 'bad');
   }

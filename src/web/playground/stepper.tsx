@@ -12,19 +12,19 @@ const meanings: Readonly<Record<string, string>> = {
   accept_channel: 'agrees to the channel',
   funding_created: 'names the funding output',
   funding_signed: 'signs the first commitment',
-  open_channel2: 'proposes a channel that both fund',
-  accept_channel2: 'agrees, and names its amount',
-  tx_add_input: 'adds a coin',
+  open_channel2: 'proposes a dual-funded channel',
+  accept_channel2: 'agrees, and states its contribution',
+  tx_add_input: 'adds an input',
   tx_add_output: 'adds an output',
   tx_complete: 'has nothing more to add',
   tx_signatures: 'signs the transaction',
-  channel_ready: 'saw the funding confirm',
+  channel_ready: 'saw the funding transaction confirm',
   update_add_htlc: 'offers an HTLC',
-  commitment_signed: 'signs the new state',
-  revoke_and_ack: 'revokes the old state',
+  commitment_signed: 'signs the new commitment',
+  revoke_and_ack: 'revokes the previous commitment',
   update_fulfill_htlc: 'reveals the preimage',
-  update_fail_htlc: 'gives the HTLC back',
-  channel_reestablish: 'says where it left off',
+  update_fail_htlc: 'fails the HTLC',
+  channel_reestablish: 'reports its commitment numbers',
   shutdown: 'asks to close',
 };
 
@@ -66,13 +66,13 @@ export function Stepper() {
         <p class="stepper-words paused" role="status">
           {last !== undefined && <Message label="Delivered" {...last} />}
           {next === undefined ? (
-            <span>No message waits. Make a payment to get some.</span>
+            <span>No messages are queued. Make a payment to see some.</span>
           ) : (
             <Message label={waiting.length > 1 ? `Next of ${waiting.length}` : 'Next'} {...next} />
           )}
         </p>
       ) : (
-        <p class="stepper-words muted">The nodes' own clock: {localTime(nowMs).slice(0, 'YYYY-MM-DD hh:mm'.length)}</p>
+        <p class="stepper-words muted">Simulated time: {localTime(nowMs).slice(0, 'YYYY-MM-DD hh:mm'.length)}</p>
       )}
     </>
   );

@@ -57,7 +57,7 @@ export function Income() {
     <>
       <div class="page-head">
         <h1>Income and fees</h1>
-        <p class="muted">From the node's books, by day in {period.zone}</p>
+        <p class="muted">From the node's ledger, by day in {period.zone}</p>
         <PeriodChooser />
       </div>
       <Loaded from={loader}>
@@ -93,7 +93,7 @@ export function Income() {
 
 function DayTable({ days }: { readonly days: readonly Day[] }) {
   return (
-    <Panel title="Each day, in sat">
+    <Panel title="By day">
       <Table
         label="Income and fees of each day"
         hasCards

@@ -35,7 +35,7 @@ export function LiquidityPage() {
     <>
       <div class="page-head">
         <h1>Inbound liquidity</h1>
-        <p class="muted">A provider opens a channel with its own coins, so that the buyer can receive</p>
+        <p class="muted">An LSP opens and funds a channel, so that the buyer can receive payments</p>
       </div>
       <Loaded from={loader}>
         {([overview, { purchases, limits }, sold]) => {

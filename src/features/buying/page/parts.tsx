@@ -3,7 +3,7 @@ import type { Signal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { BLOCKS_A_DAY } from '../../../../protocols/units.ts';
 import { grouped } from '../../../common/amounts.ts';
-import { msatOf } from '../../../common/short-amounts.ts';
+import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { hrefOf } from '../../../web/dashboard/api/location.ts';
 import { clusterMesh } from '../../../web/dashboard/api/server.ts';
 import type { Output } from '../../../web/dashboard/api/types.ts';
@@ -45,8 +45,8 @@ export const COLUMNS: readonly ColumnTitle[] = [
   'Kind',
   'When',
   'Channel',
-  { number: 'Capacity, sat' },
-  { number: 'Price, sat' },
+  { number: 'Capacity' },
+  { number: 'Price' },
 ];
 
 /** Shows a purchase or a sale, with a button that chooses it. The children are further cells. */
@@ -78,7 +78,7 @@ export function Row(props: {
         <Ago timeMs={createdAt * 1_000} />
       </td>
       <td class="mono">{channelId && <a href={hrefOf({ view: 'channel', id: channelId })}>{shortId(channelId)}</a>}</td>
-      <td class="number">{capacitySat && grouped(BigInt(capacitySat))}</td>
+      <td class="number">{capacitySat && <Sat msat={satToMsat(capacitySat)} />}</td>
       <td class="number">
         <Sat msat={msatOf(priceMsat)} />
       </td>

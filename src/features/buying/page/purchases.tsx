@@ -20,10 +20,10 @@ export function BuyerFigures(props: {
   const isOff = maxPriceSat === '0';
   return (
     <div class="figures">
-      <Figure title="Can be received" main={<Sat msat={msatOf(props.overview.receivableMsat)} whole />}>
+      <Figure title="Can receive" main={<Sat msat={msatOf(props.overview.receivableMsat)} whole />}>
         {isOff || keepInboundSat === '0'
           ? 'over the channels that are online'
-          : `the node orders a channel below ${satText(satToMsat(keepInboundSat))}`}
+          : `the node orders a channel when this falls below ${satText(satToMsat(keepInboundSat))}`}
       </Figure>
       <Figure title="Automatic purchases" main={isOff ? 'off' : 'on'}>
         {isOff ? (
@@ -36,13 +36,13 @@ export function BuyerFigures(props: {
             turns them on
           </>
         ) : (
-          `for at most ${satText(satToMsat(maxPriceSat))} a channel`
+          `for at most ${satText(satToMsat(maxPriceSat))} per channel`
         )}
       </Figure>
       <Figure title="Spent automatically" main={<Sat msat={msatOf(spentMsat)} whole />}>
         of at most <Sat msat={satToMsat(monthlyBudgetSat)} /> in 30 days
       </Figure>
-      <Figure title="Taken on trust" main={<Sat msat={msatOf(trustedMsat)} whole />}>
+      <Figure title="Zero-conf exposure" main={<Sat msat={msatOf(trustedMsat)} whole />}>
         of at most <Sat msat={satToMsat(maxTrustedSat)} /> until confirmed
       </Figure>
     </div>
@@ -61,7 +61,7 @@ export function Purchases({ purchases }: { readonly purchases: readonly Purchase
   return (
     <>
       <Panel title="Purchases">
-        <Table label="Purchased channels" hasCards head={['Purchase', 'Provider', ...COLUMNS, 'Lease']}>
+        <Table label="Purchased channels" hasCards head={['Purchase', 'LSP', ...COLUMNS, 'Lease']}>
           {page.map((each) => (
             <Row
               key={each.paymentHash}

@@ -1,6 +1,5 @@
 /** Asks providers for their prices, and buys a channel once the owner has confirmed one. */
 import { useSignal } from '@preact/signals';
-import { grouped } from '../../../common/amounts.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { satField } from '../../../web/dashboard/actions/fields.ts';
 import { ConfirmAction } from '../../../web/dashboard/actions/spend-action.tsx';
@@ -15,7 +14,7 @@ import { blocksText } from './parts.tsx';
 type Quote = Output<'liquidityQuotes'>['quotes'][number];
 
 const USUAL_CAPACITY_SAT = '1000000';
-const HEAD = ['Provider', { number: 'Price, sat' }, 'Order', 'Lease', 'Just in time', 'What is known of it'];
+const HEAD = ['LSP', { number: 'Price' }, 'Order', 'Lease', 'Just in time', 'Track record'];
 
 export function Quotes({ client }: { readonly client: NodeClient }) {
   const action = useAction();
@@ -47,12 +46,12 @@ export function Quotes({ client }: { readonly client: NodeClient }) {
           onText={onText}
         />
         <button type="submit" class="primary" aria-disabled={action.isBusy.value}>
-          {action.isBusy.value ? 'Asking providers …' : 'Get quotes'}
+          {action.isBusy.value ? 'Asking LSPs …' : 'Get quotes'}
         </button>
       </form>
       {action.failure.value !== undefined && <Problem failure={action.failure.value} />}
       {quotes?.length === 0 && (
-        <p role="status">This node knows no provider. Connect it to a peer, whose gossip shows them, and ask again.</p>
+        <p role="status">This node knows no LSP. Connect to a peer to discover LSPs through gossip, then try again.</p>
       )}
       {quotes !== undefined && quotes.length > 0 && (
         <Table label="Quotes" head={HEAD}>
@@ -85,7 +84,7 @@ function QuoteRow(props: Quoted) {
         </td>
       ) : (
         <>
-          <td class="number">{grouped(BigInt(priceSat))}</td>
+          <td class="number">{satText(satToMsat(priceSat))}</td>
           <td>
             <ConfirmAction
               client={props.client}
@@ -121,12 +120,12 @@ function orderOf({ client, amountSat, quote }: Quoted, priceSat: string): Spendi
     method: 'liquidityBuy',
     input: { amountSat, provider, maxPriceSat: priceSat, ...newKey(client) },
     facts: {
-      Provider: alias === undefined ? shortId(provider) : `${nameOr(alias, provider)} (${shortId(provider)})`,
+      LSP: alias === undefined ? shortId(provider) : `${nameOr(alias, provider)} (${shortId(provider)})`,
       Capacity: satText(satToMsat(amountSat)),
       Lease: blocksText(leaseBlocks),
       'Price, without routing fees': price,
     },
-    warnings: [cheated, 'The provider is paid first. If it is dishonest and opens no channel, the price is lost.'],
+    warnings: [cheated, 'The LSP is paid first. If it never opens the channel, the payment is lost.'],
     confirm: `Buy for ${price}`,
   };
 }

@@ -59,7 +59,7 @@ function NewConnection({ client }: { readonly client: NodeClient }) {
     <FormAction
       title="Connect an app"
       class="primary"
-      submit="Make the connection"
+      submit="Create connection"
       act={async (fields) => {
         const made = await client.call('createnwc', {
           relays: listField(fields, 'relays'),

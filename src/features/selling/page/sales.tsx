@@ -22,7 +22,7 @@ export function Sales({ sold, offset }: { readonly sold: Sold; readonly offset: 
       <ProviderFigures sold={sold} />
       <Panel title="Sales">
         {total === 0 ? (
-          <p class="muted">No channel is sold yet. Buyers find this node by gossip if it has a public channel.</p>
+          <p class="muted">No channels sold yet. Buyers find this node by gossip if it has a public channel.</p>
         ) : (
           <Table label="Sold channels" hasCards head={['Sale', 'Buyer', ...COLUMNS, 'Lease left']}>
             {sales.map((each) => (
@@ -65,7 +65,7 @@ function ProviderFigures({ sold }: { readonly sold: Sold }) {
         </dl>
       </Figure>
       <Figure title="Yield" main={sold.yieldPercent === undefined ? 'none yet' : `${sold.yieldPercent.toFixed(1)} %`}>
-        a year, on the capital in use
+        per year, on the capital in use
       </Figure>
       <Figure title="Lost or at risk" main={<Sat msat={satToMsat(sold.unpaidBudgetUsedSat)} />}>
         of at most <Sat msat={satToMsat(sold.unpaidBudgetSat)} /> in 24 hours

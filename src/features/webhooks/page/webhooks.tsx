@@ -15,10 +15,10 @@ export function Webhooks() {
   return (
     <Listing
       title="Webhooks"
-      empty="No webhooks yet. A webhook tells your server of each event about money, such as a paid invoice."
+      empty="No webhooks yet. A webhook notifies your server of payment and channel events, such as a paid invoice."
       everyMs={REFRESH_MS}
       action={<NewWebhook client={client} />}
-      head={['URL', 'Events', { number: 'Delivered' }, { number: 'Waiting' }, 'State', 'Actions']}
+      head={['URL', 'Events', { number: 'Delivered' }, { number: 'Queued' }, 'State', 'Actions']}
       load={async (page, abort) => pageOf((await client.call('webhooks', {}, abort)).webhooks, page)}
       row={(webhook) => <Row key={webhook.id} client={client} of={webhook} />}
     />
@@ -30,7 +30,7 @@ function NewWebhook({ client }: { readonly client: NodeClient }) {
     <FormAction
       title="New webhook"
       class="primary"
-      submit="Make the webhook"
+      submit="Create webhook"
       act={async (fields) => {
         // The node refuses an unknown type, and lists those that it has.
         const types = listField(fields, 'types') as Input<'createwebhook'>['types'];
@@ -49,7 +49,7 @@ function NewWebhook({ client }: { readonly client: NodeClient }) {
       <Field
         name="types"
         label="Events"
-        hint="Such as invoice.paid, with commas between them. If empty: all but order.expired and channel.lost."
+        hint="Comma-separated, such as invoice.paid. If empty: all but order.expired and channel.lost."
       />
     </FormAction>
   );
@@ -83,7 +83,7 @@ function Row({ client, of }: { readonly client: NodeClient; readonly of: Output<
       <td>
         <div class="buttons in-row">
           <ActionButton
-            act={async () => `The receiver answered with status ${(await client.call('testwebhook', { id })).status}`}
+            act={async () => `The receiver responded with status ${(await client.call('testwebhook', { id })).status}`}
           >
             Test
           </ActionButton>
@@ -105,7 +105,7 @@ function Row({ client, of }: { readonly client: NodeClient; readonly of: Output<
             isDangerous
             act={() => client.call('deletewebhook', { id }).then(() => 'The webhook is deleted')}
           >
-            <p class="wrap">{harmless(url)} gets no more events, not even those that wait.</p>
+            <p class="wrap">{harmless(url)} will receive no more events, including queued events.</p>
           </FormAction>
         </div>
       </td>
@@ -117,7 +117,7 @@ function ReplayFields() {
   const withEarlier = useSignal(false);
   return (
     <>
-      <p>The node posts the waiting events now. Each keeps its id, so the receiver can tell whether it has seen it.</p>
+      <p>The node posts the queued events now. Each event keeps its id, so the receiver can detect duplicates.</p>
       <Check name="earlier" state={withEarlier}>
         Also post earlier events again
       </Check>
@@ -127,7 +127,7 @@ function ReplayFields() {
           label="After the event with the id"
           inputMode="numeric"
           required
-          hint="0 posts the whole feed."
+          hint="0 posts the whole event log."
         />
       )}
     </>

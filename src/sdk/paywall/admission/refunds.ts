@@ -19,11 +19,11 @@ export interface RefundsOptions {
   readonly seller: Seller;
   readonly records: RefundStore;
   readonly clock: Clock;
-  /** Hears why the store refuses. */
+  /** Called with errors from the store. */
   readonly onProblem: (error: unknown) => void;
 }
 
-/** Has the node pay back what is left of credits. */
+/** Refunds unused credit through the node. */
 export class Refunds {
   readonly #options: RefundsOptions;
   /** Refunds that are under way, by the id of their credit. */
@@ -38,12 +38,12 @@ export class Refunds {
     this.#tasks.repeat(RETRY_MS, resume);
   }
 
-  /** Ends all requests to the node. The next process asks it how they ended. */
+  /** Aborts all requests to the node. The next process looks up their outcomes. */
   stop(): void {
     this.#tasks.stop();
   }
 
-  /** Pays back what no request needs. A payer who repeats the return invoice hears how that refund ended. */
+  /** Refunds the unreserved credit. Repeating a return invoice returns the outcome of the earlier refund. */
   close(account: CreditAccount, returnInvoice: string): Promise<RefundOutcome> {
     return this.#once(account, async () => {
       const { records } = this.#options;
@@ -60,7 +60,7 @@ export class Refunds {
     });
   }
 
-  /** Goes on with the refunds whose outcome is unknown, also those that another process began. */
+  /** Resumes the refunds whose outcome is unknown, also those that another process began. */
   async resume(): Promise<void> {
     const attempts = await this.#options.records.due();
     await Promise.all(attempts.map((attempt) => this.#once(attempt.account, () => this.#payBack(attempt, false))));

@@ -28,7 +28,7 @@ export function DownloadBackup({ client }: { readonly client: NodeClient }) {
     const channelIds = channels.map(({ channelId }) => channelId);
     downloads.value = { ...stored(), [nodeId]: { timeMs: nowMs(), channelIds } };
     localStorage.setItem(KEY, JSON.stringify(downloads.value));
-    return `The backup has ${counted(channels.length, 'channel')}. Keep it on another machine than the node`;
+    return `The backup has ${counted(channels.length, 'channel')}. Store it on a different machine from the node`;
   };
   return (
     <ActionButton class="primary" act={act}>

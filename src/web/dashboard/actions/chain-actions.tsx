@@ -65,7 +65,7 @@ function Faucet({ example }: { readonly example: string }) {
       <Field name="to" label="To" value={example} required hint="The name of a node, or an address" />
       <Field name="amountSat" label="Amount" value="1000000" required hint="In sat, or such as 0.5 btc" />
       <label>
-        <input type="checkbox" name="confirm" defaultChecked /> Mine a block for it
+        <input type="checkbox" name="confirm" defaultChecked /> Mine a block to confirm the payment
       </label>
     </FormAction>
   );
@@ -90,7 +90,8 @@ function AutoMine({ everySeconds, whenWaiting }: Rules['autoMine']) {
         hint="0 for none"
       />
       <label>
-        <input type="checkbox" name="waiting" defaultChecked={whenWaiting} /> Six blocks whenever a transaction waits
+        <input type="checkbox" name="waiting" defaultChecked={whenWaiting} /> Mine six blocks whenever a transaction
+        enters the mempool
       </label>
     </FormAction>
   );
@@ -119,9 +120,9 @@ function FeeSpike({ fees, isEmbedded }: { readonly fees: Rules['fees']; readonly
         Leave all empty to end the spike.
         {!isEmbedded && ' A bitcoind derives its estimates and the minimum of its mempool from real transactions.'}
       </p>
-      {field('miners', 'Miners take at least (sat/vB)')}
-      {isEmbedded && field('minimum', 'The mempool takes at least (sat/vB)')}
-      {isEmbedded && field('estimate', 'Nodes get the estimate (sat/vB)')}
+      {field('miners', 'Minimum feerate to be mined (sat/vB)')}
+      {isEmbedded && field('minimum', 'Minimum mempool feerate (sat/vB)')}
+      {isEmbedded && field('estimate', 'Fee estimate for the nodes (sat/vB)')}
     </FormAction>
   );
 }
@@ -135,12 +136,19 @@ function Withhold() {
       act={async ({ txid, blocks }) => {
         await control('/cluster/withhold', { txid, blocks: numberIn(blocks) });
         return Number(blocks) === 0
-          ? 'Miners take it again'
-          : `Miners leave it out of ${counted(Number(blocks), 'block')}`;
+          ? 'Miners accept the transaction again'
+          : `Miners leave the transaction out of ${counted(Number(blocks), 'block')}`;
       }}
     >
       <WaitingTransaction />
-      <Field name="blocks" label="For blocks" inputMode="numeric" value="6" required hint="0 lets it in again" />
+      <Field
+        name="blocks"
+        label="For blocks"
+        inputMode="numeric"
+        value="6"
+        required
+        hint="0 releases the transaction"
+      />
     </FormAction>
   );
 }
@@ -157,7 +165,7 @@ function WaitingTransaction() {
   }, [mempool]);
   return (
     <div class="field">
-      <label for="field-txid">Txid ({mempool.value.length} waiting)</label>
+      <label for="field-txid">Txid ({mempool.value.length} in the mempool)</label>
       <input id="field-txid" name="txid" list="waiting-txids" required autocomplete="off" spellcheck={false} />
       <datalist id="waiting-txids">
         {mempool.value.map(({ txid, feeratePerKw }) => (
@@ -179,7 +187,10 @@ function Reorg() {
         return `The new branch ends at block ${blockHeight}`;
       }}
     >
-      <p>The last blocks give way to as many empty ones and one more. What they held waits for a block again.</p>
+      <p>
+        Replaces the latest blocks with a branch of empty blocks that is one block longer. The transactions of the
+        replaced blocks return to the mempool.
+      </p>
       <Field
         name="depth"
         label="Depth"

@@ -62,11 +62,11 @@ export function OpenChannel(props: {
         label="Capacity in sat"
         inputMode="numeric"
         required
-        hint="It comes from the on-chain wallet, and stays yours."
+        hint="Funded from the on-chain wallet. It becomes your local balance."
       />
       <Field
         name="pushSat"
-        label="Give to the peer, in sat"
+        label="Push amount in sat"
         inputMode="decimal"
         isAmount
         hint="The peer keeps this amount. Leave it empty to give nothing."
@@ -167,11 +167,10 @@ export function ForceClose(props: Closing) {
       button="Force close …"
       class="danger"
     >
-      <CloseForm {...props} force done={`${who(actor)}The channel with ${peerName} is being closed without it`}>
+      <CloseForm {...props} force done={`${who(actor)}The channel with ${peerName} is being force closed`}>
         <p>
-          {actor ?? 'This node'} closes the channel without the peer. Its money stays locked until a delay is over,
-          which was agreed on when the channel was opened. HTLCs in flight are resolved on chain, which costs more fees.
-          This cannot be undone.
+          {actor ?? 'This node'} broadcasts its latest commitment. Its balance stays locked until the channel's CSV
+          delay has passed. HTLCs in flight are resolved on chain, which costs more fees. This cannot be undone.
         </p>
         <p>If the peer is online, a cooperative close is cheaper and faster.</p>
       </CloseForm>
@@ -263,7 +262,8 @@ function ChannelChoice() {
   );
 }
 
-const WAITS_FOR_SPLICE = 'The close waits until the pending splice is locked, whose fee can then no longer be raised.';
+const WAITS_FOR_SPLICE =
+  'The close waits until the pending splice is locked. You can no longer fee-bump the splice once you request the close.';
 
 /** Names the balance and the fee before it offers the button. A channel closes only once, so the call needs no key. */
 function CloseForm(
@@ -313,7 +313,7 @@ function CloseForm(
               <Facts
                 pairs={{
                   'Expected fee': feeSat === undefined ? 'not known' : satText(satToMsat(feeSat)),
-                  'Our balance, before fees': localMsat && satText(msatOf(localMsat)),
+                  'Local balance, before fees': localMsat && satText(msatOf(localMsat)),
                 }}
               />
             </div>

@@ -66,7 +66,7 @@ export function NodeControls({ node: { name, state } }: { readonly node: Cluster
         busyText="Stopping …"
         act={async () => {
           await control(path('stop'));
-          return `${name} has stopped in order`;
+          return `${name} has shut down cleanly`;
         }}
       >
         Stop
@@ -106,8 +106,8 @@ export function StartCheat({ channelId, ends }: { readonly channelId: string; re
         The cheater pays the other node, and then broadcasts its commitment from before that payment.{' '}
         {tower === undefined
           ? 'The other node punishes it.'
-          : `The other node is dead meanwhile, so only ${tower.name} can punish it.`}{' '}
-        This ends the channel.
+          : `The other node is offline meanwhile, so only ${tower.name} can punish it.`}{' '}
+        This closes the channel.
       </p>
       {isPlayground.value && (
         <p>

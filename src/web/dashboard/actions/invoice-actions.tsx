@@ -21,10 +21,10 @@ export function HeldPayment({ client, invoice }: { readonly client: NodeClient; 
     <>
       <small class="muted">
         {' '}
-        {amount} held; canceled at block {cancelHeight}{' '}
+        {amount} held; will be canceled at block {cancelHeight}{' '}
       </small>
       <FormAction
-        title={`Take the ${amount}`}
+        title={`Settle the payment of ${amount}`}
         needs="settleinvoice"
         button="Settle"
         submit="Settle"
@@ -37,14 +37,14 @@ export function HeldPayment({ client, invoice }: { readonly client: NodeClient; 
         <Field
           name="preimage"
           label="Preimage"
-          hint="Only needed if the invoice was made with a payment hash of yours."
+          hint="Only needed if you supplied the payment hash when creating the invoice."
         />
       </FormAction>{' '}
       <FormAction
-        title={`Give back the ${amount}`}
+        title={`Cancel the payment of ${amount}`}
         needs="cancelinvoice"
         button="Cancel"
-        submit="Give back"
+        submit="Fail the payment"
         isDangerous
         act={async () => {
           await client.call('cancelinvoice', { paymentHash });

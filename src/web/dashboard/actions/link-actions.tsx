@@ -32,10 +32,10 @@ export function LinkControl({ a, b }: Ends) {
       whyNot={lessonInTheWay()}
       act={async () => {
         await control(isCut ? '/cluster/links/mend' : '/cluster/links/cut', { a, b });
-        return isCut ? `The link between ${a} and ${b} is mended` : `The link between ${a} and ${b} is cut`;
+        return isCut ? `The link between ${a} and ${b} is restored` : `The link between ${a} and ${b} is cut`;
       }}
     >
-      {isCut ? 'Mend the link' : 'Cut the link'}
+      {isCut ? 'Restore the link' : 'Cut the link'}
     </ActionButton>
   );
 }
@@ -98,7 +98,7 @@ export function LinkShapeControl({ a, b }: Ends) {
           if (profile !== undefined) void send(linkProfiles[profile]);
         }}
       >
-        {profileOf(shape) === undefined && <option value="own">own figures</option>}
+        {profileOf(shape) === undefined && <option value="own">custom</option>}
         {profileNames.map((name) => (
           <option key={name}>{name}</option>
         ))}
@@ -134,13 +134,13 @@ export function LinkShapeControl({ a, b }: Ends) {
 }
 
 function Mute({ a, b }: Ends) {
-  if (linkOf({ a, b })?.muted?.includes(a) === true) return <span>{`Nothing of ${a} reaches ${b}.`}</span>;
+  if (linkOf({ a, b })?.muted?.includes(a) === true) return <span>{`No traffic from ${a} reaches ${b}.`}</span>;
   return (
     <ActionButton
       whyNot={lessonInTheWay()}
       act={async () => {
         await control('/cluster/links/cut', { a, b, oneWay: true });
-        return `Nothing of ${a} reaches ${b}`;
+        return `No traffic from ${a} reaches ${b}`;
       }}
     >
       {`Cut ${a} → ${b}`}
@@ -200,10 +200,10 @@ export function AllLinksControl() {
           whyNot={lessonInTheWay()}
           act={async () => {
             await control('/cluster/links/heal');
-            return 'All links are whole';
+            return 'All links are restored';
           }}
         >
-          Mend all links
+          Restore all links
         </ActionButton>
       )}
     </>

@@ -94,7 +94,7 @@ export function Send({ client }: { readonly client: NodeClient }) {
 async function quoteOf(client: NodeClient, typed: Fields): Promise<Quote> {
   const to = typed.to?.trim() ?? '';
   if (!isOnchain(to)) return quoteOfLink(typed, to, 'lightning', (fields) => lightningQuote(client, to, fields));
-  if (!may('withdraw')) throw new ApiFailure('right_missing', 'a token with limits cannot pay on chain');
+  if (!may('withdraw')) throw new ApiFailure('right_missing', 'a restricted token cannot pay on chain');
   return quoteOfLink(typed, to, 'chain', (fields) =>
     withdrawalQuote(client, { address: to, amountSat: satField(fields, 'amountSat') }),
   );
@@ -127,7 +127,7 @@ function SendFields({ client }: { readonly client: NodeClient }) {
   };
   const offer = read.value?.kind === 'offer' ? read.value : undefined;
   const { amountMsat, description } = read.value ?? {};
-  const asked = `It asks for ${satText(msatOf(amountMsat))}${offer?.quantityMax ? ' an item' : ''}, so leave this empty.`;
+  const asked = `The payee asks for ${satText(msatOf(amountMsat))}${offer?.quantityMax ? ' per item' : ''}, so leave this empty.`;
   return (
     <>
       <Field
@@ -146,7 +146,7 @@ function SendFields({ client }: { readonly client: NodeClient }) {
         label="Amount in sat"
         inputMode="decimal"
         isAmount
-        hint={amountMsat === undefined ? 'Only needed if the payee names none.' : asked}
+        hint={amountMsat === undefined ? 'Only needed if the payee has not set an amount.' : asked}
       />
       {offer?.quantityMax !== undefined && (
         <Field

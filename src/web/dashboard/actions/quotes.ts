@@ -51,7 +51,7 @@ export async function paymentQuote(client: NodeClient, terms: Input<'estimatepay
   const payee = {
     'Lightning address': /^[^\s?]+@\S+$/.exec(terms.invoice)?.[0],
     To: isPayeeHidden(estimate) ? 'a hidden node' : node,
-    'What for': description,
+    Description: description,
   };
   const input = { invoice, amountMsat: terms.amountMsat, maxFeeMsat, ...newKey(client) };
   return { method: 'pay', input, ...lightningBill(payee, estimate) };
@@ -63,7 +63,7 @@ async function foreignEstimate(client: NodeClient, terms: Input<'estimatepayment
   const { payee = '', description, amountMsat: asked } = await client.call('decode', { invoice });
   const amountMsat = terms.amountMsat ?? asked;
   if (amountMsat === undefined || amountMsat !== (asked ?? amountMsat))
-    throw new ApiFailure('invalid_input', 'expected an amount if the invoice names none, and only then');
+    throw new ApiFailure('invalid_input', 'enter an amount if the invoice has none, and otherwise leave it empty');
   const maxFeeMsat = terms.maxFeeMsat ?? defaultMaxFeeMsat(msatOf(amountMsat)).toString();
   return { invoice, destination: payee, description, amountMsat, maxFeeMsat };
 }
@@ -120,7 +120,7 @@ export async function openingQuote(client: NodeClient, name: string, terms: Inpu
       Peer: name,
       Capacity: satText(satToMsat(amountSat)),
       Visibility: terms.private === undefined ? undefined : terms.private ? 'private' : 'public',
-      'Of that, given to the peer': pushMsat && satText(msatOf(pushMsat)),
+      'Pushed to the peer': pushMsat && satText(msatOf(pushMsat)),
       'On-chain fee': feeSat && feeText(feeSat, feeratePerKw),
       'From the wallet': total,
     },

@@ -37,14 +37,17 @@ export function Receive({ client }: { readonly client: NodeClient }) {
       needs="invoice"
       title="Receive"
       class="primary"
-      submit="Make the invoice"
+      submit="Create invoice"
       act={async (fields) => {
         const terms = { ...amountOrPrice(fields), description: fields.description ?? '' };
         const link =
           fields.onchain === undefined ? undefined : await client.call('receive', { withoutOffer: true, ...terms });
         const made =
           link ?? (await client.call('invoice', { ...terms, ...(fields.blind !== undefined && { blind: true }) }));
-        const named = made.hidden === false ? 'The invoice names this node, since no peer can hide it.' : undefined;
+        const named =
+          made.hidden === false
+            ? "The invoice reveals this node's id, since no peer can introduce a blinded path."
+            : undefined;
         return (
           <LiveInvoice
             client={client}
@@ -63,7 +66,7 @@ export function Receive({ client }: { readonly client: NodeClient }) {
 }
 
 function priceNotice({ provider, alias, priceMsat, feePpm }: NonNullable<Output<'invoice'>['jit']>): string {
-  const share = feePpm === undefined ? '' : `${feePpm / 10_000} % of it, and at least `;
+  const share = feePpm === undefined ? '' : `${feePpm / 10_000} % of the amount, and at least `;
   return `This payment buys a channel from ${nameOr(alias, provider)}, which deducts ${share}${satText(msatOf(priceMsat))}.`;
 }
 
@@ -89,7 +92,7 @@ function Ways() {
 /** Not every implementation in a cluster has an event for each change of an invoice. */
 const REFRESH_MS = 5_000;
 
-const ENDINGS: Readonly<Record<Exclude<Invoice['status'], 'open'>, string>> = {
+const OUTCOMES: Readonly<Record<Exclude<Invoice['status'], 'open'>, string>> = {
   paid: '✓ Paid',
   accepted: 'The payment is held',
   expired: 'Expired',
@@ -124,10 +127,10 @@ export function LiveInvoice(props: {
         {liquidityFeeMsat !== undefined && (
           <p class="muted">of which you spent {satText(msatOf(liquidityFeeMsat))} on the new channel</p>
         )}
-        {refundedMsat !== '0' && <p class="muted">you gave back {satText(msatOf(refundedMsat))}, fees included</p>}
+        {refundedMsat !== '0' && <p class="muted">you refunded {satText(msatOf(refundedMsat))}, fees included</p>}
         {price !== undefined && (
           <p class="muted">
-            {formatPrice(price)}, at {formatRate(price)} a bitcoin
+            {formatPrice(price)}, at {formatRate(price)} per bitcoin
           </p>
         )}
         <p class="wrap">{harmless(description)}</p>
@@ -149,7 +152,7 @@ export function LiveInvoice(props: {
             {expiresAt !== undefined && <Countdown endMs={expiresAt * 1_000} />}
           </>
         ) : (
-          <p class={`ending ending-${status}`}>{ENDINGS[status]}</p>
+          <p class={`ending ending-${status}`}>{OUTCOMES[status]}</p>
         )}
         {link !== undefined && <Arrivals client={client} address={link.address} />}
       </div>

@@ -108,12 +108,12 @@ function Confirm(props: {
     );
   return (
     <Step>
-      <Form submit={submit[state.value]} act={act} back={{ text: isInDoubt ? 'Forget it' : 'Back', go: goBack }}>
+      <Form submit={submit[state.value]} act={act} back={{ text: isInDoubt ? 'Discard' : 'Back', go: goBack }}>
         {isInDoubt && (
           <p class="notice">
-            You confirmed this, but no answer came, so the money may have left.{' '}
-            {isRepeatable(quote) && 'Trying again is safe: the node does it only once. '}
-            Before you forget it and start over, look at the payments or the wallet.
+            You confirmed this, but the node did not respond, so the funds may have been sent.{' '}
+            {isRepeatable(quote) && 'Trying again is safe: the node executes the request only once. '}
+            Before you discard the request and start over, check the payments or the wallet.
           </p>
         )}
         {amount && <div class="asked">{amount}</div>}

@@ -93,12 +93,12 @@ async function call(client: NodeClient, { method, input, facts }: Quote): Promis
     case 'open': {
       const addedSat = warned(await client.call(method, input)).dualFunding?.remoteContributionSat ?? '0';
       const added = addedSat === '0' ? '' : `. The peer has added ${satText(satToMsat(addedSat))}`;
-      return `The channel with ${facts.Peer} is being opened: it waits for blocks${added}`;
+      return `The channel with ${facts.Peer} is being opened: the funding transaction is unconfirmed${added}`;
     }
     case 'spliceIn':
     case 'spliceOut':
       warned(await client.call(method, input));
-      return `The channel with ${facts.Peer} is being resized: the splice waits for blocks`;
+      return `The channel with ${facts.Peer} is being resized: the splice is unconfirmed`;
     case 'bumpfee':
       return `The fee is now ${satText(satToMsat(warned(await client.call(method, input)).feeSat))}`;
     case 'liquidityBuy':
@@ -121,12 +121,13 @@ export function outcomeOf({
   if (status === 'failed')
     throw new ApiFailure('payment_failed', `the payment failed: ${failure?.message ?? 'no reason is known'}`);
   const amount = satText(msatOf(amountMsat));
-  if (status === 'inFlight') return `${amount} are still in flight: do not pay again before the payment has ended`;
+  if (status === 'inFlight')
+    return `${amount} are still in flight: do not pay again until the payment has succeeded or failed`;
   if (alreadyPaid === true && finishedAt !== undefined)
     return `${amount} were paid before, ${localTime(finishedAt * 1_000)}. Nothing was sent now`;
   const paid = `${amount} paid, for a fee of ${satText(msatOf(feeMsat))}`;
   const said = successText({ successAction });
-  return said ? `${paid}. The payment's page keeps what the payee says: ${said}` : paid;
+  return said ? `${paid}. Message from the payee, also saved on the payment's page: ${said}` : paid;
 }
 
 /** Shows the warnings that an answer carries. */

@@ -1,6 +1,6 @@
 /** Resizes a channel, and raises the fee of its pending splice or dual funding. */
 import { useSignal } from '@preact/signals';
-import { perVbyte } from '../../../common/feerates.ts';
+import { minPerVbyte } from '../../../common/feerates.ts';
 import { addressIn } from '../../../common/input/bitcoin-address.ts';
 import { satToMsat } from '../../../common/short-amounts.ts';
 import { ApiFailure } from '../api/failure.ts';
@@ -63,11 +63,11 @@ export function SpliceIn({ client, channel, peerName }: Props) {
     <SpendAction
       client={client}
       needs="spliceIn"
-      title={`Add to the channel with ${peerName}`}
+      title={`Splice into the channel with ${peerName}`}
       button="Splice in …"
       quote={quote}
     >
-      <p>The amount moves from the on-chain wallet into the channel. Payments go on while it waits for blocks.</p>
+      <p>The amount moves from the on-chain wallet into the channel. Payments continue while the splice confirms.</p>
       <AmountOrAll all="Add all but the fee reserve" />
       <Feerate />
     </SpendAction>
@@ -92,31 +92,28 @@ export function SpliceOut({ client, channel, peerName }: Props) {
         To: address === undefined ? "this node's wallet" : addressIn(address),
         'New capacity': sats(BigInt(channel.capacitySat) - totalSat),
         ...costs,
-        'From our balance': sats(totalSat),
+        'From the local balance': sats(totalSat),
       },
       warnings: [...warnings, leaseWarning],
-      confirm: `Take ${sats(totalSat)} out`,
+      confirm: `Splice out ${sats(totalSat)}`,
     };
   };
   return (
     <SpendAction
       client={client}
       needs="spliceOut"
-      title={`Take from the channel with ${peerName}`}
+      title={`Splice out of the channel with ${peerName}`}
       button="Splice out …"
       quote={(fields) => quoteOfLink(fields, fields.address ?? '', 'chain', quote)}
     >
-      <p>Our balance in the channel pays the amount and the fee. Payments go on while it waits for blocks.</p>
-      <AmountOrAll all="Take all but the channel's reserve" />
+      <p>The local balance pays the amount and the fee. Payments continue while the splice confirms.</p>
+      <AmountOrAll all="Splice out all but the channel reserve" />
       <Field name="address" label="Bitcoin address" hint="If empty: this node's on-chain wallet." />
       <Feerate />
       {isLeased.value && <Check name="breakLease">Break the lease</Check>}
     </SpendAction>
   );
 }
-
-/** `perVbyte` rounds down to this step. */
-const SHOWN_STEP_PER_KW = 25;
 
 export function ReplaceFunding(props: {
   readonly client: NodeClient;
@@ -126,7 +123,7 @@ export function ReplaceFunding(props: {
   const { client, what } = props;
   const { txid, ownFeeSat, leastFeeratePerKw } = props.of;
   if (leastFeeratePerKw === undefined) return null;
-  const least = perVbyte(Math.ceil(leastFeeratePerKw / SHOWN_STEP_PER_KW) * SHOWN_STEP_PER_KW);
+  const least = minPerVbyte(leastFeeratePerKw);
   const quote = async (fields: Fields): Promise<Quote> => {
     const named = feerateField(fields);
     if (named !== undefined && named < leastFeeratePerKw)
@@ -136,7 +133,7 @@ export function ReplaceFunding(props: {
     return {
       method: 'bumpfee',
       input: { txid, feeratePerKw },
-      facts: { 'Fee so far': sats(ownFeeSat), 'New fee, in its place': feeText(feeSat, feeratePerKw) },
+      facts: { 'Current fee': sats(ownFeeSat), 'New fee': feeText(feeSat, feeratePerKw) },
       warnings: [highFee(satToMsat(feeSat), satToMsat(amountSat))],
       confirm: `Pay a fee of ${sats(feeSat)}`,
     };
@@ -145,11 +142,14 @@ export function ReplaceFunding(props: {
     <SpendAction
       client={client}
       needs="bumpfee"
-      title={`Raise the fee of the ${what}`}
-      button="Raise the fee …"
+      title={`Bump the fee of the ${what} transaction`}
+      button="Bump fee …"
       quote={quote}
     >
-      <p>The peer signs a replacement. The change of the {what} pays the difference, or else our balance does.</p>
+      <p>
+        Both peers sign an RBF attempt. The extra fee comes from the change output of the {what} transaction, or else
+        from the local balance.
+      </p>
       <Field
         name="feerate"
         label="Feerate in sat/vB"

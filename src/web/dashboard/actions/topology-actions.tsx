@@ -20,19 +20,13 @@ const termsOf = ({ capacitySat, pushMsat = '', together, private: isPrivate }: R
 function ChannelTerms() {
   return (
     <>
-      <Field name="capacitySat" label="Capacity, sat" value="1 000 000" required hint="The faucet pays for it" />
-      <Field
-        isAmount
-        name="pushMsat"
-        label="On the other node's side"
-        value="50%"
-        hint="A share, or an amount in sat"
-      />
+      <Field name="capacitySat" label="Capacity in sat" value="1 000 000" required hint="The faucet pays for it" />
+      <Field isAmount name="pushMsat" label="Remote balance" value="50%" hint="A percentage, or an amount in sat" />
       <label class="check">
-        <input type="checkbox" name="together" /> Dual funding: the other node puts its part in itself
+        <input type="checkbox" name="together" /> Dual funding: the other node contributes its own balance
       </label>
       <label class="check">
-        <input type="checkbox" name="private" /> Private: other nodes do not hear of it
+        <input type="checkbox" name="private" /> Private: do not announce the channel
       </label>
     </>
   );
@@ -78,7 +72,7 @@ export function TopologyControls() {
           return to === '' ? `${name} is up` : `${name} is up, and has a channel with ${to}`;
         }}
       >
-        <Field name="name" label="Name" required hint="Small letters and digits, such as shop" />
+        <Field name="name" label="Name" required hint="Lowercase letters and digits, such as shop" />
         <NodeChoice name="to" label="It opens a channel with" at={0} none="no node" />
         <ChannelTerms />
       </FormAction>
@@ -111,7 +105,7 @@ export const AddChannel = () => (
 async function saveAsFile(): Promise<string> {
   const { text } = (await send('GET', '/cluster/topology/yaml')) as { text: string };
   download(FILE_NAME, text);
-  return `Start an equal cluster with: runnel cluster --file ${FILE_NAME}`;
+  return `Start an identical cluster with: runnel cluster --file ${FILE_NAME}`;
 }
 
 export function RemoveNode({ name }: { readonly name: string }) {
@@ -146,7 +140,8 @@ export function RemoveChannels({ a, b }: { readonly a: string; readonly b: strin
       }}
     >
       <p>
-        This closes all their channels cooperatively, and mines. A later run of the cluster does not open them again.
+        This closes all their channels cooperatively, and mines blocks to confirm the closes. A later run of the cluster
+        does not open them again.
       </p>
     </FormAction>
   );

@@ -16,13 +16,13 @@ export function AddTower({ client }: { readonly client: NodeClient }) {
         return `The tower ${harmless(name, 64)} is added`;
       }}
     >
-      <p>A watchtower runs on another machine, and punishes a peer that cheats while this node is away.</p>
-      <Field name="address" label="Address" required hint="The tower's owner gives it to you, as key@host:port." />
+      <p>A watchtower runs on another machine, and punishes a peer that cheats while this node is offline.</p>
+      <Field name="address" label="Tower URI" required hint="The tower's owner gives it to you, as key@host:port." />
       <Field name="name" label="Name" hint="If empty: its host and port." />
       <Check name="own">The tower is my own machine: give it the revocation keys</Check>
       <p class="muted">
-        With the keys it also covers earlier states and HTLCs, but whoever controls it can take a channel's money
-        together with the peer.
+        With the keys, the tower also covers earlier states and HTLCs. But anyone who controls the tower could collude
+        with a peer to steal the channel's funds.
       </p>
     </FormAction>
   );

@@ -36,7 +36,7 @@ function NewAddress({ client }: { readonly client: NodeClient }) {
           <>
             <Scannable scheme="bitcoin:" text={address} what="address" />
             <div role="status" class="asked">
-              <Arrivals client={client} address={address} otherwise="Waiting for a block with the deposit" />
+              <Arrivals client={client} address={address} otherwise="Waiting for a confirmed deposit" />
             </div>
           </>
         )}

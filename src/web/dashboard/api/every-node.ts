@@ -6,7 +6,7 @@ import type { NodeClient } from './types.ts';
 export interface Answers<Answer> {
   /** A single node has no name. */
   readonly answers: readonly { readonly name: string | undefined; readonly answer: Answer }[];
-  /** Says for each node of a cluster that gave no answer why it did not. */
+  /** Says for each node of a cluster that did not respond why it did not. */
   readonly silent: readonly string[];
 }
 
@@ -15,12 +15,12 @@ export async function askEveryNode<Answer>(ask: (client: NodeClient) => Promise<
   if (!isCluster.value) return { answers: [{ name: undefined, answer: await ask(nodeClient()) }], silent: [] };
   const results = await Promise.all(
     (clusterMesh.value?.nodes ?? []).map(async ({ name, state, implementation }) => {
-      if (implementation !== undefined) return `${name} was not asked: only nodes of Runnel keep journals.`;
+      if (implementation !== undefined) return `${name} was not asked: only Runnel nodes keep journals.`;
       if (state !== 'up') return `${name} was not asked: it is ${state}.`;
       try {
         return { name, answer: await ask(nodeClient(name)) };
       } catch (error) {
-        if (error instanceof ApiFailure) return `${name} gave no answer: ${harmless(error.message)}.`;
+        if (error instanceof ApiFailure) return `${name} did not respond: ${harmless(error.message)}.`;
         throw error;
       }
     }),

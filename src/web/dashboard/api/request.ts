@@ -31,10 +31,10 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
     if (signal?.aborted === true) throw error;
     throw new ApiFailure(
       'unreachable',
-      'the node does not answer',
+      'the node is not responding',
       request.method === 'GET'
-        ? 'check that it runs; this page then continues by itself'
-        : 'it may have acted all the same: check that it runs',
+        ? 'check that the node is running; this page reconnects automatically'
+        : 'the request may still have been executed: check that the node is running',
     );
   }
   if (status < 300) return json;
@@ -47,7 +47,7 @@ export async function call(request: ClientRequest, signal: AbortSignal | undefin
   }
   throw new ApiFailure(
     typeof code === 'string' ? code : 'bad_answer',
-    typeof message === 'string' ? message : `the server answered with status ${status}`,
+    typeof message === 'string' ? message : `the server responded with status ${status}`,
     typeof hint === 'string' ? hint : undefined,
     status < 500,
   );

@@ -25,7 +25,7 @@ export function Lazy({ load }: { readonly load: () => Promise<ComponentType> }) 
   if (loaded.value === 'failed') {
     return (
       <p class="problem" role="alert">
-        This part of the page could not be fetched: reload the page once the node answers.
+        This part of the page could not be fetched: reload the page once the node responds.
       </p>
     );
   }

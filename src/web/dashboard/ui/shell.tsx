@@ -162,7 +162,7 @@ export function LostNotice() {
   if (connection.value !== 'lost') return null;
   return (
     <p class="notice" role="alert">
-      The connection is lost: what is shown is how it was. The page tries again by itself.
+      The connection is lost: this page may be out of date. It reconnects automatically.
     </p>
   );
 }

@@ -5,7 +5,7 @@ export function TokenForm() {
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const text = String(new FormData(event.currentTarget as HTMLFormElement).get('token'));
-    if (!signIn(text)) refusal.value = 'This is not a token of Runnel: expected 64 hex digits.';
+    if (!signIn(text)) refusal.value = 'This is not a Runnel token: expected 64 hex digits.';
   };
   return (
     <main class="sign-in">

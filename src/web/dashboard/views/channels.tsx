@@ -14,14 +14,14 @@ const HEAD = [
   'Peer',
   'Channel',
   'State',
-  { number: 'Capacity, sat' },
-  { number: 'Ours, sat' },
+  { number: 'Capacity' },
+  { number: 'Local' },
   'Balance',
-  { number: 'Theirs, sat' },
-  { number: 'Can send, sat' },
-  { number: 'Can receive, sat' },
+  { number: 'Remote' },
+  { number: 'Can send' },
+  { number: 'Can receive' },
   { number: 'HTLCs' },
-  'Status',
+  'Details',
 ];
 
 export function Channels() {
@@ -77,7 +77,7 @@ export function Channels() {
                         <ChannelState state={channel.state} connection={channel.connection} paused={channel.paused} />
                         {channel.doubt !== undefined && (
                           <div>
-                            <Badge tone="warn">state {channel.doubt}</Badge>
+                            <Badge tone="warn">state {channel.doubt === 'suspect' ? 'suspect' : 'unverified'}</Badge>
                           </div>
                         )}
                       </td>
@@ -92,7 +92,7 @@ export function Channels() {
                           localMsat={ours}
                           remoteMsat={theirs}
                           capacityMsat={satToMsat(channel.capacitySat)}
-                          label={`${formatWholeSat(ours)} sat ours, ${formatWholeSat(theirs)} sat theirs`}
+                          label={`${formatWholeSat(ours)} sat local, ${formatWholeSat(theirs)} sat remote`}
                         />
                       </td>
                       <td class="number">

@@ -8,9 +8,7 @@ export function Charts() {
     <>
       <div class="page-head">
         <h1>Statecharts</h1>
-        <p class="muted">
-          Everything that a node does over time is one of these machines; they are drawn from the code that runs.
-        </p>
+        <p class="muted">These state machines drive the node. Each chart is generated from the code that runs.</p>
       </div>
       <ul class="gallery">
         {chartNames.map((name) => (

@@ -59,7 +59,7 @@ function wordsOf({ role, name, leader }: Failover): { readonly title: string; re
   const machine = nameOf(name);
   if (role === 'leader') return { title: `${machine} is taking over`, text: 'It is loading the node.' };
   if (role === 'paused')
-    return { title: `${machine} is paused`, text: 'It waits for PostgreSQL, and then goes on by itself.' };
+    return { title: `${machine} is paused`, text: 'It waits for PostgreSQL, and then resumes automatically.' };
   if (role === 'refusing')
     return { title: `${machine} refuses to lead`, text: 'It waits until you have corrected the problem.' };
   const text =

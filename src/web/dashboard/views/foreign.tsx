@@ -28,7 +28,7 @@ export function ForeignNote({ name }: { readonly name: string | undefined }) {
 export function NotOfForeign() {
   return (
     <>
-      <h1>Only nodes of Runnel have this page</h1>
+      <h1>Only Runnel nodes have this page</h1>
       <ForeignNote name={routeNode.value} />
     </>
   );
@@ -69,13 +69,13 @@ export function ForeignChannel() {
               </div>
             </div>
             <ForeignNote name={client.name} />
-            <Panel title="What it tells">
+            <Panel title="Reported by the node">
               <Facts
                 pairs={{
                   Channel: channel.shortChannelId,
-                  'Its word for the state': typeof stateValue === 'string' ? stateValue : undefined,
-                  'Its balance': <Sat msat={msatOf(localMsat)} />,
-                  "The peer's balance": <Sat msat={msatOf(remoteMsat)} />,
+                  'Native state name': typeof stateValue === 'string' ? stateValue : undefined,
+                  'Local balance': <Sat msat={msatOf(localMsat)} />,
+                  'Remote balance': <Sat msat={msatOf(remoteMsat)} />,
                   HTLCs: channel.numHtlcs,
                 }}
               />

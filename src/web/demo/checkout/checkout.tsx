@@ -33,9 +33,10 @@ export function Checkout(wallet: Wallet): JSX.Element {
   async function pay(): Promise<void> {
     const page = phone.current?.contentDocument;
     const invoice = (page?.querySelector('runnel-checkout')?.shadowRoot ?? page)?.querySelector('input')?.value;
-    if (invoice === undefined) return setOutcome('The phone shows no invoice. Choose a way to sell for a new one.');
+    if (invoice === undefined)
+      return setOutcome('The phone shows no invoice. Choose a way to sell to create a new invoice.');
     setOutcome('Paying …');
-    setOutcome(await payWith(wallet, invoice).catch(() => 'The wallet does not answer. Is the demo still running?'));
+    setOutcome(await payWith(wallet, invoice).catch(() => 'The wallet is not responding. Is the demo still running?'));
   }
 
   return (
@@ -60,7 +61,7 @@ export function Checkout(wallet: Wallet): JSX.Element {
         </section>
         <section class="panel">
           <h2>2. Pay</h2>
-          <p>A buyer would scan the code. Here the node {wallet.name} pays it, and the page notices by itself.</p>
+          <p>A buyer would scan the code. Here the node {wallet.name} pays it, and the page updates automatically.</p>
           <button class="primary pay" onClick={() => void pay()}>
             Pay with {wallet.name}
           </button>

@@ -39,7 +39,7 @@ export function Radio({ purse }: { readonly purse: string }) {
     return (
       <main class="radio">
         <h1>Radio by the second</h1>
-        <p>Open the link that the radio printed: it has the purse that pays.</p>
+        <p>Open the link that the radio printed: it contains the spending key of the stream channel.</p>
       </main>
     );
   }
@@ -50,7 +50,7 @@ export function Radio({ purse }: { readonly purse: string }) {
     let sound: Sound | undefined;
     try {
       const response = await listener.fetch('/radio', { signal: controller.signal });
-      if (!response.ok) throw new Error(`The radio answered with status ${response.status}.`);
+      if (!response.ok) throw new Error(`The radio responded with status ${response.status}.`);
       setAnswer(response);
       sound = new Sound(Number(response.headers.get('x-sample-rate')));
       const reader = response.body?.getReader();
@@ -77,8 +77,8 @@ export function Radio({ purse }: { readonly purse: string }) {
     <main class="radio">
       <h1>Radio by the second</h1>
       <p>
-        While it plays, this page signs a payment for each second. Nothing crosses the Lightning network, and nobody
-        else is asked. A pause costs nothing.
+        While it plays, this page signs a payment for each second. Nothing crosses the Lightning network, and no third
+        party is involved. A pause costs nothing.
       </p>
       <div class="grid">
         <section class="panel">
@@ -93,7 +93,7 @@ export function Radio({ purse }: { readonly purse: string }) {
           <p class="spent" role="status">
             {formatMsat(answer?.payment?.msat ?? 0n)}
           </p>
-          <p class="muted">for this {playing === undefined ? 'listening' : 'listening so far'}, at 1 sat a second</p>
+          <p class="muted">for this session{playing !== undefined && ' so far'}, at 1 sat per second</p>
           {problem !== undefined && <p role="alert">{problem}</p>}
           {channel !== undefined && (
             <>
@@ -104,7 +104,7 @@ export function Radio({ purse }: { readonly purse: string }) {
                 aria-label="What is left in the channel"
               />
               <p>
-                {formatMsat(BigInt(channel.paidMsat))} paid in all, {formatMsat(leftMsat)} left: enough for{' '}
+                {formatMsat(BigInt(channel.paidMsat))} paid in total, {formatMsat(leftMsat)} left: enough for{' '}
                 {String(leftMsat / MSAT_PER_SECOND / 60n)} minutes
               </p>
               <button type="button" disabled={!isOpen} onClick={() => void close()}>
@@ -112,8 +112,8 @@ export function Radio({ purse }: { readonly purse: string }) {
               </button>
               {channel.state === 'closing' && (
                 <p class="muted">
-                  The station takes its money once that is worth a transaction: from some 400 sat on. Otherwise all of
-                  it comes back after the expiry.
+                  The station claims its earnings only if they are worth the transaction fee, from about 400 sat.
+                  Otherwise the listener is refunded after the channel expires.
                 </p>
               )}
             </>

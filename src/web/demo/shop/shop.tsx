@@ -25,7 +25,7 @@ export function Shop({ node, token, names, dashboard }: Address) {
   const takeBack = async (): Promise<void> => {
     try {
       const { refundedMsat } = await purse.refund(location.host);
-      setRefund(`${formatMsat(refundedMsat)} came back.`);
+      setRefund(`${formatMsat(refundedMsat)} refunded.`);
     } catch (error) {
       setRefund((error as Error).message);
     }
@@ -35,8 +35,8 @@ export function Shop({ node, token, names, dashboard }: Address) {
     <main class="shop">
       <h1>Weather for millisatoshis</h1>
       <p>
-        Each button buys with play money from a Lightning node on this machine. The first one pays 10 sat ahead, and
-        what you buy is taken from that.
+        Each button buys with play money from a Lightning node on this machine. The first purchase prepays 10 sat of
+        credit, and each purchase is deducted from that credit.
       </p>
       <div class="grid">
         <Ware title="The weather now" price="0.25 sat" path="/now" fetch={purse.fetch} onEnd={showCredit} />
@@ -53,7 +53,7 @@ export function Shop({ node, token, names, dashboard }: Address) {
         You have <strong>{formatMsat(leftMsat)}</strong> left at the shop.{' '}
         {leftMsat > 0n && (
           <button type="button" onClick={() => void takeBack()}>
-            Take it back
+            Refund the credit
           </button>
         )}{' '}
         <span role="status">{refund}</span>

@@ -1,7 +1,7 @@
 /** Has what tokens and the connections of wallet apps share: rights, a budget and an expiry. */
 import { useSignal } from '@preact/signals';
 import { localTime } from '../../../../common/local-time.ts';
-import { formatWholeSat, msatOf, satToMsat } from '../../../../common/short-amounts.ts';
+import { msatOf, satToMsat } from '../../../../common/short-amounts.ts';
 import { countField, optionalText, satField, type Fields } from '../../actions/fields.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import type { Output } from '../../api/types.ts';
@@ -17,10 +17,10 @@ type Budget = NonNullable<Token['budget']>;
 export const REFRESH_MS = 3_000;
 
 const RIGHTS: Readonly<Record<Right, string>> = {
-  invoice: 'make invoices, and see how they are paid',
+  invoice: 'create invoices and see their status',
   read: 'see all balances and payments',
   pay: 'spend within a budget',
-  refund: 'give back what its invoices received',
+  refund: 'refund the invoices that it created',
   message: 'send and read mail',
 };
 
@@ -44,7 +44,7 @@ export function LimitFields({ rights }: { readonly rights: readonly Right[] }) {
     <>
       <Field name="name" label="Name" required hint="Such as phone or shop." />
       <fieldset>
-        <legend>Rights</legend>
+        <legend>Permissions</legend>
         {rights.map((right) => (
           <Check key={right} name={right} state={checks[right]}>
             <strong>{right}</strong>: {RIGHTS[right]}
@@ -66,9 +66,7 @@ export function LimitFields({ rights }: { readonly rights: readonly Right[] }) {
           </div>
         </div>
       )}
-      {checks.message.value && (
-        <Field name="topics" label="Topics of its mail" required hint="With commas between them." />
-      )}
+      {checks.message.value && <Field name="topics" label="Topics of its mail" required hint="Comma-separated." />}
       <Field name="days" label="Days until it expires" inputMode="numeric" hint="If empty, it never expires." />
     </>
   );
@@ -76,7 +74,7 @@ export function LimitFields({ rights }: { readonly rights: readonly Right[] }) {
 
 export function limitsOf<Offered extends Right>(fields: Fields, rights: readonly Offered[]) {
   const can = rights.filter((right) => fields[right] !== undefined);
-  if (can.length === 0) throw new ApiFailure('invalid_input', 'choose at least one right');
+  if (can.length === 0) throw new ApiFailure('invalid_input', 'choose at least one permission');
   return {
     name: fields.name,
     can,
@@ -90,13 +88,13 @@ const budgetText = ({ budgetSat, per }: Budget): string => `${satText(satToMsat(
 export function ShownOnce({ of: { can, budget } }: { readonly of: Token }) {
   return (
     <p class="notice">
-      This is shown only once. Whoever has it{' '}
+      This is shown only once. Anyone who has it{' '}
       {budget === undefined ? `may ${can.join(' and ')}` : `can spend ${budgetText(budget)}`}.
     </p>
   );
 }
 
-export const LIMITS_HEAD = ['Name', 'Rights', 'Budget', { number: 'Left, sat' }, 'Expires'];
+export const LIMITS_HEAD = ['Name', 'Permissions', 'Budget', { number: 'Left' }, 'Expires'];
 
 export function LimitCells({ of: { name, can, budget, expiresAt, expired } }: { readonly of: Token }) {
   return (
@@ -106,7 +104,7 @@ export function LimitCells({ of: { name, can, budget, expiresAt, expired } }: { 
       </th>
       <td>{can.join(', ')}</td>
       <td>{budget === undefined ? '–' : budgetText(budget)}</td>
-      <td class="number">{budget && formatWholeSat(msatOf(budget.leftMsat))}</td>
+      <td class="number">{budget && satText(msatOf(budget.leftMsat))}</td>
       <td>
         {expired ? <Status status="expired" /> : expiresAt === undefined ? 'never' : localTime(expiresAt * 1_000)}
       </td>
@@ -123,7 +121,7 @@ export function Revoke({ name, revoke }: { readonly name: string; readonly revok
       isDangerous
       act={() => revoke().then(() => `${name} is revoked`)}
     >
-      <p>It stops working at once, and this cannot be undone. Payments that it began go on.</p>
+      <p>It stops working at once, and this cannot be undone. Payments already in flight continue.</p>
     </FormAction>
   );
 }

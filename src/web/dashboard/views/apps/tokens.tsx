@@ -13,7 +13,7 @@ export function Tokens() {
   return (
     <Listing
       title="Tokens"
-      empty="No tokens yet. A token lets a program use the node's API, with only the rights that you give it."
+      empty="No tokens yet. A token lets a program use the node's API, with only the permissions that you give it."
       everyMs={REFRESH_MS}
       action={<NewToken client={client} />}
       head={[...LIMITS_HEAD, 'Actions']}
@@ -35,7 +35,7 @@ function NewToken({ client }: { readonly client: NodeClient }) {
     <FormAction
       title="New token"
       class="primary"
-      submit="Make the token"
+      submit="Create token"
       act={async (fields) => {
         const made = await client.call('createtoken', {
           topics: listField(fields, 'topics'),

@@ -148,7 +148,7 @@ function Htlc({ lock, to, mostBlocks }: { readonly lock: Lock; readonly to: stri
     <div class={`figure-lock ${isOpened ? 'opened' : ''}`}>
       <Sign of={isOpened ? 'opened' : 'lock'} />
       <p>
-        <b>{short(amount.text)}</b> {isOpened ? `unlocked, taken by ${to}` : `locked for ${to}`}
+        <b>{short(amount.text)}</b> {isOpened ? `settled, paid to ${to}` : `locked for ${to}`}
       </p>
       {!isOpened && (
         <p class="figure-deadline">

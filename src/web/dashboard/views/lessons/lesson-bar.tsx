@@ -13,7 +13,7 @@ import './lessons.css';
 const states: Readonly<Record<LessonRun['state'], { readonly tone: Tone; readonly text: string }>> = {
   playing: { tone: 'busy', text: 'playing' },
   paused: { tone: 'warn', text: 'paused' },
-  tidying: { tone: 'busy', text: 'putting the cluster in order' },
+  tidying: { tone: 'busy', text: 'cleaning up' },
   done: { tone: 'good', text: 'done' },
   stopped: { tone: 'idle', text: 'stopped' },
   failed: { tone: 'bad', text: 'failed' },
@@ -96,7 +96,7 @@ export function RunControls({ lesson }: { readonly lesson: LessonRun }) {
   return (
     <span class="lesson-run">
       <button type="button" class="quiet" onClick={() => command(isPaused ? 'resume' : 'pause')}>
-        {isPaused ? 'Go on' : 'Pause'}
+        {isPaused ? 'Continue' : 'Pause'}
       </button>
       <button type="button" class="quiet" onClick={() => command('stop')}>
         Stop

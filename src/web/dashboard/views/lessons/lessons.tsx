@@ -38,7 +38,7 @@ export function LessonsPage() {
         <h1>Lessons</h1>
         <p class="muted">
           {isCluster.value
-            ? 'Each plays a story on these nodes, step by step. Random payments and automatic blocks rest meanwhile.'
+            ? 'Each lesson runs a scenario on these nodes, step by step. Random payments and automatic blocks are paused meanwhile.'
             : 'Lessons need a cluster: start one with `runnel cluster`.'}
         </p>
       </div>

@@ -47,7 +47,7 @@ function coloursIn(frame: Frame): Map<string, string | undefined> {
 }
 
 /** Splits a text into amounts, blocks, words, and what is between them. */
-const PIECES = /((?:about )?\d[\d\u202f.]* sat\b|[Bb]lock \d+|[\w-]+)/;
+const PIECES = /((?:about )?\d[\d\u202f.]* m?sat\b|[Bb]lock \d+|[\w-]+)/;
 
 export function Marked({ text, frame }: { readonly text: string; readonly frame: Frame | undefined }) {
   if (frame === undefined) return <>{text}</>;
@@ -59,7 +59,7 @@ export function Marked({ text, frame }: { readonly text: string; readonly frame:
   };
   const mark = (piece: string): ComponentChildren => {
     const color = colours.get(piece);
-    if (color !== undefined || piece.endsWith(' sat')) return <b style={{ color }}>{piece}</b>;
+    if (color !== undefined || / m?sat$/.test(piece)) return <b style={{ color }}>{piece}</b>;
     if (piece === 'revoked') return <b class="revoked">{piece}</b>;
     const sign = /^block \d/i.test(piece) ? 'block' : SIGN_OF_WORD[piece];
     if (sign === undefined || hasSign[sign] !== true) return piece;

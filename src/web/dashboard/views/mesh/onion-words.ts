@@ -13,11 +13,11 @@ export interface ShownRecord {
 }
 
 const TITLES: Readonly<Record<string, string>> = {
-  payment_secret: "The invoice's secret",
-  payment_metadata: "The invoice's metadata",
+  payment_secret: 'Payment secret',
+  payment_metadata: 'Payment metadata',
   keysend_preimage: 'The preimage',
-  encrypted_recipient_data: 'Instructions from the payee',
-  current_path_key: 'The key to the blinded path',
+  encrypted_recipient_data: 'Encrypted data from the payee',
+  current_path_key: 'Path key',
 };
 
 export const isBlinded = ({ otherRecords }: Layer): boolean =>
@@ -35,7 +35,7 @@ export function recordsOf(layer: Layer, isPayee: boolean): ShownRecord[] {
     ['short_channel_id', 'Next channel', shortChannelId],
     [
       isBlinded(layer) ? 'total_amount_msat' : 'total_msat',
-      'Sum of all parts',
+      'Total of all MPP parts',
       totalMsat && satText(msatOf(totalMsat)),
     ],
     ...otherRecords.map(

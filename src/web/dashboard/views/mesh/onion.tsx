@@ -46,7 +46,7 @@ export function OpenLayer(props: {
     <>
       <OnionBar layers={[layer]} rest={isPayee ? 'Padding' : 'Still encrypted'} />
       {fault !== undefined && index >= fault.place && (
-        <p class="problem">The attempt failed, and this node may never have got its layer.</p>
+        <p class="problem">The attempt failed, and this node may never have received its layer.</p>
       )}
       <h3>What {name} can read</h3>
       <dl class="onion-records">
@@ -61,8 +61,10 @@ export function OpenLayer(props: {
       </dl>
       {isBlinded(layer) && (
         <p>
-          The payer cannot decrypt the instructions, so they are not shown.{' '}
-          {isPayee ? 'The payee recognises its invoice by them.' : 'They name the next hop, the fee and the time lock.'}
+          The payer cannot decrypt the payee's data, so it is not shown.{' '}
+          {isPayee
+            ? 'The payee uses the data to identify its invoice.'
+            : 'The data specifies the next hop, the fee and the CLTV delta.'}
           {!isPayee && htlc === undefined && ' This hop may be the payee itself, which can pad its path.'}
         </p>
       )}

@@ -74,7 +74,7 @@ export function ClusterSummary() {
       ))}
       {unheard.length > 0 && known.length > 0 && (
         <p class="muted">
-          Without {unheard.length > 5 ? `${unheard.length} nodes` : unheard.join(', ')}, not heard of yet.
+          The totals exclude {unheard.length > 5 ? `${unheard.length} nodes` : unheard.join(', ')}: no response yet.
         </p>
       )}
       <div class="figures six">
@@ -82,7 +82,7 @@ export function ClusterSummary() {
         <Figure title="In channels" main={<Sat msat={sum((view) => msatOf(view.localMsat))} whole />} />
         <Figure title="On chain" main={<Sat msat={sum((view) => satToMsat(view.onchain.confirmedSat))} whole />} />
         <Figure title="Fees earned" main={<Sat msat={sum((view) => msatOf(view.fees.totalMsat))} />} />
-        <Figure title="Payments made" main={known.reduce((total, { payments }) => total + payments.succeeded, 0)} />
+        <Figure title="Payments sent" main={known.reduce((total, { payments }) => total + payments.succeeded, 0)} />
         <Figure title="Cut links" main={mesh.links.filter(({ isCut, muted }) => isCut || muted !== undefined).length} />
       </div>
       <Panel title="Nodes">
@@ -93,10 +93,10 @@ export function ClusterSummary() {
             'Node',
             'State',
             { number: 'Channels' },
-            { number: 'Can send, sat' },
-            { number: 'Can receive, sat' },
-            { number: 'On chain, sat' },
-            { number: 'Earned, sat' },
+            { number: 'Can send' },
+            { number: 'Can receive' },
+            { number: 'On chain' },
+            { number: 'Earned' },
             { number: 'Alarms' },
             'Actions',
           ]}

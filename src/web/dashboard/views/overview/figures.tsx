@@ -10,23 +10,23 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
   // A bigint is an amount in msat, and a number is a count.
   const groups: Readonly<Record<string, Readonly<Record<string, bigint | number>>>> = {
     'Fees earned': {
-      'in all': msatOf(fees.totalMsat),
+      total: msatOf(fees.totalMsat),
       'in the last day': msatOf(fees.dayMsat),
       'in 7 days': msatOf(fees.weekMsat),
       'in 30 days': msatOf(fees.monthMsat),
-      'lost by forwards': msatOf(fees.lostMsat),
+      'lost in forwarding': msatOf(fees.lostMsat),
     },
     'On chain': {
       confirmed: satToMsat(onchain.confirmedSat),
       unconfirmed: satToMsat(onchain.unconfirmedSat),
       immature: satToMsat(onchain.immatureSat),
-      'needed for fees': satToMsat(onchain.reservedForFeesSat),
+      'fee reserve': satToMsat(onchain.reservedForFeesSat),
     },
     Pending: {
       'in opening channels': msatOf(pending.openingMsat),
       'in closing channels': msatOf(pending.closingMsat),
-      'HTLCs out': msatOf(pending.offeredHtlcsMsat),
-      'HTLCs in': msatOf(pending.receivedHtlcsMsat),
+      'outgoing HTLCs': msatOf(pending.offeredHtlcsMsat),
+      'incoming HTLCs': msatOf(pending.receivedHtlcsMsat),
     },
     Channels: {
       open: numChannels.normal,
@@ -35,7 +35,7 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
       frozen: numChannels.frozen,
       'peers online': numPeers,
     },
-    Payments: { made: payments.succeeded, 'in flight': payments.inFlight, failed: payments.failed },
+    Payments: { succeeded: payments.succeeded, 'in flight': payments.inFlight, failed: payments.failed },
     Invoices: { paid: invoices.paid, open: invoices.open },
     Forwards: {
       settled: forwards.settled,
@@ -50,7 +50,7 @@ export function Figures({ overview }: { readonly overview: Output<'overview'> })
   if (shown.length === 0) return null;
   return (
     <details class="panel all-figures">
-      <summary>Fees, coins and counts</summary>
+      <summary>Fees, funds and totals</summary>
       {shown.map(({ title, rows }) => (
         <div key={title}>
           <h3>{title}</h3>

@@ -33,8 +33,8 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
       title: 'receive a payment',
       text: (
         <>
-          Write down the seed's words, and press Receive. A payment of at least <Sat msat={msatOf(purchase.minMsat)} />{' '}
-          buys the channel that the node needs, and the provider deducts its price from it.
+          Write down the seed phrase, and press Receive. A payment of at least <Sat msat={msatOf(purchase.minMsat)} />{' '}
+          buys the channel that the node needs, and the LSP deducts the price from that payment.
         </>
       ),
     };
@@ -43,7 +43,7 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
       return {
         stage: 'Channel',
         title: 'wait for the channel',
-        text: 'Its funding needs some confirmations, usually 3. That takes about half an hour.',
+        text: 'The funding transaction needs some confirmations, usually 3. That takes about half an hour.',
       };
     if (onchain.confirmedSat !== '0' || onchain.reservedSat !== '0')
       return {
@@ -55,16 +55,16 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
     if (onchain.unconfirmedSat !== '0' || onchain.immatureSat !== '0')
       return {
         stage: 'Deposit',
-        title: 'wait for the coins',
-        text: 'They need more blocks before they can fund a channel.',
+        title: 'wait for the deposit',
+        text: 'The deposit needs more confirmations before it can fund a channel.',
       };
     return {
       stage: 'Deposit',
       title: 'deposit bitcoin',
       text: (
         <>
-          The node needs coins to open a channel and to pay on-chain fees. Write down the seed's words first. To be paid
-          without any coins, {buy}.
+          The node needs on-chain funds to open a channel and to pay on-chain fees. Write down the seed phrase first. To
+          be paid without a deposit, {buy}.
         </>
       ),
       action: <Deposit client={client} />,
@@ -74,14 +74,14 @@ function stepOf(client: NodeClient, overview: Output<'overview'>, { channels, pu
     return {
       stage: 'Backup',
       title: 'save the backup',
-      text: "With the seed, it recovers the money in your channels if the node's disk is lost.",
+      text: "Together with the seed, the static channel backup recovers the funds in your channels if the node's disk is lost.",
       action: <DownloadBackup client={client} />,
     };
   if (open.every(({ connection }) => connection !== 'online'))
     return {
       stage: 'Channel',
       title: 'wait for a peer',
-      text: 'No channel has its peer online, so the node can neither send nor receive.',
+      text: 'All channel peers are offline, so the node can neither send nor receive.',
     };
   if (channels !== undefined)
     return {

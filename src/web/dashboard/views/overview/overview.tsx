@@ -170,8 +170,8 @@ function Liquidity({ overview }: { readonly overview: Output<'overview'> }) {
   return (
     <Panel title="Liquidity" class="shares" aside={<a href={hrefOf({ view: 'channels' })}>{all}</a>}>
       <dl class="pairs">
-        <Pair name="Can be sent" value={<Sat msat={msatOf(spendableMsat)} whole />} />
-        <Pair name="Can be received" value={<Sat msat={msatOf(receivableMsat)} whole />} />
+        <Pair name="Can send" value={<Sat msat={msatOf(spendableMsat)} whole />} />
+        <Pair name="Can receive" value={<Sat msat={msatOf(receivableMsat)} whole />} />
       </dl>
       <ul>
         {liquidity.slice(0, MOST_CHANNELS).map((channel) => {
@@ -194,8 +194,8 @@ function Liquidity({ overview }: { readonly overview: Output<'overview'> }) {
                 label={balanceText(ours, theirs)}
               />
               <p class="muted" aria-hidden="true">
-                <small>{formatWholeSat(ours)} ours</small>
-                <small>{formatWholeSat(theirs)} theirs</small>
+                <small>{formatWholeSat(ours)} sat local</small>
+                <small>{formatWholeSat(theirs)} sat remote</small>
               </p>
             </li>
           );
@@ -206,7 +206,7 @@ function Liquidity({ overview }: { readonly overview: Output<'overview'> }) {
 }
 
 const balanceText = (local: bigint, remote: bigint): string =>
-  `${formatWholeSat(local)} sat ours, ${formatWholeSat(remote)} sat theirs`;
+  `${formatWholeSat(local)} sat local, ${formatWholeSat(remote)} sat remote`;
 
 /** Says what the node can lose to its peers, and opens to show where that money is. */
 function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['risk']> }) {
@@ -217,14 +217,14 @@ function Risk({ risk }: { readonly risk: NonNullable<Output<'overview'>['risk']>
         If all peers cheat now, you can lose at most <Sat msat={satToMsat(totalSat)} />, plus on-chain fees.
       </summary>
       <div class="grid">
-        <Table label="Parts of the money at risk" head={['Part', { number: 'At risk, sat' }]}>
+        <Table label="Parts of the money at risk" head={['Part', { number: 'At risk' }]}>
           {RISK_PART_NAMES.filter(([key]) => (parts?.[key] ?? '0') !== '0').map(([key, name]) => (
             <Row key={key} name={name} amountsSat={[parts?.[key] ?? '0']} />
           ))}
         </Table>
         <Table
           label="Money at risk with each peer"
-          head={['Peer', { number: 'At risk, sat' }, { number: 'Counted, sat' }, { number: 'Limit, sat' }]}
+          head={['Peer', { number: 'At risk' }, { number: 'Counted' }, { number: 'Limit' }]}
         >
           {peers.map((peer) => (
             <Row

@@ -34,7 +34,7 @@ export function Hops(props: {
     { name: payer, way: 'pays', amountMsat: route.totalMsat },
     ...route.hops.map((hop) => ({
       name: nameOf(hop.nodeId),
-      way: `over ${hop.shortChannelId}`,
+      way: `via ${hop.shortChannelId}`,
       amountMsat: hop.amountMsat,
       fee:
         hop === introduction

@@ -23,9 +23,9 @@ export function Invoices() {
       head={[
         'When',
         'Payment hash',
-        'What for',
-        { number: 'Asked, sat' },
-        { number: 'Paid, sat' },
+        'Description',
+        { number: 'Amount' },
+        { number: 'Paid' },
         'Status',
         'Invoice',
         'Messages',

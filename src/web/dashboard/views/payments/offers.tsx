@@ -20,15 +20,15 @@ export function Offers() {
   return (
     <Listing
       title="Offers"
-      empty="No offers yet. An offer is a code that can be paid again and again, as on a tip jar."
+      empty="No offers yet. A BOLT 12 offer is a reusable payment code, for example for a tip jar."
       type="offer"
       action={<NewOffer client={client} />}
       head={[
-        'What for',
+        'Description',
         { number: 'Price' },
         { number: 'Payments' },
-        { number: 'Received, sat' },
-        'Made',
+        { number: 'Received' },
+        'Created',
         'Status',
         'Actions',
       ]}
@@ -47,7 +47,7 @@ function NewOffer({ client }: { readonly client: NodeClient }) {
       needs="offer"
       title="New offer"
       class="primary"
-      submit="Make the offer"
+      submit="Create offer"
       act={async (fields) => {
         const terms = { description: optionalText(fields, 'description'), singleUse: fields.singleUse !== undefined };
         return <OfferCode of={await client.call('offer', { ...amountOrPrice(fields), ...terms })} />;
@@ -55,7 +55,7 @@ function NewOffer({ client }: { readonly client: NodeClient }) {
     >
       <AmountOrPrice client={client} />
       <Field name="description" label="Description" hint="Payers see it. An offer with an amount needs one." />
-      <Check name="singleUse">Take only one payment</Check>
+      <Check name="singleUse">Accept only one payment</Check>
     </FormAction>
   );
 }

@@ -48,9 +48,7 @@ export function PaymentPage() {
           Payment <span class="mono">{shortId(paymentHash)}</span>
         </h1>
         <span class="end">
-          <SequenceLink paymentHash={loader.data.value?.paymentHash ?? paymentHash}>
-            Its messages as a sequence
-          </SequenceLink>
+          <SequenceLink paymentHash={loader.data.value?.paymentHash ?? paymentHash}>Message sequence</SequenceLink>
         </span>
       </div>
       <Loaded from={loader}>
@@ -108,16 +106,16 @@ function Summary({ payment, nameOf }: { readonly payment: Payment; readonly name
           Amount: <Sat msat={msatOf(amountMsat)} />,
           Fee: <Sat msat={msatOf(feeMsat)} />,
           To: isPayeeHidden(payment) ? 'hidden behind blinded paths' : nameOr(nameOf(destination), destination),
-          'What for': keysend ? 'keysend' : harmless(description ?? '', 640),
+          Description: keysend ? 'keysend' : harmless(description ?? '', 640),
           Offer: payment.offerId && <Id of={payment.offerId} what="offer id" />,
           Quantity: payment.quantity,
-          'Our note': payment.payerNote && harmless(payment.payerNote, 640),
+          'Payer note': payment.payerNote && harmless(payment.payerNote, 640),
           "Payee's message": whole(successAction?.message),
           "Payee's link": whole(successAction?.url),
           "Payee's secret": whole(successAction?.secret),
           Attempts: attempts.length,
-          Made: <Ago timeMs={createdAt * 1_000} />,
-          Took: seconds === undefined ? undefined : seconds === 0 ? 'under a second' : `${seconds} s`,
+          Created: <Ago timeMs={createdAt * 1_000} />,
+          Duration: seconds === undefined ? undefined : seconds === 0 ? 'under a second' : `${seconds} s`,
           'Payment hash': <Id of={paymentHash} what="payment hash" />,
           Preimage: preimage === undefined ? undefined : <Id of={preimage} what="preimage" />,
         }}
@@ -137,7 +135,9 @@ function Attempts(props: {
     <Panel title={attempts.length === 1 ? 'The attempt' : 'Attempts and parts'}>
       {attempts.length === 0 && (
         <p class="muted">
-          {implementationOf(routeNode.value) === undefined ? 'Nothing was sent.' : 'The node tells none.'}
+          {implementationOf(routeNode.value) === undefined
+            ? 'Nothing was sent.'
+            : 'This node does not report attempts.'}
         </p>
       )}
       <ol class="attempts">

@@ -22,10 +22,10 @@ export function Payments() {
       head={[
         'When',
         'Payment',
-        'What for',
+        'Description',
         'To',
-        { number: 'Amount, sat' },
-        { number: 'Fee, sat' },
+        { number: 'Amount' },
+        { number: 'Fee' },
         { number: 'Attempts' },
         'Status',
       ]}

@@ -52,7 +52,7 @@ export function Matches(props: {
           );
         })}
       </ul>
-      {hasMore && <p class="muted">More things match: give more characters.</p>}
+      {hasMore && <p class="muted">There are more matches. Type more characters to narrow the search.</p>}
     </>
   );
 }

@@ -47,7 +47,7 @@ function Htlcs({ sequence, nameOf }: Props) {
       <Table
         label="HTLCs of the payment"
         hasCards
-        head={['Way', { number: 'Sat' }, 'Outcome', 'Channel', { number: 'HTLC' }, { number: 'Expires at block' }]}
+        head={['Hop', { number: 'Amount' }, 'Outcome', 'Channel', { number: 'HTLC' }, { number: 'Expires at block' }]}
       >
         {sequence.htlcs.map(({ key, channel, offererId, receiverId, htlcId, amountMsat, cltvExpiry, outcome }) => (
           <tr key={`${channel.channelId} ${key}`}>
@@ -75,7 +75,7 @@ function Diagram({ sequence: { lanes, rows }, nameOf, captionOf, placeOf }: Prop
     <Panel
       title="Its messages"
       class="sequence"
-      aside={<span class="muted">from {localTime(rows[0]?.step.timeMs ?? 0)}, in the order of cause</span>}
+      aside={<span class="muted">from {localTime(rows[0]?.step.timeMs ?? 0)}, in causal order</span>}
     >
       <div class="sequence-head" style={{ '--lanes': lanes.length }}>
         <span class="sequence-when muted">In the journals</span>
@@ -87,7 +87,7 @@ function Diagram({ sequence: { lanes, rows }, nameOf, captionOf, placeOf }: Prop
             </li>
           ))}
         </ol>
-        <span class="sequence-state muted">The channel's two commitments after it, in sat before fees</span>
+        <span class="sequence-state muted">Both commitments after this step, before fees</span>
       </div>
       <ol aria-label="Messages and events" style={{ '--lanes': lanes.length }}>
         {rows.map((row, index) => (

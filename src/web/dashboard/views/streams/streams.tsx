@@ -20,12 +20,12 @@ const ASK_MS = 2_000;
 
 const HEAD = [
   'Channel',
-  'With',
+  'Peer',
   'State',
-  { number: 'Paid, sat' },
-  { number: 'A minute, sat' },
-  'Left',
-  { number: 'Left, sat' },
+  { number: 'Paid' },
+  { number: 'Per minute' },
+  'Balance',
+  { number: 'Left' },
   { number: 'Expires in blocks' },
 ];
 
@@ -72,7 +72,7 @@ export function Streams() {
     <>
       <div class="page-head">
         <h1>Streams</h1>
-        <p class="muted">One-way channels, in which a payment is one signature</p>
+        <p class="muted">Unidirectional (Spilman) channels, in which a payment is one signature</p>
         <label class="check end">
           <input
             type="checkbox"
@@ -81,7 +81,7 @@ export function Streams() {
               withEnded.value = currentTarget.checked;
             }}
           />{' '}
-          Show ended ones
+          Show closed channels
         </label>
       </div>
       <Loaded from={loader}>
@@ -143,7 +143,9 @@ function Row(props: {
       <td class="number">
         <Sat msat={paidMsat} />
       </td>
-      <td class="number">{formatWholeSat(perMinuteMsat)}</td>
+      <td class="number">
+        <Sat msat={perMinuteMsat} whole />
+      </td>
       <td class="bar-cell">
         <BalanceBar
           localMsat={leftMsat}
@@ -163,12 +165,12 @@ function Row(props: {
 function Start() {
   return (
     <Panel title="No stream channels yet" class="start">
-      <p>A stream channel is for a server that you pay again and again, by the request or the second:</p>
+      <p>A stream channel is for a server that you pay repeatedly, per request or per second:</p>
       <p>
         <code class="wrap">runnel stream open https://radio.example 20000</code>
       </p>
       <p class="muted">
-        The page <code>docs/building/streams.md</code> in Runnel's folder has the rest.
+        The page <code>docs/building/streams.md</code> in Runnel's folder has the details.
       </p>
     </Panel>
   );

@@ -12,7 +12,7 @@ const tones: Readonly<Record<Breach['state'], Tone>> = { punishing: 'warn', puni
 
 /** Lists the revoked commitments that a tower follows, each with its penalties. */
 export function Breaches({ breaches }: { readonly breaches: readonly Breach[] }) {
-  if (breaches.length === 0) return <p class="muted">No peer has cheated lately.</p>;
+  if (breaches.length === 0) return <p class="muted">No recent breaches.</p>;
   return (
     <ul class="breaches" aria-label="Breaches">
       {breaches.map(({ victim, state, txid, blockHeight, amountSat, penaltyTxids }) => (

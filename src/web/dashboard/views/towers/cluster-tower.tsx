@@ -28,9 +28,9 @@ export function ClusterTowerFacts({ tower }: { readonly tower: ClusterTower }) {
       </header>
       <Facts
         pairs={{
-          'Watches for': namesOf(watches),
+          Clients: namesOf(watches),
           'Channels, counted at each end': numEnds,
-          Away: state === 'up' ? namesOf(watches.filter(({ connected }) => !connected)) : undefined,
+          Offline: state === 'up' ? namesOf(watches.filter(({ connected }) => !connected)) : undefined,
         }}
       />
       <Breaches breaches={breaches} />

@@ -1,13 +1,12 @@
 import { AddTower } from '../../actions/tower-actions.tsx';
 import { currentClient, isPlayground } from '../../api/server.ts';
-import { Badge } from '../../ui/badge.tsx';
 import { withCode } from '../../ui/states.tsx';
 import './towers.css';
 
 /** Towers come and go without an event, so a view that shows cover is loaded again at this interval. */
 export const COVER_REFRESH_MS = 3_000;
 
-/** Says in one line whether the node, or one of its channels, is safe while the node is away. */
+/** Says in one line whether the node, or one of its channels, is safe while the node is offline. */
 export function CoverLine({ cover }: { readonly cover: { readonly covered: boolean; readonly text: string } }) {
   // The playground has no towers to advise.
   if (isPlayground.value) return null;
@@ -15,7 +14,6 @@ export function CoverLine({ cover }: { readonly cover: { readonly covered: boole
   const text = cover.text.replace(/, or see `[^`]*`/, '');
   return (
     <div class={`cover ${cover.covered ? 'covered' : 'exposed'}`}>
-      <Badge tone={cover.covered ? 'good' : 'warn'}>{cover.covered ? 'covered' : 'not covered'}</Badge>
       <p>{withCode(text)}</p>
       {text !== cover.text && <AddTower client={currentClient()} />}
     </div>

@@ -16,11 +16,11 @@ export function Guests({ tower }: { readonly tower: Tower }) {
   const guests = invitations.flatMap(({ name, account }) => (account === undefined ? [] : [{ name, ...account }]));
   return (
     <>
-      <Panel title="Guests of this tower" aside={<span class="muted">listens at {listen}</span>}>
+      <Panel title="Watchtower clients" aside={<span class="muted">listens at {listen}</span>}>
         <div class="stack">
           {ownNodes.length + guests.length === 0 && (
             <p class="muted">
-              Nobody uses this tower yet: <code>runnel tower invite</code> makes an address for a node.
+              Nobody uses this tower yet: <code>runnel tower invite</code> creates a tower URI for a node.
             </p>
           )}
           {ownNodes.length > 0 && <OwnNodes nodes={ownNodes} />}
@@ -36,13 +36,13 @@ export function Guests({ tower }: { readonly tower: Tower }) {
 
 function OwnNodes({ nodes }: { readonly nodes: Tower['ownNodes'] }) {
   return (
-    <Table label="Own nodes" head={['Own node', 'Invitation', 'State', { number: 'Channels' }, 'Last heard']}>
+    <Table label="Own nodes" head={['Own node', 'Client name', 'State', { number: 'Channels' }, 'Last seen']}>
       {nodes.map(({ nodeId, alias, invitation, connected, numChannels, heardAtMs }) => (
         <tr key={`${invitation} ${nodeId}`}>
           <th scope="row">{nameOr(alias, nodeId)}</th>
           <td>{harmless(invitation, 64)}</td>
           <td>
-            <Badge tone={connected ? 'good' : 'idle'}>{connected ? 'connected' : 'away'}</Badge>
+            <Badge tone={connected ? 'good' : 'idle'}>{connected ? 'connected' : 'offline'}</Badge>
           </td>
           <td class="number">{numChannels}</td>
           <td>
@@ -62,9 +62,9 @@ const tones: Readonly<Record<Account['standing'], Tone>> = {
 };
 
 function Accounts({ guests }: { readonly guests: readonly (Account & { readonly name: string })[] }) {
-  const counts = [{ number: 'States held' }, { number: 'Room granted' }, { number: 'Quota' }];
+  const counts = [{ number: 'States stored' }, { number: 'States granted' }, { number: 'Quota' }];
   return (
-    <Table label="Guests" head={['Guest', 'Standing', ...counts, 'Served until', 'Last heard']}>
+    <Table label="Clients" head={['Client', 'Status', ...counts, 'Served until', 'Last seen']}>
       {guests.map(({ name, standing, storedUpdates, grantedUpdates, quotaUpdates, untilMs, heardAtMs }) => (
         <tr key={name}>
           <th scope="row">{harmless(name, 64)}</th>

@@ -11,6 +11,7 @@ import './towers.css';
 
 type Tower = Output<'towers'>['towers'][number];
 
+const STATE_NAMES: Partial<Record<Tower['state'], string>> = { covering: 'watching', away: 'offline' };
 const tones: Readonly<Record<Tower['state'], Tone>> = {
   connecting: 'busy',
   covering: 'good',
@@ -34,7 +35,7 @@ export function Towers(props: {
   };
   return (
     <Panel title="Towers" class="towers">
-      <Table label="Towers" hasCards head={['Tower', 'State', 'Not covered by it', 'Last check', 'Action']}>
+      <Table label="Towers" hasCards head={['Tower', 'State', 'Not watched', 'Last check', 'Action']}>
         {towers.map((tower) => (
           <tr key={tower.name}>
             <th scope="row">
@@ -64,11 +65,13 @@ export function Towers(props: {
 function State({ tower: { state, problem, awaySinceMs } }: { readonly tower: Tower }) {
   return (
     <>
-      <Badge tone={state === 'covering' && problem !== undefined ? 'warn' : tones[state]}>{state}</Badge>
+      <Badge tone={state === 'covering' && problem !== undefined ? 'warn' : tones[state]}>
+        {STATE_NAMES[state] ?? state}
+      </Badge>
       {awaySinceMs !== undefined && (
         <span class="muted">
           {' '}
-          lost <Ago timeMs={awaySinceMs} />
+          disconnected <Ago timeMs={awaySinceMs} />
         </span>
       )}
       {problem !== undefined && <p class="why-not">{harmless(problem, 300)}</p>}

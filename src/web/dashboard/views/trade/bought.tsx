@@ -56,9 +56,9 @@ export function Bought({ days }: { readonly days: number }) {
                 head={[
                   'Host',
                   { number: 'Requests' },
-                  { number: 'Paid, sat' },
-                  { number: 'Fee, sat' },
-                  { number: 'Left, sat' },
+                  { number: 'Paid' },
+                  { number: 'Fee' },
+                  { number: 'Credit left' },
                 ]}
                 load={(page, abort) =>
                   client.call(
@@ -99,8 +99,8 @@ function Totals({ sums }: { readonly sums: NonNullable<Output<'purchases'>['sums
         <Sat msat={total('amountMsat')} />
       </p>
       <p class="muted">
-        {countOf(sums)} requests, <Sat msat={total('feeMsat')} /> in fees, <Sat msat={total('leftMsat')} /> left at the
-        servers
+        {countOf(sums)} requests, <Sat msat={total('feeMsat')} /> in fees, <Sat msat={total('leftMsat')} /> of credit
+        left at the servers
       </p>
     </>
   );
@@ -112,7 +112,7 @@ function Latest({ purchases }: { readonly purchases: Output<'purchases'>['purcha
       <Table
         label="Latest purchases"
         hasCards
-        head={['When', 'Address', { number: 'Paid, sat' }, { number: 'Left, sat' }, 'Status']}
+        head={['When', 'URL', { number: 'Paid' }, { number: 'Credit left' }, 'Status']}
       >
         {purchases.map(({ paymentHash, createdAt, url, amountMsat, leftMsat, status }) => (
           <tr key={paymentHash}>

@@ -21,7 +21,7 @@ export function Days(props: {
   const most = days.reduce<Msat>((largest, { msat }) => (msat > largest ? msat : largest), 0n);
   return (
     <figure class="days">
-      <p class="muted">most in a day: {formatMsat(most)}</p>
+      <p class="muted">daily maximum: {formatMsat(most)}</p>
       <ol aria-label={props.label}>
         {days.map(({ day, msat }) => (
           <li key={day} title={`${day}: ${formatMsat(msat)}`}>

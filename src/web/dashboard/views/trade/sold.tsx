@@ -51,7 +51,7 @@ export function Sold({ days }: { readonly days: number }) {
                 title="Sold by route"
                 type="sale"
                 days={days}
-                head={['Route', 'Shop', { number: 'Requests' }, { number: 'Sold, sat' }]}
+                head={['Route', 'Shop', { number: 'Requests' }, { number: 'Sold' }]}
                 load={(page, abort) =>
                   client.call(
                     'sales',
@@ -84,7 +84,7 @@ export function Sold({ days }: { readonly days: number }) {
 function Latest({ sales }: { readonly sales: Output<'sales'>['sales'] }) {
   return (
     <Panel title="Latest sales">
-      <Table label="Latest sales" head={['From', 'Route', { number: 'Requests' }, { number: 'Sold, sat' }]}>
+      <Table label="Latest sales" head={['From', 'Route', { number: 'Requests' }, { number: 'Sold' }]}>
         {sales.map(({ time, shop, route, requests, amountMsat }) => (
           <tr key={`${time} ${shop}\n${route}`}>
             <td>

@@ -15,7 +15,7 @@ export function Start(props: {
         <code class="wrap">{props.command}</code>
       </p>
       <p class="muted">
-        The page <code>docs/building/paid-http.md</code> in Runnel's folder has the rest.
+        The page <code>docs/building/paid-http.md</code> in Runnel's folder has the details.
       </p>
     </Panel>
   );

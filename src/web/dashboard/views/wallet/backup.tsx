@@ -40,7 +40,7 @@ export function Backup() {
                 .filter(({ state }) => state === 'waiting' || state === 'scanning')
                 .map(
                   ({ numChannels, alias, nodeId }) =>
-                    `The node is restoring ${counted(numChannels, 'channel')} from the copy at ${nameOr(alias, nodeId)}.`,
+                    `The node is restoring ${counted(numChannels, 'channel')} from the peer storage backup at ${nameOr(alias, nodeId)}.`,
                 )}
             />
             <div class="grid">
@@ -57,7 +57,7 @@ export function Backup() {
 function OwnCopy({ overview }: { readonly overview: Output<'overview'> }) {
   const { timeMs, numMissing } = lastDownload(overview);
   return (
-    <Panel title="Your copy">
+    <Panel title="Static channel backup">
       <div class="stack">
         {timeMs === undefined ? (
           <Badge tone={numMissing > 0 ? 'warn' : 'idle'}>Never downloaded in this browser</Badge>
@@ -72,10 +72,11 @@ function OwnCopy({ overview }: { readonly overview: Output<'overview'> }) {
           </p>
         )}
         <p>
-          If the node's disk is lost, the seed brings back its coins. With this backup, the node also asks its peers to
-          close the channels and return its balance. Download it again after each new channel or stream channel.
+          If the node's disk is lost, the seed recovers its on-chain funds. With this backup, the node also asks its
+          peers to force close the channels, which returns its balances. Download the backup again after each new
+          channel or stream channel.
         </p>
-        <p>Only the seed opens the file, and the seed is not in it. Keep the seed's words on paper.</p>
+        <p>The file is encrypted with the seed and does not contain it. Keep the seed phrase on paper.</p>
       </div>
     </Panel>
   );
@@ -87,16 +88,16 @@ const STATES: Readonly<Record<Copy['state'], readonly [Tone, string]>> = {
   current: ['good', 'current'],
   outdated: ['warn', 'outdated'],
   none: ['warn', 'none yet'],
-  unsupported: ['idle', 'offers no storage'],
+  unsupported: ['idle', 'not supported'],
 };
 
 function PeerCopies({ copies }: { readonly copies: readonly Copy[] }) {
   return (
-    <Panel title="Encrypted copies at peers">
+    <Panel title="Peer storage backups">
       {copies.length === 0 ? (
-        <p class="muted">None yet. Each peer that has a channel with this node and offers storage gets one.</p>
+        <p class="muted">None yet. Each channel peer that supports peer storage receives an encrypted backup.</p>
       ) : (
-        <Table label="Copies at peers" head={['Peer', 'Copy', { number: 'Channels' }, 'Last returned']}>
+        <Table label="Backups at peers" head={['Peer', 'Backup', { number: 'Channels' }, 'Last returned']}>
           {copies.map(({ nodeId, alias, state, numChannels, numLeftOut, returnedAt }) => (
             <tr key={nodeId}>
               <th scope="row">{nameOr(alias, nodeId)}</th>

@@ -34,8 +34,8 @@ export function Wallet() {
       head={[
         'When',
         'Kind',
-        { number: 'Amount, sat' },
-        { number: 'Fee, sat' },
+        { number: 'Amount' },
+        { number: 'Fee' },
         { number: 'Confirmations' },
         'Transaction',
         'Label',
@@ -67,7 +67,7 @@ function Balance({ client }: { readonly client: NodeClient }) {
       <Facts
         pairs={{
           Confirmed: <Sat msat={satToMsat(confirmedSat)} />,
-          'Waiting for a block': <Sat msat={satToMsat(unconfirmedSat)} />,
+          Unconfirmed: <Sat msat={satToMsat(unconfirmedSat)} />,
           'Fee reserve': <Sat msat={satToMsat(reservedForFeesSat)} />,
         }}
       />
@@ -80,7 +80,7 @@ function Row({ of }: { readonly of: Output<'transactions'>['transactions'][numbe
   const { txid, time, kind, inSat, outSat, feeSat, confirmations, label = '' } = of;
   return (
     <tr>
-      <td>{time === undefined ? <Badge tone="busy">waiting</Badge> : <Ago timeMs={time * 1_000} />}</td>
+      <td>{time === undefined ? <Badge tone="busy">unconfirmed</Badge> : <Ago timeMs={time * 1_000} />}</td>
       <th scope="row">{words(kind)}</th>
       <td class="number">
         <Sat msat={satToMsat(inSat) - satToMsat(outSat)} />
