@@ -1,4 +1,3 @@
-/** A shop without coins buys channels in the browser, from a provider that it knows only by gossip. */
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -11,6 +10,8 @@ import type { TestMesh } from '../../src/devnet/testing/test-mesh.ts';
 import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
+/** A shop without coins buys channels in the browser, from a provider that it knows only by gossip. */
+import { submits } from '../harness/owner.ts';
 
 /** `./scripts/screenshots` names a folder. */
 const pictures = process.env.RUNNEL_SCREENSHOTS;
@@ -36,6 +37,10 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await visitor.page.setViewportSize({ width: 390, height: 844 });
     expect(await visitor.accessibilityProblems()).toEqual([]);
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
+    expect((await visitor.page.getByRole('banner').boundingBox())?.height).toBeLessThan(90);
+    const scrolling =
+      "[...document.querySelectorAll('.cards')].filter((table) => table.scrollWidth > table.clientWidth)";
+    expect(await visitor.page.evaluate(`${scrolling}.length`)).toBe(0);
     await visitor.page.setViewportSize({ width: 1_280, height: 860 });
   };
 
@@ -68,6 +73,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await visitor.sees(/of which you spent [\d\s]+ sat on the new channel/);
     await visitor.clicks('button', 'Done');
     await visitor.goTo('#/@shop/overview');
+    await visitor.find('link', /^Channel price.*−\s?[\d\s]+ sat/).waitFor();
     await visitor.page.getByText(/If all peers cheat now, you can lose at most/).click();
     await seesRow(/^all peers/);
     await expectFitsPhone();
@@ -98,6 +104,32 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     expect(await mesh.faults()).toEqual([]);
   });
 
+  it('names what a refund lacks, then refunds the sale and lists it as refunded', SLOW, async () => {
+    const [alice, shop] = [mesh.node('alice'), mesh.node('shop')];
+    await visitor.goTo('#/@shop/overview');
+    await submits(visitor, 'Refund …', { "The payer's invoice": (await alice.invoice({})).invoice! });
+    await visitor.clicks('button', /^Refund at most 50\s000 sat/);
+    await visitor.sees(/needs at least [\d\s]+ sat more/);
+    await alice.pay({ invoice: (await shop.invoice({ amountMsat: 100_000_000n })).invoice });
+    await mesh.settle();
+    await visitor.clicks('button', 'Back');
+    await visitor.clicks('button', 'Review');
+    await visitor.clicks('button', /^Refund at most/);
+    await visitor.find('link', /^Refund to alice.*−/).waitFor();
+    await visitor.clicks('link', 'All received');
+    await seesRow(/50\s000 sat refunded/);
+  });
+
+  it("shows the channels' amounts on a phone", SLOW, async () => {
+    await visitor.goTo('#/@shop/channels');
+    await visitor.page
+      .locator('.cards')
+      .getByText(/^1\s000\s000 sat$/)
+      .first()
+      .waitFor();
+    await expectFitsPhone();
+  });
+
   it('pays an empty node that joins later, as --check does', SLOW, async () => {
     await mesh.addNode({ ...SHOP, name: 'kiosk', peers: 'alice' });
     const before = { nodes: await takeSnapshot(host.cluster), outcomes: [], problems: [] };
@@ -120,5 +152,15 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await consent.check();
     await visitor.clicks('button', 'Close the channel');
     await visitor.sees('Closing the channel with');
+  });
+
+  it('pays and closes from the mesh, without a selection', SLOW, async () => {
+    await visitor.goTo('#/mesh');
+    await submits(visitor, 'Pay …', { 'Amount in sat': '700' });
+    await visitor.sees(/^700 sat paid/);
+    await visitor.clicks('button', 'Close a channel');
+    await visitor.clicks('button', 'Close the channel');
+    await visitor.sees('alice: Closing the channel with provider');
+    expect((await mesh.node('alice').channels({ state: 'normal' })).channels).toEqual([]);
   });
 });

@@ -113,7 +113,13 @@ describeInBrowser('the playground', () => {
     await visitor.sees('real nodes with play money');
     await seesFourNodes();
     const controls = visitor.page.locator('a:not(.skip), button, input, select, summary').filter({ visible: true });
-    expect(await controls.allInnerTexts()).toEqual(['Lessons', 'More', 'Pay …']);
+    expect(await controls.allTextContents()).toEqual([
+      'Lessons',
+      'More',
+      'Pay …',
+      'Open a channel …',
+      'Close a channel …',
+    ]);
     expect(await visitor.page.getByText(/^(Sign out|Apps)$/).count()).toBe(0);
     expect(await visitor.accessibilityProblems()).toEqual([]);
     if (pictures !== undefined) await visitor.page.screenshot({ path: join(pictures, 'playground.png') });
@@ -155,9 +161,9 @@ describeInBrowser('the playground', () => {
     await press('Add node …');
     await visitor.fills('Name', 'erin');
     await submit('Add');
-    await press('Add channel …');
+    await press('Open a channel …');
     await visitor.page.getByLabel('Opener').selectOption('dave');
-    await submit('Add');
+    await submit('Open');
     await visitor.sees('5 nodes, 5 channels');
     await pay('700');
     await seesPaid('700');

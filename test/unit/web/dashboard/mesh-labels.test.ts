@@ -70,9 +70,9 @@ it('gives the first eight nodes different colours, and alice the same one in any
   expect(nodeColour('alice', ['bob', 'shop', 'alice'])).toBe(nodeColour('alice', ['alice']));
 });
 
-it('draws a line from left to right, also with a gap in it, and unfolds it when it becomes a ring or forks', () => {
+it('draws a line as a zigzag from left to right, also with a gap in it, and rearranges it when it forks', () => {
   const layout = new Layout();
-  const settle = (...pairs: string[]): { order: string; height: number } => {
+  const settle = (...pairs: string[]): { order: string; rows: number } => {
     const terms = { capacityMsat: 1n, look: 'open', state: 'normal' } as const;
     layout.take({
       nodes: new Map([...'abcd'].map((id) => [id, { id, name: id, state: 'up', isOwn: false }])),
@@ -81,12 +81,28 @@ it('draws a line from left to right, also with a gap in it, and unfolds it when 
     while (layout.isMoving) layout.tick();
     const ys = layout.nodes.map(({ y }) => y);
     const order = layout.nodes.toSorted((a, b) => a.x - b.x).map(({ id }) => id);
-    return { order: order.join(''), height: Math.round(Math.max(...ys) - Math.min(...ys)) };
+    return { order: order.join(''), rows: new Set(ys).size };
   };
-  expect(settle('ca', 'bd', 'cb')).toEqual({ order: 'acbd', height: 0 });
-  expect(settle('bd', 'cb')).toEqual({ order: 'acbd', height: 0 });
-  expect(settle('ca', 'bd', 'cb', 'ad').height).toBeGreaterThan(100);
-  expect(settle('ab', 'ac', 'ad').height).toBeGreaterThan(100);
+  expect(settle('ca', 'bd', 'cb')).toEqual({ order: 'acbd', rows: 2 });
+  expect(settle('bd', 'cb')).toEqual({ order: 'acbd', rows: 2 });
+  expect(settle('ab', 'ac', 'ad').rows).toBeGreaterThan(2);
+});
+
+it.each([
+  [1_246, 620],
+  [364, 520],
+])('fills a canvas of %i by %i pixels, and labels each node with its balance', (width, height) => {
+  for (const numNodes of [3, 5, 8]) {
+    const layout = layoutOf(numNodes, numNodes + 1);
+    layout.resize(width, height);
+    for (const placed of layout.nodes) placed.node = { ...placed.node, balanceMsat: 700_000_000n };
+    const transform = fitted(layout, {}, width, height)!;
+    const spanOf = (values: number[]): number => (Math.max(...values) - Math.min(...values)) * transform.k;
+    expect(spanOf(layout.nodes.map(({ x }) => x))).toBeGreaterThan(0.7 * width);
+    expect(spanOf(layout.nodes.map(({ y }) => y))).toBeGreaterThan(0.7 * height);
+    const labels = labelsOf(sceneOf(layout, { width, height, transform }, {}), ({ text }) => 7 * text.length);
+    expect(count(labels, /^node., 700 000 sat$/)).toBe(numNodes);
+  }
 });
 
 it('writes no balance and no capacity that the node does not know', () => {

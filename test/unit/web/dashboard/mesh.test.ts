@@ -82,6 +82,18 @@ describe('the mesh of a cluster', () => {
     expect(channels.get('6x1x0')?.look).toBe('opening');
   });
 
+  it("sums each node's balances, and draws a node from outside until its channel closes", () => {
+    const meshWith = (state: typeof summary.state) => {
+      const joined = channel(7, 9, { state, localMsat: '20', remoteMsat: '980' });
+      return meshOfCluster(cluster(), new Map([['n1', [...told.get('n1')!, joined]]]));
+    };
+    const { nodes, channels } = meshWith('normal');
+    expect(nodes.get(id(1))?.balanceMsat).toBe(720n);
+    expect(nodes.get(id(9))).toMatchObject({ name: 'node 9', isExternal: true, balanceMsat: 980n });
+    expect(channels.get('7x1x0')?.look).toBe('open');
+    expect(meshWith('closing').nodes.has(id(9))).toBe(false);
+  });
+
   it('shows cut links and nodes that are down, whatever was told last', () => {
     const links = [{ a: 'n2', b: 'n1', isCut: true }];
     expect(meshOfCluster(cluster({ links }), told).channels.get('5x1x0')?.look).toBe('cut');
