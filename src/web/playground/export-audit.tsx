@@ -4,7 +4,7 @@ import { send } from '../dashboard/api/request.ts';
 import { nameOfNode } from '../dashboard/api/server.ts';
 import { download } from '../dashboard/lib/download.ts';
 import { Form } from '../dashboard/ui/action.tsx';
-import { words } from '../dashboard/ui/badge.tsx';
+import { channelStateName } from '../dashboard/ui/badge.tsx';
 import { DialogButton } from '../dashboard/ui/dialog.tsx';
 import { Loaded, Warnings } from '../dashboard/ui/states.tsx';
 import { toast } from '../dashboard/ui/toasts.tsx';
@@ -53,7 +53,7 @@ function Choice() {
                     value={`${name} ${channelId}`}
                     {...{ defaultSelected: name === node && (id === channelId || id === shortChannelId) }}
                   >
-                    {name} with {nameOfNode(nodeId)}: {words(state)}, {shortChannelId.slice(0, 12)}
+                    {name} with {nameOfNode(nodeId)}: {channelStateName(state)}, {shortChannelId.slice(0, 12)}
                   </option>
                 )),
               )}

@@ -1,4 +1,5 @@
 import type { ComponentChildren } from 'preact';
+import { stateTitles } from '../../statechart/titles.ts';
 
 export type Tone = 'good' | 'busy' | 'warn' | 'bad' | 'idle';
 
@@ -24,18 +25,22 @@ const channelTones: Readonly<Record<string, Tone>> = {
 /** Writes `negotiatingClose` as `negotiating close`. */
 export const words = (name: string): string => name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
 
+/** Returns the title that the channel's statechart gives to a state of its lifecycle. */
+export const channelStateName = (state: string): string => stateTitles.channel?.[state]?.toLowerCase() ?? words(state);
+
 export function ChannelState(props: {
   readonly state: string;
   readonly connection?: string;
   readonly paused?: boolean | undefined;
+  readonly waitsForFunding?: boolean | undefined;
 }) {
   const { state } = props;
-  const connection = props.paused === true ? 'paused' : props.connection;
+  const connection =
+    props.paused === true ? (props.waitsForFunding ? 'funding unconfirmed' : 'quiescent') : props.connection;
   const isOffline = state === 'normal' && connection !== undefined && connection !== 'online';
   return (
     <Badge tone={isOffline ? 'warn' : (channelTones[state] ?? 'idle')}>
-      {words(state)}
-      {isOffline && `, ${connection}`}
+      {isOffline ? connection : channelStateName(state)}
     </Badge>
   );
 }

@@ -74,7 +74,12 @@ export function Channels() {
                       </th>
                       <td class="mono">{channel.shortChannelId ?? '–'}</td>
                       <td>
-                        <ChannelState state={channel.state} connection={channel.connection} paused={channel.paused} />
+                        <ChannelState
+                          state={channel.state}
+                          connection={channel.connection}
+                          paused={channel.paused}
+                          waitsForFunding={channel.waitsForFunding}
+                        />
                         {channel.doubt !== undefined && (
                           <div>
                             <Badge tone="warn">state {channel.doubt === 'suspect' ? 'suspect' : 'unverified'}</Badge>

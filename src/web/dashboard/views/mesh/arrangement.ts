@@ -106,7 +106,7 @@ function separates([x1, y1, x2, y2]: Ends, [x3, y3, x4, y4]: Ends): boolean {
 
 /**
  * Returns the nodes from left to right, if the mesh has neither a fork nor a ring. A line remains a line when one of its
- * channels closes. It begins with the end that the mesh lists first.
+ * channels closes. The first node of the mesh stays in the left half.
  */
 function lineOf(numNodes: number, pairs: readonly Pair[]): number[] | undefined {
   if (numNodes > MAX_IN_LINE) return undefined;
@@ -120,5 +120,6 @@ function lineOf(numNodes: number, pairs: readonly Pair[]): number[] | undefined 
       next = neighbours[next]?.find((node) => !line.includes(node));
     }
   }
-  return line.length === numNodes ? line : undefined;
+  if (line.length < numNodes) return undefined;
+  return line.indexOf(0) < numNodes / 2 ? line : line.toReversed();
 }

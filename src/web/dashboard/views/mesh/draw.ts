@@ -166,7 +166,8 @@ function drawNodes(context: CanvasRenderingContext2D, scene: Frame): void {
       context.textAlign = 'center';
       context.textBaseline = 'middle';
       context.fillStyle = isHollow ? own : palette.surface;
-      context.fillText([...node.name][0]?.toUpperCase() ?? '', left, top + radius / 16);
+      // A node without an alias is named by its id, whose leading 0 would look like a balance.
+      context.fillText(/^\p{L}/u.exec(node.name)?.[0].toUpperCase() ?? '', left, top + radius / 16);
     }
     context.globalAlpha = 1;
     if (id !== selectedNode && id !== hovered) continue;

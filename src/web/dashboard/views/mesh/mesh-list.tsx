@@ -6,7 +6,7 @@ import { useSignal } from '@preact/signals';
 import { useMemo, useRef } from 'preact/hooks';
 import { formatWholeSat } from '../../../../common/short-amounts.ts';
 import { BalanceBar, Sat } from '../../ui/amount.tsx';
-import { words } from '../../ui/badge.tsx';
+import { channelStateName } from '../../ui/badge.tsx';
 import { coloursOf, titleOf, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 
 export type Selection = { readonly node: string } | { readonly channel: string };
@@ -107,7 +107,9 @@ function ChannelRow(props: {
       {balance !== undefined && (
         <BalanceBar localMsat={balance.aMsat} remoteMsat={balance.bMsat} label="Balances" colours={colours} />
       )}
-      {look !== 'open' && <span class="look">{words(look)}</span>}
+      {look !== 'open' && (
+        <span class="look">{look === 'offline' || look === 'cut' ? look : channelStateName(channel.state)}</span>
+      )}
       <span class="mesh-numbers muted">
         {balance === undefined
           ? 'balances unknown'

@@ -101,7 +101,7 @@ function Legend(props: { readonly mesh: Mesh; readonly route: DrawnRoute | undef
 
 function ofMesh({ nodes, channels }: Mesh): Entry[] {
   return [
-    ['key-bar', 'channel balances in sat; each node shows its total', true],
+    ['key-bar', 'channel balances in sat', true],
     ['key-line plain', 'balances unknown', [...channels.values()].some(({ balance }) => balance === undefined)],
     ['key-line', 'opening, offline or closing', [...channels.values()].some(({ look }) => look !== 'open')],
     ['key-dot', 'HTLC', true],
