@@ -82,7 +82,9 @@ export function Channels() {
                         />
                         {channel.doubt !== undefined && (
                           <div>
-                            <Badge tone="warn">state {channel.doubt === 'suspect' ? 'suspect' : 'unverified'}</Badge>
+                            <Badge tone="warn">
+                              state {channel.doubt === 'suspect' ? 'possibly stale' : 'unverified'}
+                            </Badge>
                           </div>
                         )}
                       </td>

@@ -138,7 +138,7 @@ describe('the layout', () => {
     ]),
   );
 
-  it('settles, keeps who was there in place, and forgets who is gone', () => {
+  it('settles, stays still while the mesh is unchanged, and spreads out when a node leaves', () => {
     const layout = new Layout();
     layout.take(mesh);
     let ticks = 0;
@@ -151,7 +151,7 @@ describe('the layout', () => {
     layout.take({ ...mesh });
     expect(layout.isMoving).toBe(false);
     layout.take({ nodes: new Map([...mesh.nodes].slice(0, 2)), channels: mesh.channels });
-    expect(layout.nodes.map(({ x, y }) => [x, y])).toEqual(before.slice(0, 2));
+    expect(layout.nodes.map(({ x }) => x)).toEqual([before[0]![0], before[2]![0]]);
     expect(layout.channels.map(({ key }) => key)).toEqual(['5x1x0', '7x1x0']);
     expect(layout.isMoving).toBe(true);
   });

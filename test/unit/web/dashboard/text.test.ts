@@ -16,11 +16,11 @@ describe('amounts', () => {
     [0n, '0'],
     [999n, '0.999'],
     [1_000n, '1'],
-    [-1_500n, '−1.5'],
+    [-1_500n, '-1.5'],
     [1_234_567_890_123n, '1 234 567 890.123'],
     [2_100_000_000_000_000_001n, '2 100 000 000 000 000.001'],
   ])('%d msat is shown as %s', (amountMsat, text) => {
-    expect(formatMsat(amountMsat).replaceAll('\u202f', ' ')).toBe(text);
+    expect(formatMsat(amountMsat).replaceAll('\u202f', ' ')).toBe(`${text} sat`);
   });
 
   it('come back as they were typed', () => {

@@ -17,7 +17,9 @@ const range = (length: number): number[] => Array.from({ length }, (_, index) =>
 /** Returns a point for each node, followed by one for the watchtower. The same mesh always gets the same points. */
 export function arrangement(numNodes: number, pairs: readonly Pair[], hasTower: boolean): Point[] {
   const line = lineOf(numNodes, pairs);
-  const points = line === undefined ? untangled(numNodes, pairs) : alongLine(line, hasTower);
+  const found = line === undefined ? untangled(numNodes, pairs) : alongLine(line, hasTower);
+  // The first node stays in the left half, so that adding a channel does not mirror the picture.
+  const points = (found[0]?.x ?? 0) > 0.5 ? found.map(({ x, y }) => ({ x: 1 - x, y })) : found;
   if (!hasTower) return points;
   const grid = range(81).map((index) => ({ x: (index % 9) / 8, y: Math.floor(index / 9) / 8 }));
   const lines = linesOf(points, pairs);
@@ -106,7 +108,7 @@ function separates([x1, y1, x2, y2]: Ends, [x3, y3, x4, y4]: Ends): boolean {
 
 /**
  * Returns the nodes from left to right, if the mesh has neither a fork nor a ring. A line remains a line when one of its
- * channels closes. The first node of the mesh stays in the left half.
+ * channels closes. It begins with the end that the mesh lists first.
  */
 function lineOf(numNodes: number, pairs: readonly Pair[]): number[] | undefined {
   if (numNodes > MAX_IN_LINE) return undefined;
@@ -120,6 +122,5 @@ function lineOf(numNodes: number, pairs: readonly Pair[]): number[] | undefined 
       next = neighbours[next]?.find((node) => !line.includes(node));
     }
   }
-  if (line.length < numNodes) return undefined;
-  return line.indexOf(0) < numNodes / 2 ? line : line.toReversed();
+  return line.length === numNodes ? line : undefined;
 }

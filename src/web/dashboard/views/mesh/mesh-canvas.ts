@@ -92,6 +92,7 @@ export class MeshCanvas {
   }
 
   fit(): void {
+    this.#layout.resize(this.#size.width, this.#size.height);
     this.#isFitted = true;
     this.redraw();
   }
@@ -236,7 +237,8 @@ export class MeshCanvas {
   #resize(): void {
     const { clientWidth: width, clientHeight: height } = this.#canvas;
     this.#size = { width, height };
-    this.#layout.resize(width, height);
+    // Once the user has zoomed or dragged, the nodes stay where they are.
+    if (this.#isFitted) this.#layout.resize(width, height);
     this.#canvas.width = Math.round(width * devicePixelRatio);
     this.#canvas.height = Math.round(height * devicePixelRatio);
     this.redraw();
