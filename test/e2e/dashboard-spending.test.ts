@@ -187,7 +187,7 @@ describeInBrowser('spending from the dashboard', () => {
     const { feeSat } = await alice.estimatefee({ action: 'withdraw', address: ADDRESS, all: true });
     await mesh.fees({ estimate: '50sat/vB' });
     await send.click();
-    await visitor.find('row', /^waiting withdrawal/).waitFor();
+    await visitor.find('row', /^unconfirmed withdrawal/).waitFor();
     expect((await alice.transactions({ limit: 1 })).transactions).toMatchObject([{ outSat, feeSat }]);
   });
 });

@@ -464,7 +464,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.clicks('button', 'Smaller');
     await visitor.sees('/quote/20');
     await visitor.sees('11–20 of 1000');
-    await visitor.sees(`${today()}: 1\u202f234.500 sat`);
+    await visitor.sees(`${today()}: 1\u202f234.5 sat`);
     requests = 6;
     fake.events.publish({ type: 'sale', timeMs: 1, shop: 'quotes', requests: 1, amountMsat: 1n });
     await visitor.sees('6 requests');

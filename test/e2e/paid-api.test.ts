@@ -66,7 +66,7 @@ describe('a paid API', () => {
         const visitor = await Visitor.open(browser, page, { width: 1_100, height: 400 });
         expect(visitor.place).toBe('');
         await visitor.clicks('button', 'Buy');
-        await visitor.sees('It cost 0.250 sat.');
+        await visitor.sees('It cost 0.25 sat.');
         await visitor.sees('9.75 sat');
         await visitor.page.getByRole('button', { name: 'Buy' }).nth(1).click();
         await visitor.sees('It cost 1.2 sat.');
@@ -78,7 +78,7 @@ describe('a paid API', () => {
         const pictures = process.env.RUNNEL_SCREENSHOTS;
         if (pictures !== undefined) await visitor.page.screenshot({ path: resolve(repo, pictures, 'shop.png') });
         await visitor.clicks('button', 'Refund the credit');
-        await visitor.sees(/sat came back/);
+        await visitor.sees(/sat refunded/);
 
         const [dashboard] = await Promise.all([
           visitor.page.waitForEvent('popup'),

@@ -41,9 +41,12 @@ describeInBrowser('the radio of the demo', () => {
       await dashboard.goTo('#/@bob/streams');
       await dashboard.find('row', /is paid at radio open/).waitFor();
       await dashboard.find('list', 'Active states').getByText('open').waitFor();
-      await vi.waitFor(async () => expect(await dashboard.find('row', /is paid at/).innerText()).toMatch(/\t\d\d\t/), {
-        timeout: 20_000,
-      });
+      await vi.waitFor(
+        async () => expect(await dashboard.find('row', /is paid at/).innerText()).toMatch(/\t\d\d sat\t/),
+        {
+          timeout: 20_000,
+        },
+      );
       expect([...(await dashboard.accessibilityProblems()), ...dashboard.offences]).toEqual([]);
       if (pictures !== undefined) await dashboard.page.screenshot({ path: resolve(repo, pictures, 'streams.png') });
       await dashboard.leave();
