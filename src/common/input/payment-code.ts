@@ -106,7 +106,7 @@ const OTHERS: readonly (readonly [form: RegExp, name: string])[] = [
   [/^0[23][0-9a-f]{64}(?:@|$)/i, 'a node id: `runnel keysend` pays a node without an invoice'],
   [
     /^[^\s@:/]{1,64}@[^\s@:/]{1,253}$/,
-    'not a Lightning address, which has a domain such as example.com, and only a to z, digits and . _ - + (punycode for others)',
+    'an invalid Lightning address: it needs a domain such as example.com, and only a to z, digits and . _ - + (punycode for others)',
   ],
   [
     /^bitcoin:.*[?&]req-/i,

@@ -178,8 +178,10 @@ describe('a draft', () => {
 
   it('needs an output of its own for each channel', () => {
     expect(placesIn(unsigned, [300_000n, 300_000n], isOwn)).toEqual([1, 3]);
-    expect(() => placesIn(unsigned, [50_000n, 50_000n], isOwn)).toThrow(/pays 300000 and 50000 and 300000 sat/);
-    expect(() => placesIn(unsigned, [249_000n], isOwn)).toThrow(/none for 249000 sat/);
+    expect(() => placesIn(unsigned, [50_000n, 50_000n], isOwn)).toThrow(
+      /pays 300\u202f000 sat and 50\u202f000 sat and 300\u202f000 sat/,
+    );
+    expect(() => placesIn(unsigned, [249_000n], isOwn)).toThrow(/none for 249\u202f000 sat/);
   });
 
   it('becomes a funding that signals no replacement, and is completed from any signed form', () => {

@@ -89,7 +89,7 @@ function scene() {
 /** Whether the next block may hold a spend of the output. */
 function isDue(rig: SweepRig, { claim }: ChannelClaim): boolean {
   const { state } = rig.chain.chain;
-  const utxo = state.utxos.get(outpointKey(claim.outpoint));
+  const utxo = state.coins.get(outpointKey(claim.outpoint));
   if (utxo === undefined || rig.height < claim.lockTime) return false;
   return claim.sequence >= 0xfffffffd || rig.height + 1 - utxo.height >= claim.sequence;
 }
@@ -159,7 +159,7 @@ describe('whatever happens on the chain', () => {
           if (i === 0) rig.deposit(1_000_000n);
           await rig.update(claims.filter((each) => isDue(rig, each)));
         }
-        expect(claims.filter((each) => rig.chain.chain.state.utxos.has(outpointKey(each.claim.outpoint)))).toEqual([]);
+        expect(claims.filter((each) => rig.chain.chain.state.coins.has(outpointKey(each.claim.outpoint)))).toEqual([]);
         expect(rig.alarms.list()).toEqual([]);
         expect(rig.booked()).toEqual([]);
         expect(errors).toEqual([]);

@@ -90,8 +90,8 @@ describe('a round of the sweeper', () => {
   );
 
   it.each([
-    ['6 blocks of refusals', undefined, refusal, 6, 'has been refused for 6 blocks'],
-    ['2 of them near a deadline', leaving(18), refusal, 2, 'has been refused for 2 blocks'],
+    ['6 blocks of refusals', undefined, refusal, 6, 'has been rejected for 6 blocks'],
+    ['2 of them near a deadline', leaving(18), refusal, 2, 'has been rejected for 2 blocks'],
     ['288 blocks in the mempool', undefined, undefined, 288, 'for 288 blocks'],
   ])('raises an alarm after %s, until the claim is gone', async (_name, deadline, error, blocks, words) => {
     const { round, world, alarms, codes } = sweeping();

@@ -192,7 +192,7 @@ class Life {
   /** The stranger is faster. */
   #rival(sweep: Sweep | undefined): void {
     const { chain } = this.rig;
-    if (sweep === undefined || !chain.chain.state.utxos.has(`${sweep.utxo.txid}:${sweep.utxo.index}`)) return;
+    if (sweep === undefined || !chain.chain.state.coins.has(`${sweep.utxo.txid}:${sweep.utxo.index}`)) return;
     this.rig.mineExactly(spend([sweep.utxo], { feeSat: 500n }));
   }
 
@@ -232,7 +232,7 @@ type Ledger = Map<string, { readonly amountSat: bigint; readonly isConfirmed: bo
 /** What chain and mempool say that a wallet owns, by outpoint. */
 function ledgerOf({ rig, unseen }: Life, own: ReadonlySet<string>): Ledger {
   const ledger: Ledger = new Map();
-  for (const [key, { script, amountSat }] of rig.chain.chain.state.utxos)
+  for (const [key, { script, amountSat }] of rig.chain.chain.state.coins)
     if (own.has(toHex(script))) ledger.set(key, { amountSat, isConfirmed: true });
   const waiting = rig.chain.mempool.map((txid) => Transaction.fromHex(rig.chain.call('getrawtransaction', txid)));
   for (const transaction of waiting) {

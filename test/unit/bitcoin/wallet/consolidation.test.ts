@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Sat } from '../../../../protocols/units.ts';
 import type { Wallet, WalletError } from '../../../../src/bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../../src/common/amounts.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { equalAmounts, walletWith } from '../../../harness/wallet/many-coins.ts';
 
@@ -27,7 +28,7 @@ describe('more coins than a transaction takes', () => {
     const { code, message, details } = refusal(() => send(wallet, asked));
     const sendableSat = details.sendableSat as Sat;
     expect(code).toBe('transaction_too_large');
-    expect(message).toContain(`up to ${sendableSat} sat`);
+    expect(message).toContain(`up to ${formatSat(sendableSat)}`);
     expect(sendableSat).toBeGreaterThan(minSat);
     expect(send(wallet, sendableSat).transaction.weight()).toBeLessThanOrEqual(400_000);
   });

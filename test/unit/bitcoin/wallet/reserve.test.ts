@@ -5,6 +5,7 @@ import {
   type FundedTransaction,
   type Wallet,
 } from '../../../../src/bitcoin/wallet/wallet.ts';
+import { formatSat } from '../../../../src/common/amounts.ts';
 import { Key } from '../../../harness/chain/fixtures.ts';
 import { WalletChain } from '../../../harness/wallet/chain.ts';
 import { failure } from '../../../harness/wallet/fixtures.ts';
@@ -49,8 +50,8 @@ describe('the reserve for the fees of channels', () => {
     const maxSat = 50_000n - 20_000n - feeSat;
     const refused = failure(() => pay(wallet, maxSat + 1n));
     expect(refused).toMatchObject({ code: 'fee_reserve', details: { reserveSat: 20_000n, sendableSat: maxSat } });
-    expect(refused.message).toContain(`20000 sat`);
-    expect(refused.message).toContain(`at most ${maxSat} sat`);
+    expect(refused.message).toContain('20\u202f000 sat');
+    expect(refused.message).toContain(`at most ${formatSat(maxSat)}`);
     expect(wallet.reservations()).toEqual([]);
     expect(pay(wallet, maxSat).changeSat).toBe(20_000n);
   });

@@ -55,9 +55,9 @@ it.each([
   ['lnr1qqqq', 'got an invoice request (lnr1…): its issuer wants to pay you, and `runnel sendinvoice`'],
   ['LNP1QQQQ', 'got a payer proof (lnp1…): it proves a completed payment, and `runnel decode`'],
   ['lnurlw://example.com/w', 'got an LNURL that is not for paying'],
-  ['аlice@example.com', 'got no Lightning address'],
-  ['\u212aim@example.com', 'got no Lightning address'],
-  ['alice@localhost', 'got no Lightning address'],
+  ['аlice@example.com', 'got an invalid Lightning address'],
+  ['\u212aim@example.com', 'got an invalid Lightning address'],
+  ['alice@localhost', 'got an invalid Lightning address'],
   [`bitcoin:?lno=${OFFER}&req-pop=app%3a`, 'got a link that requires a parameter that this node does not support'],
   [`${OFFER}\n${OTHER}`, 'got several'],
 ])('%s is called by its name', (text, message) => expect(refusal(text)).toContain(message));
