@@ -135,7 +135,7 @@ describeInBrowser('the viewer of audit files', () => {
     expect([await rows.count(), await amounts(0)]).toEqual([4, ['1000000sat', '0sat', '', '1000000sat']]);
     expect(await amounts(2)).toEqual([
       '0sat',
-      expect.stringMatching(/^−100\d{3}sat$/),
+      expect.stringMatching(/^-100\d{3}sat$/),
       '0sat',
       expect.stringMatching(/^1399/),
     ]);
@@ -180,7 +180,8 @@ describeInBrowser('the viewer of audit files', () => {
       await visitor.sees(new RegExp(`^copy ${index}\\b`));
       await visitor.sees(verdict);
       if (index === 0) await visitor.seesHeading(/^The story breaks off at entry \d+$/);
-      if (index === 0) await visitor.sees(/of 20\d\d-.* says “addHtlc .*250000\.002 sat.*changed after it was written/);
+      if (index === 0)
+        await visitor.sees(/of 20\d\d-.* says “addHtlc .*250\s000\.002 sat,.*changed after it was written/);
     }
     await choose('Other files', alice, alice);
     await visitor.seesHeading(/This is a mix-up/);

@@ -275,7 +275,7 @@ describeInBrowser("a person at a cluster's dashboard", () => {
       const { channels } = await cluster.nodes[alice]!.client.channels({ closed: true });
       expect(channels.map(({ state }) => state).sort()).toEqual(['closed', 'normal']);
     }, TIMEOUT_MS);
-    await visitor.page.locator('.page-head').getByText('Closed', { exact: true }).waitFor();
+    await visitor.page.locator('.page-head').getByText('closed', { exact: true }).waitFor();
     const after = await cluster.nodes[alice]!.client.balance();
     const gainedSat = after.onchain.confirmedSat - before.onchain.confirmedSat;
     // All of hers but what the commitment, its anchors, its bump and the sweep cost.

@@ -61,7 +61,7 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     await visitor.goTo(`#/@bob/channel/${(await alice!.client.channel({ channel: 'bob' })).channelId}`);
     await visitor.sees('Watched by attic (own)');
     await expectOnFirstScreen(visitor, PAYMENT_HEADINGS);
-    expect(await visitor.page.locator('.page-head .badge').textContent()).toBe('Open for payments');
+    expect(await visitor.page.locator('.page-head .badge').textContent()).toBe('open for payments');
   });
 
   it('says by itself that the cover is gone with the tower, and back with it', SLOW, async () => {

@@ -336,7 +336,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.goTo(`#/channel/${channelId}/at/12`);
     await visitor.seesHeading('Entry 12');
     const head = visitor.page.locator('.page-head');
-    expect(await head.innerText()).toMatch(/Open for payments/);
+    expect(await head.innerText()).toMatch(/open for payments/);
     await visitor.sees('7 (3 were needed)');
     // It is closed by now: there is nothing to close, nor was it over then.
     expect(await head.getByRole('button', { name: /close/i }).count()).toBe(0);
@@ -345,7 +345,7 @@ describeInBrowser("a node's dashboard", () => {
     await visitor.sees(why.text);
     await visitor.sees('321 (3 were needed)');
     await visitor.sees('no limit');
-    expect(await head.innerText()).toMatch(/Closed/);
+    expect(await head.innerText()).toMatch(/closed/);
   });
 
   it('is used by keyboard: past the head, into the list of the mesh, and along a chart', async () => {

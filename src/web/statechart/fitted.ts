@@ -200,7 +200,14 @@ export function fitted(view: View): View {
     const rectangle = plan.shapes[keyOf(shape.id)];
     if (rectangle === undefined) return [];
     const [x, y, width, height] = rectangle;
-    return { ...shape, x, y, width, height, lines: wrap(shape.lines.join(' '), 'title', width - 10) };
+    return {
+      ...shape,
+      x,
+      y,
+      width,
+      height,
+      lines: shape.kind === 'any' ? shape.lines : wrap(shape.lines.join(' '), 'title', width - 10),
+    };
   });
   const links = view.links.flatMap((link) => {
     const path = plan.arrows[`${keyOf(link.from)} > ${keyOf(link.to)}`];

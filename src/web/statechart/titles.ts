@@ -50,7 +50,7 @@ export const stateTitles: ByChart = {
     revokedLast: 'We revoked last',
     localCommitment: 'Our commitment',
     'localCommitment.current': 'Up to date',
-    outdated: 'Peer must sign updates',
+    outdated: 'Peer must sign',
     'announcement.shallow': 'Not announced',
     trusted: 'Zero-conf',
     missing: 'Funding missing',

@@ -97,7 +97,7 @@ export function FileView(props: {
           source={
             file.aliases.node === undefined
               ? `“This node” is the node that exported ${harmless(name, 60)}.`
-              : `${file.aliases.node} (“we” in the chart) exported this file.`
+              : `${file.aliases.node} (“we” in the chart) exported this file, which cannot prove the aliases.`
           }
           plot={told?.plot}
           first={first}

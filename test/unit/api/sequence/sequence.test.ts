@@ -86,7 +86,7 @@ describe('a payment over two channels', () => {
     expect([outcomesOf(sequence), sequence.gaps]).toEqual([['paid', 'paid'], []]);
     expect(sequence.rows.map(({ witnesses }) => witnesses.length)).toEqual(Array(20).fill(2));
     expect(wordsOf(mesh, sequence).slice(5, 8)).toEqual([
-      'bob offers HTLC 0 of 25000.001 sat.',
+      'bob offers HTLC 0 of 25\u202f000.001 sat.',
       "bob signs carol's commitment 1, with HTLC 0.",
       'carol revokes its commitment 0, which lacked HTLC 0.',
     ]);
@@ -176,7 +176,7 @@ describe('a payment over two channels', () => {
     mesh.heal(bob, carol);
     await usable(mesh);
     const sequence = await whole(mesh, lost);
-    expect(wordsOf(mesh, sequence).filter((words) => /^carol (shows|loses)/.test(words))).toEqual([
+    expect(wordsOf(mesh, sequence).filter((words) => /^carol (reveals|loses)/.test(words))).toEqual([
       expect.stringMatching(/preimage.*Not in bob's journal\.$/),
       'carol loses the connection to bob.',
       expect.stringMatching(/preimage.*Sent again\.$/),
@@ -328,7 +328,7 @@ describe('an HTLC that ends on chain', { timeout: 60_000 }, () => {
     expect(outcomesOf(sequence)).toEqual(['paid']);
     expect(eventsOf(mesh, sequence)).toEqual([
       expect.stringMatching(/^alice's commitment 1 closes the channel/),
-      expect.stringMatching(/^bob takes the HTLC as a penalty/),
+      expect.stringMatching(/^bob claims the HTLC as a penalty/),
     ]);
   });
 });

@@ -98,13 +98,13 @@ describe('a dual-funded channel whose first attempt of two has confirmed', { tim
   it('has a story that says who put in what', () => {
     const feeSat = channelOf(pair.accepter, pair.opener).data.dualFunding!.localFeeSat;
     expect(storyIn(files.replaced![0])).toMatch(
-      /^This node began to open the channel with 1000000 sat, and the peer agreed to add 400000 sat\./,
+      /^opener began to open the channel with 1000000 sat, and the peer agreed to add 400000 sat\./,
     );
     const text = storyIn(files.open![1]);
     expect(text).toContain(
-      `The peer opened the channel with 1000000 sat, and bob added 400000 sat; bob paid ${feeSat} sat of the fee`,
+      `The peer opened the channel with 1000000 sat, and accepter added 400000 sat; accepter paid ${feeSat} sat of the fee`,
     );
-    expect(text).not.toMatch(/splice|gave/);
+    expect(text).not.toMatch(/splice|pushed/);
     const story = verifyTexts(files.spliced![0]).story!;
     expect([story.flow!.accepterMsat, missingMsat(story)]).toEqual(['400000000', 0n]);
   });

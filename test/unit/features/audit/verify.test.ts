@@ -254,7 +254,10 @@ describe('a file that somebody else made', () => {
     );
     expect(verifyAudit(fileOf(changed)).failure).toMatchObject({
       reason: expect.stringContaining('was changed after it was written'),
-      entry: { timeMs: entriesOf(ends[0])[at - 1]!.entry.time, text: expect.stringMatching(/^addHtlc .*7\.0010 sat/) },
+      entry: {
+        timeMs: entriesOf(ends[0])[at - 1]!.entry.time,
+        text: expect.stringMatching(/^addHtlc .*7\u202f001 msat,/),
+      },
     });
   });
 
