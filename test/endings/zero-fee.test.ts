@@ -340,7 +340,9 @@ describe('a node whose backend cannot relay zero-fee commitments', () => {
     const pair = await zeroFeePair('old backend');
     const { mesh, opener, accepter } = pair;
     await restartOnOldBackend(pair, accepter);
-    expect(accepter.node.alarms.list()).toMatchObject([{ code: 'cannot_broadcast', advice: /bitcoind 29/ }]);
+    expect(accepter.node.alarms.list()).toMatchObject([
+      { code: 'cannot_broadcast', advice: expect.stringMatching(/Bitcoin Core 29/) },
+    ]);
     await mesh.outcome(mesh.keysend(opener, accepter, 10_000_000n));
     await mesh.runFor(120_000);
     expect(statuses(opener)).toEqual(['10000000 failed']);

@@ -22,7 +22,7 @@ export interface OrderRequest {
   readonly maxPriceSat?: Sat | undefined;
   /** Another wallet pays. */
   readonly external?: boolean | undefined;
-  /** The token with limits whose budget pays. */
+  /** The restricted token whose budget pays. */
   readonly tokenId?: number | undefined;
   readonly isAutomatic?: boolean;
   /** Called again before the payment. Querying a disconnected LSP makes its channel usable again. */

@@ -23,7 +23,7 @@ const FRESH_MS = 60_000;
 /** BOLT 11 lets the last hop demand any delay. With a longer one, a provider could lock the payment up for weeks. */
 const MAX_HOLD_BLOCKS = 1_008;
 /**
- * Tokens with limits together may cause so many orders at a provider. Runnel's provider keeps 20 unpaid ones of a node,
+ * Restricted tokens together may cause so many orders at a provider. Runnel's provider keeps 20 unpaid ones of a node,
  * each for 70 minutes, so five places are left for the owner and the rule.
  */
 const OF_TOKENS = { burst: 8, perSecond: 1 / 600 };

@@ -16,7 +16,7 @@ import { DEFAULT_INBOX_LIMIT, DEFAULT_TIMEOUT_SECONDS, type methods } from './co
 import type { InboxEntry } from './inbox.ts';
 import type { Mail } from './mail.ts';
 
-/** The API's methods for mail. A token with limits sends and reads only its own topics. */
+/** The API's methods for mail. A restricted token sends and reads only its own topics. */
 export function mailApi(node: KnownNodes, mail: Mail): Answers<typeof methods> {
   const named = (nodeId: NodeId): Output<'message'>['hops'][number] => {
     const alias = aliasOf(node, nodeId);

@@ -43,6 +43,11 @@ export function peersWords(text: string): string {
 export function failureWords({ code, reason }: ChannelFailure): string {
   // The stored reason is addressed to the peer ("you"), so the owner needs a different text.
   if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
-  if (code !== 'peer_error') return reason;
+  // Journals hash the stored reason, so its wording can only be improved here.
+  if (code !== 'peer_error')
+    return reason.replace(
+      /^this node has lost state: .* a (\w+) that it does not remember$/,
+      'data loss: a $1 transaction that this node has no record of is confirmed',
+    );
   return reason === '' ? 'the peer sent an error without a text' : `the peer says: ${peersWords(reason)}`;
 }

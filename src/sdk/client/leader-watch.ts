@@ -148,7 +148,7 @@ async function probe(address: ClientOptions, identify: Identify): Promise<Probe>
 
 const byToken: Identify = ({ token }) => Promise.resolve(token);
 
-/** Each machine has its own token that may do all, and all of those are one caller to the node. */
+/** Each machine has its own full-access token, and all of those are one caller to the node. */
 const byAsking: Identify = async (address, signal) => {
   const { all } = (await callOver(address, 'showtoken', {}, signal)) as { readonly all: boolean };
   if (!all) return address.token;

@@ -34,28 +34,28 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   fee_reserve_low: {
     topic: 'Fees and transactions',
     meaning:
-      'The wallet has less in confirmed UTXOs than it needs for the fees of force closes, or the node has refused an HTLC for that reason within a day. It takes at most `channel.max_unbacked_sat` in HTLCs that it could not enforce.',
+      'The wallet has less in confirmed UTXOs than it needs for the fees of force closes, or the node has rejected an HTLC for that reason in the last 24 hours. The node accepts at most `channel.max_unbacked_sat` in HTLCs that it could not enforce.',
     see: feeReserve,
   },
   cold_waiting: {
     topic: 'Fees and transactions',
-    meaning: 'More than `cold.keep_hot_sat` has been hot for three days.',
+    meaning: 'The node has held more than `cold.keep_hot_sat` for three days.',
     see: '[the rule for cold storage](../operating/cold-funds.md#move-earnings-by-a-rule)',
   },
   no_fee_coins: {
     topic: 'Fees and transactions',
     meaning:
-      "The wallet's coins cannot pay the fee of a transaction that a closed channel needs, such as the CPFP child of a commitment or the claim of an HTLC. Money may be lost if a deadline passes meanwhile.",
+      "The wallet's UTXOs cannot pay the fee of a transaction that a closed channel needs, such as the CPFP transaction of a commitment or the claim of an HTLC. Money may be lost if a deadline passes meanwhile.",
     see: feeReserve,
   },
   fee_budget_exceeded: {
     topic: 'Fees and transactions',
-    meaning: 'Getting a transaction into a block in time would cost more than the transaction is worth.',
+    meaning: 'Confirming a transaction before its deadline would cost more than the transaction is worth.',
     see: budgets,
   },
   broadcast_rejected: {
     topic: 'Fees and transactions',
-    meaning: 'The chain backend has refused a transaction of this node for several blocks.',
+    meaning: 'The chain backend has rejected a transaction of this node for several blocks.',
     see: bitcoind,
   },
   unconfirmed: {
@@ -65,40 +65,41 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   },
   deadline_missed: {
     topic: 'Fees and transactions',
-    meaning: 'This node has not yet claimed an output of a closed channel, and the peer can now take it too.',
+    meaning: 'This node has not yet claimed an output of a closed channel, and the peer can now spend it too.',
     see: budgets,
   },
   money_lost: {
     topic: 'Fees and transactions',
-    meaning: 'A payment was paid twice, or was forwarded without being paid for, or is at risk of either.',
+    meaning:
+      'Funds were lost or are at risk: a payment was paid twice, or the incoming HTLC of a settled forward was not claimed.',
     see: '[fees and the mempool](../operating/security.md#fees-and-the-mempool)',
   },
   feerate_refused: {
     topic: 'Channels',
-    meaning: 'A peer refuses the feerate that the commitments of a channel need.',
+    meaning: 'A peer rejects our update of the commitment feerate.',
     see: '[the feerates that other nodes accept](compatibility.md#fees-of-commitments)',
   },
   closing_fee_refused: {
     topic: 'Channels',
-    meaning: 'A peer refuses the fee of a cooperative close.',
+    meaning: 'A peer rejects the fee of a cooperative close.',
     see: closingFees,
   },
   close_stuck: {
     topic: 'Channels',
     meaning:
-      'A peer has signed only cooperative closes that no block can hold, because they are time-locked or pay too little to be relayed.',
+      'A peer has signed only closing transactions that cannot confirm, because they are time-locked or pay too little to be relayed.',
     see: '[who pays for a close](channel-endings.md#who-pays-for-it)',
   },
   channel_stalled: {
     topic: 'Channels',
     meaning:
-      "On three connections in a row, the peer has broken a rule of one channel or has let it wait too long. That channel stays offline, and the peer's other channels go on. The node still closes it by force if an HTLC reaches its deadline. The alarm ends when the channel has worked for five minutes.",
+      "On three connections in a row, the peer has violated the protocol or failed to respond in one channel. That channel stays offline, and the peer's other channels keep working. The node still force closes the channel if an HTLC reaches its deadline. The alarm ends when the channel has worked for five minutes.",
     see: '[when a peer breaks a rule](../internals/inside-a-node.md#when-a-peer-breaks-a-rule)',
   },
   splice_stalled: {
     topic: 'Channels',
     meaning:
-      'A peer has not finished signing a splice for 5 minutes, or has locked a splice that a reorg has removed. The channel takes no payments meanwhile.',
+      'A peer has not finished signing a splice for 5 minutes, or has locked a splice that a reorg has removed. The channel carries no payments meanwhile.',
     see: '[a stuck splice](../operating/splicing.md#if-a-splice-is-stuck)',
   },
   peer_cheated: {
@@ -109,45 +110,46 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   funding_missing: {
     topic: 'Channels',
     meaning:
-      'The funding transaction of a zero-conf channel is neither in a block nor in the mempool. The channel takes no new HTLCs.',
+      'The funding transaction of a zero-conf channel is neither confirmed nor in the mempool. The channel accepts no new HTLCs.',
     see: '[zero-conf channels](../operating/channels.md#zero-conf-channels)',
   },
   funding_lost: {
     topic: 'Channels',
     meaning:
-      "A transaction that this node cannot explain, or a commitment that it had revoked itself, has spent a channel's funding output, or the funding transaction is gone for good.",
+      "A channel's funding output was spent by an unrecognised transaction, or by one of our own revoked commitments. The alarm is also raised if the funding transaction can no longer confirm.",
     see: '[a funding transaction that never confirms](../operating/channels.md#if-the-funding-transaction-never-confirms)',
   },
   channel_frozen: {
     topic: 'Channels',
     meaning:
-      'A fault in this node has stopped a channel until the next start. The channel takes no payments, but still claims its HTLCs on chain and punishes a breach.',
+      'An internal error has stopped a channel until the next start. The channel carries no payments, but still claims its HTLCs on chain and punishes a breach.',
   },
   sale_refused: {
     topic: 'Channels',
-    meaning: 'This provider turns buyers away: its wallet has too few coins, or too many of its channels are unpaid.',
+    meaning:
+      'This LSP is rejecting buyers, because its wallet lacks funds or too many of the channels that it sold are unpaid.',
     see: '[selling liquidity](../operating/selling-liquidity.md)',
   },
   provider_cheated: {
     topic: 'Channels',
-    meaning: 'A provider has not delivered a channel that this node bought, or has closed it within the lease.',
+    meaning: 'An LSP has not delivered a channel that this node bought, or has closed it within the lease.',
     see: '[dishonest LSPs](../operating/buying-liquidity.md#what-a-dishonest-lsp-can-cost)',
   },
   inbound_low: {
     topic: 'Channels',
     meaning:
-      'The node has handed out a payment request that it cannot receive. Or it can receive less than `liquidity.keep_inbound_sat`, and could not buy a channel.',
+      'The node has issued a payment request that exceeds its inbound liquidity. The alarm is also raised if inbound liquidity is below `liquidity.keep_inbound_sat` and the node could not buy a channel.',
     see: '[whether a request can be paid](../payments/invoices.md#can-it-be-paid) and [keeping inbound liquidity](../operating/buying-liquidity.md#keep-inbound-liquidity-above-a-level)',
   },
   channel_jammed: {
     topic: 'Channels',
-    meaning: "Forwards from one peer stay unresolved in a channel, and take up that peer's share of it.",
+    meaning: "Unresolved forwards from one peer have used up that peer's share of an outgoing channel.",
     see: '[held HTLCs and jamming](../operating/jamming.md)',
   },
   log_unusable: {
     topic: 'Backups',
     meaning:
-      'PostgreSQL is away or unsafe, or its log lacks records, is damaged or needs a newer version. Unless it still leads, this daemon does not run the node meanwhile, and meets no deadline on the chain.',
+      'PostgreSQL is unreachable or configured unsafely, or the replication log is incomplete, damaged or from a newer version. Unless this daemon is still the leader, it does not run the node, so on-chain deadlines can be missed.',
     see: '[after a failure](../operating/failover.md#after-a-failure)',
   },
   state_unconfirmed: {
@@ -159,24 +161,24 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   payment_damaged: {
     topic: 'Backups',
     meaning:
-      'The record of a payment in flight cannot be read. Its channel still settles or takes back the HTLC, but the lists and the accounting lack the payment.',
+      'The record of a payment in flight cannot be read. Its channel still resolves the HTLC, but the payment is missing from lists and from the ledger.',
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   storage_damaged: {
     topic: 'Backups',
-    meaning: 'The check in the background has found damage. The next start checks the whole file.',
+    meaning: 'The background integrity check has found damage in a database. The next start checks the whole file.',
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   storage_repaired: {
     topic: 'Backups',
     meaning:
-      "An index, a cache, a journal or a channel's row was damaged, and the node has repaired it at its start; or a machine with failover has restored its tables from the log. No channel was lost, but the disk may be failing.",
+      "An index, a cache, a journal or a channel's row was damaged, and the node repaired it at startup. With failover, the daemon restored its tables from the replication log. No channel was lost, but the disk may be failing.",
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
   state_lost: {
     topic: 'Backups',
     meaning:
-      'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, it means that the database is an old one, as a peer or a watchtower of your own has shown.',
+      'This node has lost the latest state of a channel, so only the peer can close it safely. The alarm is expected after a restore from a static channel backup. At any other time, a peer or your own watchtower has shown that the database is stale.',
     see: '[an old database](../operating/backup.md#an-old-database)',
   },
   backup_outdated: {
@@ -191,12 +193,13 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   },
   stream_late: {
     topic: 'Stream channels',
-    meaning: 'A stream channel that pays this node expires soon, and its closing transaction is not in a block yet.',
+    meaning: 'A stream channel that pays this node expires soon, and its closing transaction is still unconfirmed.',
     see: streams,
   },
   stream_lost: {
     topic: 'Stream channels',
-    meaning: 'A stream channel has expired, and its payer has taken back what this node had earned.',
+    meaning:
+      'A stream channel has expired, and its payer has claimed a refund that includes the earnings of this node.',
     see: streams,
   },
   tower_away: {
@@ -212,15 +215,15 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   tor_away: {
     topic: 'Tor',
     meaning:
-      'Tor does not answer, refuses the login or an onion service, or has had no circuit for 2 minutes. Connections that are meant for Tor fail, and in the strict mode these are all.',
+      'Tor is unreachable, rejects the login or an onion service, or has had no circuit for 2 minutes. Connections through Tor fail. In strict mode, that means all connections.',
     see: '[Tor](../operating/tor.md#when-tor-is-down)',
   },
   tower_behind: {
     topic: 'Watchtowers',
-    meaning: 'A watchtower answers, but has lacked channel states or more than two blocks for 5 minutes.',
+    meaning: 'A watchtower is reachable, but has been missing channel states or more than two blocks for 5 minutes.',
     see: towers,
   },
-  tower_refused: { topic: 'Watchtowers', meaning: 'A watchtower refuses this node.', see: towers },
+  tower_refused: { topic: 'Watchtowers', meaning: 'A watchtower rejects this node as a client.', see: towers },
   tower_check_failed: {
     topic: 'Watchtowers',
     meaning: 'A watchtower has failed to show that it would punish a cheater.',
@@ -239,19 +242,19 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
   chain_away: {
     topic: 'The chain backend',
     meaning:
-      'The chain backend does not answer, or cannot be used yet. The node sees neither new blocks nor the deadlines of HTLCs.',
+      'The chain backend is unreachable, or cannot be used yet. The node sees neither new blocks nor the deadlines of HTLCs.',
     see: bitcoind,
   },
   cannot_broadcast: {
     topic: 'The chain backend',
     meaning:
-      'No transaction can reach the miners, so the node could neither punish a cheater nor claim an HTLC in time. Either bitcoind has no connection or forbids the calls that broadcast, or no Bitcoin peer of a light node takes transactions.',
+      'No transaction can reach the miners, so the node could neither punish a cheater nor claim an HTLC in time. Either bitcoind has no connection or forbids the calls that broadcast, or no Bitcoin peer of a light node relays transactions.',
     see: bitcoind,
   },
   chain_old: {
     topic: 'The chain backend',
     meaning:
-      'The chain backend answers, but its last block is older than two hours, or than one hour if it has no connections. The node accepts and forwards no HTLCs.',
+      'The chain backend responds, but its latest block is over two hours old (one hour if the backend has no peers). The node accepts and forwards no HTLCs.',
     see: bitcoind,
   },
 };
@@ -265,9 +268,9 @@ export function alarmsDocument(): string {
   return [
     '# Alarms',
     '',
-    'An alarm is a problem that the node cannot solve by itself. `runnel overview` lists the present ones. Each has a message',
-    'that names the channel or transaction, and advice. Where that advice differs from this page, follow it: it fits the cause.',
-    '[Monitoring](../operating/monitoring.md) says how to be told of alarms.',
+    'An alarm is a problem that the node cannot solve by itself. `runnel overview` lists the active alarms. Each has a message',
+    'that names the channel or transaction, and advice. Where that advice differs from this page, follow it, since it is specific to the cause.',
+    '[Monitoring](../operating/monitoring.md) says how to be notified of alarms.',
     '',
     'This page is generated by `test/harness/docs/alarms.ts`. Do not edit it: `RUNNEL_WRITE_DOCS=1 npx vitest run test/docs`',
     'writes it again.',
