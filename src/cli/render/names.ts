@@ -12,8 +12,9 @@ const PLAIN_ALIAS = /^(?!0[23][0-9a-f]{2})[\w.-]+$/i;
 /** Quotes an alias that could be mistaken for a node id, for another hop or for the surrounding text. */
 const aliasText = (alias: string): string => (PLAIN_ALIAS.test(alias) ? alias : JSON.stringify(harmless(alias)));
 
+/** Omits an alias that only repeats the start of the node id, as the default alias does. */
 export const fullNodeName = (nodeId: string, alias: string | undefined): string =>
-  alias === undefined ? nodeId : `${aliasText(alias)} (${nodeId})`;
+  alias === undefined || nodeId.startsWith(alias) ? nodeId : `${aliasText(alias)} (${nodeId})`;
 
 export const nodeName = (nodeId: string, alias: string | undefined): string =>
   fullNodeName(nodeId.slice(0, ID_DIGITS), alias);

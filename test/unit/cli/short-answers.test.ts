@@ -89,6 +89,8 @@ describe('a summary', () => {
 });
 
 describe('an alias', () => {
+  it('is omitted if it repeats the node id', () => expect(nodeName(BOB, BOB.slice(0, 16))).toBe(BOB.slice(0, 16)));
+
   it.each([
     ['bob', 'bob'],
     ['alice (02a1633cafcc01eb) → x', '"alice (02a1633cafcc01eb) → x"'],

@@ -47,12 +47,16 @@ export function renderProof(proof: StreamProof): string {
 /** A caveat that names a node id or a txid says that the file's author could have invented that peer or that splice. */
 const NAMES_AN_ID = /[0-9a-f]{64}/;
 
+/** The story has already put an unusual alias in quotes, and `nodeName` adds its own. */
+const partyName = (nodeId: string, alias: string | undefined): string =>
+  nodeName(nodeId, alias?.replace(/^“(.*)”$/, '$1'));
+
 /** Renders the verdict and the story. Of the caveats, it includes those that would allow a forged file. */
 export function briefReport(report: AuditReport): string {
   const { failure, story, channel, notChecked } = report;
   const parties =
     channel &&
-    `${nodeName(channel.nodeId, story?.aliases?.node)}, with ${nodeName(channel.peerId, story?.aliases?.peer)}`;
+    `${partyName(channel.nodeId, story?.aliases?.node)}, with ${partyName(channel.peerId, story?.aliases?.peer)}`;
   return [
     headlineOf(report),
     failure && section('WHAT IS WRONG', failureText(failure)),
