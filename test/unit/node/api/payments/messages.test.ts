@@ -69,7 +69,7 @@ describe('a success action', () => {
     ann.crash();
     await mesh.settle();
     const payment = await paid(mesh, ann, { invoice });
-    expect(render('pay', payment)).toMatch(/payee's message +PIN\ufffd\[2J\ufffdhere\npayee's link +https:\S+k7\n/);
+    expect(render('pay', payment)).toMatch(/payee's message +PIN\ufffd\[2J\ufffdhere\npayee's link +https:\S+k7$/);
     expect(render('payments', { total: 1, payments: [payment] })).toContain(`here ${url}`);
   });
 
