@@ -27,7 +27,7 @@ const STEPS = [
   { mesh: 'secondHop', event: 'commitment_signed', caption: 'The HTLC is locked in, and Bob forwards it' },
   { mesh: 'paid', event: 'update_fulfill_htlc', caption: 'Carol’s preimage comes back' },
   { mesh: 'paid', event: 'turnEnded', caption: 'Both sign commitments without the HTLC' },
-  { mesh: 'after', event: 'revoke_and_ack', caption: 'Paid: 250,000 sat have moved' },
+  { mesh: 'after', event: 'revoke_and_ack', caption: 'Paid: 250\u202f000 sat have moved' },
 ] as const;
 
 type Meshes = Record<(typeof STEPS)[number]['mesh'], Buffer>;
@@ -41,7 +41,7 @@ async function payInMesh(page: Page, payer: NodeProcess, payee: NodeProcess): Pr
     const canvas = page.locator('.mesh canvas');
     await canvas.waitFor();
     await page.evaluate(`document.querySelector('.mesh-columns').style.gridTemplateColumns = '${WIDTH + 2}px 1fr';
-      document.querySelector('.mesh').style.gridTemplateRows = '170px auto'`);
+      document.querySelector('.mesh').style.gridTemplateRows = '240px auto'`);
     // The nodes come to rest, and the balances arrive.
     await sleep(3_000);
     await page.locator('.mesh-zoom').getByText('Fit').click();
