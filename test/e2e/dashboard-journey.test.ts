@@ -84,7 +84,14 @@ describeInBrowser("a person at a cluster's dashboard", () => {
     await visitor.sees('live');
     expect(visitor.page.url()).not.toContain('token');
     await visitor.sees('3 nodes, 2 channels');
-    expect(await visitor.page.locator('main').getByRole('button').allInnerTexts()).toEqual(['Find', 'Change', 'Fit']);
+    expect(await visitor.page.locator('main').getByRole('button').allTextContents()).toEqual([
+      'Pay …',
+      'Open a channel …',
+      'Close a channel …',
+      'Find',
+      'Change',
+      'Fit',
+    ]);
   });
 
   it(

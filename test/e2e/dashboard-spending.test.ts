@@ -79,7 +79,7 @@ describeInBrowser('spending from the dashboard', () => {
     const { channels, onchain } = await alice.balance();
     const sum = await visitor.find('region', 'Balance').locator('.sum').innerText();
     expect(BigInt(sum.replaceAll(/\D/g, ''))).toBe(channels.localMsat / 1_000n + onchain.confirmedSat);
-    await visitor.find('link', /^To carol .*fee 3 sat −20.000 sat/).waitFor();
+    await visitor.find('link', /^To carol .*including a fee of 3 sat −20.003 sat/).waitFor();
     await visitor.clicks('button', 'Receive');
     await visitor.sees('In sat. If empty, the payer chooses.');
     await visitor.press('Escape');
@@ -95,7 +95,9 @@ describeInBrowser('spending from the dashboard', () => {
   it('says how it reads 12.500, and names a link that contradicts itself', SLOW, async () => {
     const To = `bitcoin:${ADDRESS}?amount=0.00002&lightning=${await invoiceOf(20_000_000n)}`;
     await submits(visitor, 'Send', { To, 'Fee limit in sat': '12.500' });
-    await visitor.sees('the link contradicts itself: its amount says 2000 sat, and its invoice says 20000 sat');
+    await visitor.sees(
+      'the link contradicts itself: its amount says 2\u202f000 sat, and its invoice says 20\u202f000 sat',
+    );
     await visitor.clicks('button', 'Back');
     await visitor.sees('12.500 is read as 12.5 sat');
   });
