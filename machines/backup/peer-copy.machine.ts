@@ -2,7 +2,7 @@ import { createActor, setup, type StateValueFrom } from 'xstate';
 import { stepsOf, type ActorContext, type Unexpected } from '../payment/stepping.ts';
 import { cachedLogic } from '../stepping/cached-logic.ts';
 
-export type PeerCopyEvent =
+export type PeerStorageEvent =
   | { readonly type: 'connected' }
   /**
    * The peer sent peer_storage_retrieval. `isNeeded` is true if the backup contains, or may contain, channels that we
@@ -14,7 +14,7 @@ export type PeerCopyEvent =
   | { readonly type: 'changed' }
   | { readonly type: 'timer' };
 
-export type PeerCopyEffect =
+export type PeerStorageEffect =
   /** Sets the timer, replacing any running timer. */
   | { readonly type: 'wait'; readonly delayMs: number }
   /** The peer returned no backup, so we assume that it stores none. */
@@ -22,7 +22,7 @@ export type PeerCopyEffect =
   /** Sends the current backup, unless the peer already has it. */
   | { readonly type: 'offer' };
 
-type Context = ActorContext<undefined, PeerCopyEffect | Unexpected>;
+type Context = ActorContext<undefined, PeerStorageEffect | Unexpected>;
 
 /** Peers return our backup right after `init`. After this timeout we assume that the peer has none. */
 export const RETURN_MS = 10_000;
@@ -32,10 +32,10 @@ export const RETURN_MS = 10_000;
  */
 export const SETTLE_MS = 2_000;
 
-const { always } = stepsOf<undefined, PeerCopyEffect, PeerCopyEvent>();
+const { always } = stepsOf<undefined, PeerStorageEffect, PeerStorageEvent>();
 
-export const peerCopyMachine = setup({
-  types: { context: {} as Context, events: {} as PeerCopyEvent, input: {} as Context },
+export const peerStorageMachine = setup({
+  types: { context: {} as Context, events: {} as PeerStorageEvent, input: {} as Context },
   guards: {
     isNeeded: ({ event }) => event.type === 'returned' && event.isNeeded,
   },
@@ -86,8 +86,8 @@ export const peerCopyMachine = setup({
   },
 });
 
-export type PeerCopyState = StateValueFrom<typeof peerCopyMachine>;
+export type PeerStorageState = StateValueFrom<typeof peerStorageMachine>;
 
 /** Starts the peer storage actor for one connection. Its state is not persisted. */
-export const createPeerCopyActor = (emit: Context['emit']) =>
-  createActor(cachedLogic(peerCopyMachine), { input: { data: undefined, emit } }).start();
+export const createPeerStorageActor = (emit: Context['emit']) =>
+  createActor(cachedLogic(peerStorageMachine), { input: { data: undefined, emit } }).start();

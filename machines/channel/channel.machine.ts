@@ -42,7 +42,7 @@ export const channelMachine = channelSetup.createMachine({
       // lnd keeps the channel open after it sends one of these errors, so we do too. Core Lightning and eclair likewise
       // tolerate "internal error". eclair and LDK tolerate the error with which lnd rejects a shutdown while HTLCs are
       // pending.
-      { guard: 'saysInternalError', actions: ['hangUp', 'dropConnection'] },
+      { guard: 'saysInternalError', actions: ['disconnect', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
     ],
@@ -75,7 +75,7 @@ export const channelMachine = channelSetup.createMachine({
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
         // lnd does not force close when it receives an error. It does so for the channel_reestablish that `askToClose`
         // sends on the next connection, so we disconnect in order to reconnect soon.
-        fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'hangUp'] },
+        fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'disconnect'] },
         fundingSpent: [
           { guard: 'isOtherTransaction' },
           { guard: 'isSpendOfNothing', target: '.abandoned', actions: 'abandon' },
@@ -100,10 +100,10 @@ export const channelMachine = channelSetup.createMachine({
         fundingFound: {
           guard: 'isLostFunding',
           target: '.fallenBehind',
-          actions: ['takeUpFoundFunding', 'tellFundedUnseen', 'tellFirstDepth'],
+          actions: ['switchToFoundFunding', 'tellFundedUnseen', 'tellFirstDepth'],
         },
         outputRuledOut: [
-          { guard: 'rulesOutSplice', actions: ['tellFoundEnding', 'forgetFoundSplice'] },
+          { guard: 'rulesOutSplice', actions: ['tellFundingSpent', 'forgetFoundSplice'] },
           { actions: 'ruleOutOutput' },
         ],
         // The channel is force closed when an HTLC reaches its deadline, whether or not the peer is connected

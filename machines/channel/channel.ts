@@ -121,7 +121,7 @@ export interface NewChannel extends Pick<
   readonly publicKeys: ChannelPublicKeys;
   readonly shutdownScript: Uint8Array;
   /** Whether `shutdownScript` is sent to the peer as our upfront shutdown script. */
-  readonly isScriptPromised?: boolean;
+  readonly hasUpfrontShutdownScript?: boolean;
   /**
    * Whether both sides may contribute funds. The temporary channel id is then derived from the opener's revocation
    * basepoint.
@@ -149,7 +149,7 @@ export function newChannelData({
   publicKeys,
   policy,
   shutdownScript,
-  isScriptPromised,
+  hasUpfrontShutdownScript,
   isDualFunded,
   ...terms
 }: NewChannel): ChannelData {
@@ -175,7 +175,7 @@ export function newChannelData({
       htlcMinimumMsat: policy.htlcMinimumMsat,
       toSelfDelay: policy.toSelfDelay,
       maxAcceptedHtlcs: Math.min(policy.maxAcceptedHtlcs, maxAcceptedHtlcs),
-      upfrontShutdownScript: isScriptPromised === true ? shutdownScript : new Uint8Array(),
+      upfrontShutdownScript: hasUpfrontShutdownScript === true ? shutdownScript : new Uint8Array(),
     },
     remote: undefined,
     minimumDepth: channel.isZeroConf === true ? 0 : minimumDepthFor(channel.fundingSatoshis, policy),

@@ -80,7 +80,7 @@ export interface FoundSplice extends FundingSpend {
 }
 
 /** The confirmed commitment that closed the channel, with the key material needed to spend its outputs. */
-export interface EndingCommitment {
+export interface ConfirmedCommitment {
   /** 32 bytes in internal order. */
   readonly txid: Txid;
   readonly owner: Side;
@@ -234,7 +234,7 @@ export interface ChannelData extends SpliceData {
   readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
   /** The commitment that closed the channel. It is kept after a reorg removes it, since it may confirm again. */
-  readonly ending: EndingCommitment | undefined;
+  readonly ending: ConfirmedCommitment | undefined;
   /**
    * The outputs that we watch on chain: those of the commitment that closed the channel, and of its HTLC transactions.
    */

@@ -6,7 +6,7 @@ import type { ChannelData, ChannelFailure } from './data.ts';
 import { hasOwnFunds } from './dual-funding/fundings.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelEvent } from './events.ts';
-import { isOpeningTogether } from './splice/attempts.ts';
+import { isDualFundingPending } from './splice/attempts.ts';
 import type { ChannelViolation } from './violation.ts';
 
 /** The failure code of a channel that the user force closed. */
@@ -26,7 +26,7 @@ export const ABORTED = 'opening_aborted';
 export const isForgotten = (data: ChannelData): boolean =>
   data.failure?.code === PLACE_NEEDED ||
   data.failure?.code === ABORTED ||
-  (isOpeningTogether(data) && !hasOwnFunds(data) && data.shortChannelId === undefined);
+  (isDualFundingPending(data) && !hasOwnFunds(data) && data.shortChannelId === undefined);
 
 export function failureOf(event: ChannelEvent): ChannelFailure {
   if (event.type === 'fail' || event.type === 'fallBehind') return event.failure;

@@ -44,10 +44,10 @@ function group(name: (typeof GROUPS)[Lifecycle][number]): (state: Lifecycle) => 
   return (state) => states.has(state);
 }
 
-/** The channel is opening or open. Every other state satisfies `isEnding` or `hasEnded`. */
+/** The channel is opening or open. Every other state satisfies `isPendingClose` or `hasEnded`. */
 export const isBeforeClose = group('beforeClose');
 /** The channel is closing or must be closed, cooperatively or by force, and is not fully resolved yet. */
-export const isEnding = group('ending');
+export const isPendingClose = group('ending');
 /** The channel is fully closed or abandoned. */
 export const hasEnded = group('ended');
 /** The channel is being opened and is not usable yet. */
@@ -61,7 +61,7 @@ export const isClosingCooperatively = group('cooperative');
 /** The channel can still be closed either by force or cooperatively. */
 export const isForceable = group('forceable');
 /** The transaction that closes the channel is unconfirmed, or its outputs are not resolved yet. */
-export const isEndingOnChain = group('onChain');
+export const isResolvingOnChain = group('onChain');
 /** The funding output is spent, or both sides have signed a cooperative close that spends it. */
 export const hasClosingTransaction = group('closingTransaction');
 /** The peer has a signed commitment, and the channel is not fully closed. */

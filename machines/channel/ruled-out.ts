@@ -7,7 +7,7 @@ import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
 import { mayFindFunding } from './dual-funding/found-fundings.ts';
 import { possibleOpenings } from './dual-funding/other-openings.ts';
-import { isOpeningTogether } from './splice/attempts.ts';
+import { isDualFundingPending } from './splice/attempts.ts';
 
 /**
  * The shape of XState's `and`, `or` and `not` guards. `check` identifies the combinator, and `guards` are its operands.
@@ -35,18 +35,18 @@ const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlocked
  */
 const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   open: ({ isOpener }) => isOpener,
-  open_channel: (data) => !data.isOpener && !isOpeningTogether(data),
-  open_channel2: (data) => !data.isOpener && isOpeningTogether(data),
-  accept_channel2: isOpeningTogether,
-  termsAgreed: isOpeningTogether,
-  openingAborted: isOpeningTogether,
+  open_channel: (data) => !data.isOpener && !isDualFundingPending(data),
+  open_channel2: (data) => !data.isOpener && isDualFundingPending(data),
+  accept_channel2: isDualFundingPending,
+  termsAgreed: isDualFundingPending,
+  openingAborted: isDualFundingPending,
   fundingFound: mayFindFunding,
-  isOpeningTogether,
-  isOpeningDecided: isOpeningTogether,
-  hasNoAttemptLeft: isOpeningTogether,
+  isDualFundingPending,
+  isOpeningDecided: isDualFundingPending,
+  hasNoAttemptLeft: isDualFundingPending,
   isOtherOpening: hasPossibleOpening,
   fundingChanged: (data) =>
-    hasSplice(data) || hasUnlockedSplice(data) || isOpeningTogether(data) || hasPossibleOpening(data),
+    hasSplice(data) || hasUnlockedSplice(data) || isDualFundingPending(data) || hasPossibleOpening(data),
   spendsSplice: hasSplice,
   spendsFormerFunding: ({ confirmation, formerFundings }) => confirmation === undefined && formerFundings !== undefined,
   replacesMutualClose: ({ fundingSpend }) => fundingSpend === undefined,

@@ -12,8 +12,8 @@ import type { ChannelContext, ChannelEnvironment } from './context.ts';
 import type { ChannelData } from './data.ts';
 import { dualFundingGuards } from './dual-funding/rules.ts';
 import { dualFundingActions } from './dual-funding/steps.ts';
-import { endingGuards } from './ending/rules.ts';
-import { endingActions } from './ending/steps.ts';
+import { resolutionGuards } from './ending/rules.ts';
+import { resolutionActions } from './ending/steps.ts';
 import type { ChannelEvent } from './events.ts';
 import { confirmingActions, confirmingGuards } from './opening/confirming.ts';
 import { openingGuards } from './opening/rules.ts';
@@ -61,7 +61,7 @@ export const channelSetup = setup({
     ...quiescenceGuards,
     ...cooperativeCloseGuards,
     ...simpleCloseGuards,
-    ...endingGuards,
+    ...resolutionGuards,
     ...spliceGuards,
     ...signingGuards,
     ...reestablishingGuards,
@@ -76,7 +76,7 @@ export const channelSetup = setup({
     revokedLast: stateIn({ remoteCommitment: { awaitingRevocation: 'revokedLast' } }),
     isMutual: or([stateIn({ lifecycle: { closing: 'mutual' } }), stateIn({ lifecycle: { closing: 'simple' } })]),
     isClosing: stateIn({ lifecycle: 'closing' }),
-    isSettledTogether: and([
+    isMutualCloseConfirmed: and([
       stateIn({ lifecycle: { closing: 'mutual' } }),
       ({ context }) => context.data.fundingSpend !== undefined && !isFirstEdition(context.environment.policy),
     ]),
@@ -85,7 +85,7 @@ export const channelSetup = setup({
     isNormal: stateIn({ lifecycle: 'normal' }),
     takesUpdates: or([stateIn({ lifecycle: 'normal' }), stateIn({ lifecycle: 'shuttingDown' })]),
     isOpener: ({ context }) => context.data.isOpener,
-    isPaused: stateIn({ quiescence: 'paused' }),
+    isQuiescing: stateIn({ quiescence: 'paused' }),
     isUpdateAfterStfu: and([
       or([
         stateIn({ quiescence: { paused: 'replying' } }),
@@ -106,7 +106,7 @@ export const channelSetup = setup({
     ...quiescenceActions,
     ...cooperativeCloseActions,
     ...simpleCloseActions,
-    ...endingActions,
+    ...resolutionActions,
     ...spliceActions,
     ...abortingActions,
     ...signingActions,

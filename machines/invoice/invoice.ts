@@ -28,7 +28,7 @@ export interface InvoiceData {
   readonly paymentSecret: Uint8Array | undefined;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
-  /** The minimum number of blocks until a part's expiry when it arrives. Never less than `MIN_BLOCKS_TO_TAKE`. */
+  /** The minimum number of blocks until a part's expiry when it arrives. Never less than `MIN_BLOCKS_TO_FULFILL`. */
   readonly minFinalCltvExpiryDelta: number;
   /** For a hold invoice, the user decides whether to settle once the full amount has arrived. */
   readonly isHold: boolean;

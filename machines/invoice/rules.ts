@@ -73,7 +73,7 @@ export function completesSet({ parts }: InvoiceData, event: PartArrived): boolea
  * (BOLT 2, "`cltv_expiry_delta` Selection").
  */
 export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
-  part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_TAKE;
+  part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_FULFILL;
 
 /**
  * Returns whether the held parts must be failed, because settling would count funds that we cannot claim.
@@ -87,7 +87,7 @@ export const isSetLost = (losses: readonly (HtlcLoss | undefined)[], isComplete:
 
 /** Returns the first block height at which it is too late to fulfill one of these parts. */
 export const lateHeightOf = (parts: readonly InvoicePart[]): number =>
-  Math.min(...parts.map(({ cltvExpiry }) => cltvExpiry)) - MIN_BLOCKS_TO_TAKE + 1;
+  Math.min(...parts.map(({ cltvExpiry }) => cltvExpiry)) - MIN_BLOCKS_TO_FULFILL + 1;
 
 export const heldMsatOf = (parts: readonly InvoicePart[]): Msat =>
   parts.reduce((sum, { amountMsat }) => sum + amountMsat, 0n);
@@ -95,7 +95,7 @@ export const heldMsatOf = (parts: readonly InvoicePart[]): Msat =>
 /** The blocks that we allow the peer for removing an HTLC that we have fulfilled. */
 const REMOVAL_BLOCKS = 3;
 /** A part with fewer blocks until its expiry is failed instead of fulfilled. */
-export const MIN_BLOCKS_TO_TAKE = FULFILMENT_BLOCKS + REMOVAL_BLOCKS;
+export const MIN_BLOCKS_TO_FULFILL = FULFILMENT_BLOCKS + REMOVAL_BLOCKS;
 
 /**
  * Returns whether a part carries the invoice's payment secret. If no secret is expected, the part must not carry one.

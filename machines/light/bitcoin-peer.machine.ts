@@ -8,13 +8,13 @@ export type BitcoinPeerEvent =
   /** A peer is useful if it serves blocks with their witnesses, in a version of the protocol that is new enough. */
   | { readonly type: 'version'; readonly isUseful: boolean }
   | { readonly type: 'verack' | 'timer' }
-  | { readonly type: 'end'; readonly reason: string; readonly hasLied: boolean };
+  | { readonly type: 'end'; readonly reason: string; readonly hasMisbehaved: boolean };
 
 /** The chart's effects, which are performed in order. A new timer replaces the previous one. */
 export type BitcoinPeerEffect =
   | { readonly type: 'sendVerack' | 'ping' | 'tellReady' }
   | { readonly type: 'setTimer'; readonly delayMs: number }
-  | { readonly type: 'close'; readonly reason: string; readonly hasLied: boolean };
+  | { readonly type: 'close'; readonly reason: string; readonly hasMisbehaved: boolean };
 
 interface BitcoinPeerContext {
   readonly emit: (effect: BitcoinPeerEffect) => void;
@@ -29,9 +29,9 @@ export const bitcoinPeerMachine = setup({
     sendVerack: ({ context }) => context.emit({ type: 'sendVerack' }),
     ping: ({ context }) => context.emit({ type: 'ping' }),
     tellReady: ({ context }) => context.emit({ type: 'tellReady' }),
-    dropSilent: ({ context }) => context.emit({ type: 'close', reason: 'it did not answer', hasLied: false }),
+    dropSilent: ({ context }) => context.emit({ type: 'close', reason: 'it did not answer', hasMisbehaved: false }),
     dropUseless: ({ context }) =>
-      context.emit({ type: 'close', reason: 'it serves no blocks, or is too old', hasLied: false }),
+      context.emit({ type: 'close', reason: 'it serves no blocks, or is too old', hasMisbehaved: false }),
     close: ({ context, event }) => {
       if (event.type === 'end') context.emit({ ...event, type: 'close' });
     },

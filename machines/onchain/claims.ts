@@ -4,7 +4,7 @@ import { once } from '../../protocols/once.ts';
 import { maxOf, minOf, toSatFloor, type Msat, type Sat } from '../../protocols/units.ts';
 import { localCommitment } from '../channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
-import type { ChannelData, EndingCommitment } from '../channel/data.ts';
+import type { ChannelData, ConfirmedCommitment } from '../channel/data.ts';
 import { hasHeldPreimage } from '../channel/ending/deadlines.ts';
 import { FORCED } from '../channel/failures.ts';
 import { formatOf, formatRulesOf } from '../channel/opening/channel-type.ts';
@@ -159,7 +159,7 @@ type OwnCommitment = () => BuiltCommitment;
 
 function claimOf(
   context: ChannelContext,
-  ending: EndingCommitment,
+  ending: ConfirmedCommitment,
   row: OutputRow,
   own: OwnCommitment,
 ): Omit<Claim, 'deadline'> | undefined {
@@ -186,7 +186,7 @@ function claimOf(
 
 function witnessFor(
   context: ChannelContext,
-  ending: EndingCommitment,
+  ending: ConfirmedCommitment,
   row: OutputRow,
   own: OwnCommitment,
 ): ClaimWitness | undefined {
@@ -212,7 +212,7 @@ function witnessFor(
 /**
  * An HTLC of a revoked commitment is claimed with the revocation key (BOLT 5, "Revoked Transaction Close Handling").
  */
-function revokedHtlcWitness({ data }: ChannelContext, ending: EndingCommitment): ClaimWitness | undefined {
+function revokedHtlcWitness({ data }: ChannelContext, ending: ConfirmedCommitment): ClaimWitness | undefined {
   const { perCommitmentPoint, perCommitmentSecret } = ending;
   if (perCommitmentPoint === undefined || perCommitmentSecret === undefined) return undefined;
   const revocationPubkey = deriveRevocationPublicKey(data.local.revocationBasepoint, perCommitmentPoint);
@@ -224,7 +224,7 @@ function revokedHtlcWitness({ data }: ChannelContext, ending: EndingCommitment):
  * Transaction").
  */
 function htlcWitness(
-  { perCommitmentPoint }: EndingCommitment,
+  { perCommitmentPoint }: ConfirmedCommitment,
   { htlc, paymentPreimage }: OutputRow,
 ): ClaimWitness | undefined {
   if (perCommitmentPoint === undefined || htlc === undefined) return undefined;
@@ -238,7 +238,7 @@ function htlcWitness(
  */
 function htlcTransactionWitness(
   { data }: ChannelContext,
-  ending: EndingCommitment,
+  ending: ConfirmedCommitment,
   row: OutputRow,
   built: BuiltCommitment,
 ): ClaimWitness | undefined {

@@ -23,7 +23,7 @@ export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' |
       return usesRevocationKey(witness) ? 'us' : 'peer';
     case 'anchor':
       // The shared anchor needs no signature, so only the wallet can recognize our own CPFP transaction (see
-      // `withOwnChild`).
+      // `withOwnCpfp`).
       return isSharedAnchor(row) || isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
       // The witness is `<sig> <revocation pubkey>`. Only the revocation path takes a public key.

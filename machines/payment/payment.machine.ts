@@ -115,7 +115,7 @@ export const paymentMachine = setup({
     isAnythingMissing: ({ context: { data } }) =>
       outstanding(data).reduce((sum, { route }) => sum + route.amountMsat, 0n) < data.amountMsat,
     isChainOld: ({ event }) => event.type === 'giveUp' && event.isChainOld === true,
-    isPeerAway: ({ event }) => event.type === 'giveUp' && event.isPeerAway === true,
+    isPeerOffline: ({ event }) => event.type === 'giveUp' && event.isPeerOffline === true,
     isRouteBusy: ({ event }) => event.type === 'giveUp' && event.isRouteBusy === true,
     mayWaitForGraph: ({ event }) => event.type === 'noRoute' && event.mayWait === true,
     isNothingOut: ({ context: { data } }) => outstanding(data).length === 0,
@@ -202,7 +202,7 @@ export const paymentMachine = setup({
           { guard: not('isNothingOut'), target: 'failing', actions: 'noteBusy' },
           { guard: 'isRouteBusy', target: 'failed', actions: 'noteBusy' },
           { guard: 'isChainOld', target: 'failed', actions: 'noteChainOld' },
-          { guard: 'isPeerAway', target: 'failed', actions: 'notePeerOffline' },
+          { guard: 'isPeerOffline', target: 'failed', actions: 'notePeerOffline' },
           { target: 'failed', actions: 'noteFull' },
         ],
         htlcFulfilled: fulfilled,

@@ -79,7 +79,7 @@ export type PaymentEvent =
   | {
       readonly type: 'giveUp';
       readonly isChainOld?: boolean;
-      readonly isPeerAway?: boolean;
+      readonly isPeerOffline?: boolean;
       readonly isRouteBusy?: boolean;
     }
   | { readonly type: 'htlcOffered'; readonly part: number; readonly htlc: HtlcLocation }

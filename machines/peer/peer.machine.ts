@@ -179,7 +179,7 @@ const peerSetup = setup({
     connect: ({ context }) => context.emit({ type: 'connect' }),
     disconnect: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node no longer needs the connection' }),
-    hangUp: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
+    disconnectOnRequest: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
     disconnectUntilSynced: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node has woken from sleep, and syncs the chain first' }),
     scheduleRetry: ({ context: { emit, retryMs } }) => emit({ type: 'setTimer', delayMs: retryMs }),
@@ -239,7 +239,7 @@ export const peerMachine = peerSetup.createMachine({
       initial: 'down',
       on: {
         linkUp: { target: '.initializing', actions: ['sendInit', 'scheduleInitTimeout'] },
-        keepApart: { target: '.apart', actions: 'hangUp' },
+        keepApart: { target: '.apart', actions: 'disconnectOnRequest' },
         suspend: { target: '.suspended', actions: 'disconnectUntilSynced' },
       },
       states: {
@@ -248,7 +248,7 @@ export const peerMachine = peerSetup.createMachine({
             'The user wants no connection with this peer. This node does not dial it, and disconnects if the peer ' +
             'connects.',
           on: {
-            linkUp: { actions: 'hangUp' },
+            linkUp: { actions: 'disconnectOnRequest' },
             keepApart: {},
             suspend: {},
             admit: [

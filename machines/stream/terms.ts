@@ -31,15 +31,15 @@ export interface Voucher {
  * The minimum change that returns to the payer, so that every closing transaction has a change output. It meets the
  * dust limit of every segwit output type (BOLT 3, "Dust Limits").
  */
-export const LEAST_RETURN_SAT: Sat = 354n;
+export const MIN_RETURN_SAT: Sat = 354n;
 
 /** Returns the most that can be paid through a channel. */
 export const spendableMsat = ({ capacitySat }: Pick<StreamTerms, 'capacitySat'>): Msat =>
-  toMsat(capacitySat - LEAST_RETURN_SAT);
+  toMsat(capacitySat - MIN_RETURN_SAT);
 
 /**
  * Returns the lifetime of a new channel, in blocks. It is slightly below the payee's maximum, since the two nodes may
  * be at different block heights.
  */
-export const lifeBlocks = (minBlocks: number, maxBlocks: number): number =>
+export const channelLifetimeBlocks = (minBlocks: number, maxBlocks: number): number =>
   Math.max(minBlocks, maxBlocks - Math.ceil(maxBlocks / 25));

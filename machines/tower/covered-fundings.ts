@@ -17,7 +17,7 @@ export const FORMER_FUNDING_BLOCKS = 100;
  * Returns the funding outputs that our own watchtowers must watch at this block height. Dual-funding RBF attempts are
  * excluded, since no commitment is revoked before one attempt is locked in.
  */
-export function fundingsToCover(data: ChannelData, height: number): Funding[] {
+export function fundingOutputsToCover(data: ChannelData, height: number): Funding[] {
   const { funding, formerFundings = [], confirmation, unlockedSplice } = data;
   if (funding === undefined) return [];
   const formers = formerFundings.filter((_, place) => {

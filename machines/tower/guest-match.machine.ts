@@ -19,7 +19,7 @@ export interface OutputSpend {
 }
 
 /** A breach: a confirmed revoked commitment whose txid decrypts one or more blobs of a watchtower client. */
-export interface GuestMatchData {
+export interface ClientBreachData {
   readonly txid: Txid;
   readonly height: number;
   /** The commitment's `to_local` output, which the cheater can spend from height `deadline`. */
@@ -32,7 +32,7 @@ export interface GuestMatchData {
   readonly spends: readonly OutputSpend[];
 }
 
-export type GuestMatchEvent =
+export type ClientBreachEvent =
   /** A block was connected or disconnected. `spends` lists all confirmed spends of the commitment's outputs. */
   | {
       readonly type: 'chainChanged';
@@ -46,7 +46,7 @@ export type GuestMatchEvent =
   /** The watchtower is synced, and has estimated the feerate needed to confirm before the deadline. */
   | { readonly type: 'feerateKnown'; readonly feeratePerKw: number };
 
-export interface GuestMatchEffect {
+export interface ClientBreachEffect {
   readonly type: 'broadcast';
   readonly justice: Justice;
 }
@@ -62,13 +62,13 @@ export const MAX_OFFER_BLOCKS = 4_032;
  */
 export const MAX_JUSTICES = 16;
 
-type Context = ActorContext<GuestMatchData, GuestMatchEffect | Unexpected>;
+type Context = ActorContext<ClientBreachData, ClientBreachEffect | Unexpected>;
 
-const { step } = stepsOf<GuestMatchData, GuestMatchEffect, GuestMatchEvent>();
+const { step } = stepsOf<ClientBreachData, ClientBreachEffect, ClientBreachEvent>();
 
 /** Returns the confirmed spend of the cheater's `to_local` output, if any. */
 export const spendOfCheaters = (
-  { outputIndex }: Pick<GuestMatchData, 'outputIndex'>,
+  { outputIndex }: Pick<ClientBreachData, 'outputIndex'>,
   spends: readonly OutputSpend[],
 ): OutputSpend | undefined => spends.find((spend) => spend.outputIndex === outputIndex);
 
@@ -77,7 +77,7 @@ export const spendOfCheaters = (
  * drops below the last broadcast's feerate, since a cheaper transaction could not replace it. Transactions with an
  * already spent input are skipped.
  */
-function justiceFor({ justices, offered, spends }: GuestMatchData, feeratePerKw: number): Justice | undefined {
+function justiceFor({ justices, offered, spends }: ClientBreachData, feeratePerKw: number): Justice | undefined {
   const valid = justices.filter(
     ({ outputIndexes }) => !spends.some((each) => outputIndexes.includes(each.outputIndex)),
   );
@@ -93,7 +93,7 @@ function withJustice(justices: readonly Justice[], added: Justice): readonly Jus
   return [...justices, added].sort((a, b) => a.feeratePerKw - b.feeratePerKw);
 }
 
-const spendIn = ({ data }: Context, event: GuestMatchEvent): OutputSpend | undefined =>
+const spendIn = ({ data }: Context, event: ClientBreachEvent): OutputSpend | undefined =>
   event.type === 'chainChanged' ? spendOfCheaters(data, event.spends) : undefined;
 
 const noted = { actions: 'noteSpends' } as const;
@@ -116,8 +116,8 @@ const whileSpent = {
   blobOpened,
 } as const;
 
-export const guestMatchMachine = setup({
-  types: { context: {} as Context, events: {} as GuestMatchEvent, input: {} as Context },
+export const clientBreachMachine = setup({
+  types: { context: {} as Context, events: {} as ClientBreachEvent, input: {} as Context },
   guards: {
     isCommitmentGone: ({ context, event }) => event.type === 'chainChanged' && event.height < context.data.height,
     isHopeless: ({ context, event }) =>
@@ -177,11 +177,11 @@ export const guestMatchMachine = setup({
   },
 });
 
-export type GuestMatchState = StateValueFrom<typeof guestMatchMachine>;
+export type ClientBreachState = StateValueFrom<typeof clientBreachMachine>;
 
 /** Applies one event to a match. */
-export const stepGuestMatch = (
-  state: GuestMatchState,
-  data: GuestMatchData,
-  event: GuestMatchEvent,
-): Stepped<GuestMatchState, GuestMatchData, GuestMatchEffect> => stepOnce(guestMatchMachine, state, data, event);
+export const stepClientBreach = (
+  state: ClientBreachState,
+  data: ClientBreachData,
+  event: ClientBreachEvent,
+): Stepped<ClientBreachState, ClientBreachData, ClientBreachEffect> => stepOnce(clientBreachMachine, state, data, event);

@@ -9,7 +9,7 @@ import {
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
 /** The data that a watchtower stores for a session of lnd's protocol, apart from its blobs. */
-export interface GuestSessionData {
+export interface ServerSessionData {
   readonly blobType: number;
   readonly feeratePerKw: number;
   readonly maxUpdates: number;
@@ -21,7 +21,7 @@ export interface GuestSessionData {
   readonly clientLastApplied: number;
 }
 
-export const NO_SESSION: GuestSessionData = {
+export const NO_SESSION: ServerSessionData = {
   blobType: 0,
   feeratePerKw: 0,
   maxUpdates: 0,
@@ -39,13 +39,13 @@ type Update = LndMessageOf<'state_update'> & {
   readonly isFirst: boolean;
 };
 
-export type GuestSessionEvent = Create | Update | LndMessageOf<'delete_session'> | { readonly type: 'lapse' };
+export type ServerSessionEvent = Create | Update | LndMessageOf<'delete_session'> | { readonly type: 'lapse' };
 
-export type GuestReply = LndMessageOf<'create_session_reply' | 'state_update_reply' | 'delete_session_reply'>;
+export type ServerReply = LndMessageOf<'create_session_reply' | 'state_update_reply' | 'delete_session_reply'>;
 
 /** A reply is sent only after the preceding `keepBlob` effect has been written to disk. */
-export type GuestSessionEffect =
-  | GuestReply
+export type ServerSessionEffect =
+  | ServerReply
   | { readonly type: 'keepBlob'; readonly hint: number; readonly blob: Uint8Array };
 
 /**
@@ -54,15 +54,15 @@ export type GuestSessionEffect =
  */
 export const shortHint = (hint: Uint8Array): number => hint.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0);
 
-type Context = ActorContext<GuestSessionData, GuestSessionEffect | Unexpected>;
+type Context = ActorContext<ServerSessionData, ServerSessionEffect | Unexpected>;
 
-const { step, always } = stepsOf<GuestSessionData, GuestSessionEffect, GuestSessionEvent>();
+const { step, always } = stepsOf<ServerSessionData, ServerSessionEffect, ServerSessionEvent>();
 
 /**
  * Returns the reply code for create_session. If an unused session is created again, only the increase in `maxUpdates`
  * counts against the quota.
  */
-function createCode(session: GuestSessionData, create: Create): number {
+function createCode(session: ServerSessionData, create: Create): number {
   if (!isBlobType(create.blobType)) return LND_CODES.blobTypeRefused;
   if (create.rewardBase !== 0 || create.rewardRate !== 0) return LND_CODES.rewardRefused;
   if (create.feeratePerKw < MIN_SESSION_FEERATE_PER_KW) return LND_CODES.feerateRefused;
@@ -76,7 +76,7 @@ function createCode(session: GuestSessionData, create: Create): number {
  * whereas lnd would store a different state. It must also be the first update of a connection, since only a disconnect
  * can lose a reply.
  */
-function updateCode(session: GuestSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
+function updateCode(session: ServerSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
   if (blob.length !== BLOB_BYTES) return LND_CODES.temporaryFailure;
   if (sequenceNumber <= lastApplied) return LND_CODES.permanentFailure;
   if (lastApplied < session.clientLastApplied) return LND_CODES.clientBehind;
@@ -89,7 +89,7 @@ const created = (code: number, lastApplied = 0) =>
   ({ type: 'create_session_reply', code, lastApplied, data: new Uint8Array() }) as const;
 const updated = (code: number, lastApplied = 0) => ({ type: 'state_update_reply', code, lastApplied }) as const;
 
-const isNext = ({ data }: Context, event: GuestSessionEvent): event is Update =>
+const isNext = ({ data }: Context, event: ServerSessionEvent): event is Update =>
   event.type === 'state_update' &&
   event.sequenceNumber === data.lastApplied + 1 &&
   updateCode(data, event) === LND_CODES.ok;
@@ -98,8 +98,8 @@ const toFull = { guard: 'fillsSession', target: 'full', actions: 'keepBlob' } as
 const keptNothing = { actions: 'answerUpdate' } as const;
 const ends = { delete_session: { target: 'deleted', actions: 'answerDeleted' }, lapse: 'lapsed' } as const;
 
-export const guestSessionMachine = setup({
-  types: { context: {} as Context, events: {} as GuestSessionEvent, input: {} as Context },
+export const serverSessionMachine = setup({
+  types: { context: {} as Context, events: {} as ServerSessionEvent, input: {} as Context },
   guards: {
     mayGrant: ({ context, event }) =>
       event.type === 'create_session' && createCode(context.data, event) === LND_CODES.ok,
@@ -171,12 +171,12 @@ export const guestSessionMachine = setup({
   },
 });
 
-export type GuestSessionState = StateValueFrom<typeof guestSessionMachine>;
+export type ServerSessionState = StateValueFrom<typeof serverSessionMachine>;
 
 /** Applies one event to a session. */
-export const stepGuestSession = (
-  state: GuestSessionState,
-  data: GuestSessionData,
-  event: GuestSessionEvent,
-): Stepped<GuestSessionState, GuestSessionData, GuestSessionEffect> =>
-  stepOnce(guestSessionMachine, state, data, event);
+export const stepServerSession = (
+  state: ServerSessionState,
+  data: ServerSessionData,
+  event: ServerSessionEvent,
+): Stepped<ServerSessionState, ServerSessionData, ServerSessionEffect> =>
+  stepOnce(serverSessionMachine, state, data, event);

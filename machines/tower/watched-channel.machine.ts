@@ -6,13 +6,13 @@ import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } f
 import type { Revocations } from './revocations.ts';
 import {
   cheatersOutputs,
-  endingOf,
+  watchedSpendOf,
   isSettledAt,
   withBlock,
   withoutBlock,
   withSecret,
   type SpendFinder,
-  type WatchedEnding,
+  type WatchedSpend,
   type WatchedOutput,
 } from './watched-ending.ts';
 
@@ -24,7 +24,7 @@ export interface WatchedChannelData {
   readonly funding: Outpoint;
   readonly terms: WatchTerms;
   readonly revocations: Revocations;
-  readonly ending: WatchedEnding | undefined;
+  readonly ending: WatchedSpend | undefined;
 }
 
 export type WatchedChannelEvent =
@@ -79,7 +79,7 @@ export const watchedChannelMachine = setup({
   actions: {
     noteEnding: step('blockConnected', ({ funding, terms }, { height, spendOf }) => {
       const spend = spendOf(funding);
-      return { data: { ending: spend && endingOf(terms, spend.transaction, height) } };
+      return { data: { ending: spend && watchedSpendOf(terms, spend.transaction, height) } };
     }),
     noteSecret: always(({ ending, terms, revocations }) => ({
       data: { ending: ending && withSecret(ending, terms, revocations) },

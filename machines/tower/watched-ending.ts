@@ -32,7 +32,7 @@ export interface WatchedOutput {
 }
 
 /** A confirmed transaction that spends the funding output. */
-export interface WatchedEnding {
+export interface WatchedSpend {
   readonly txid: Txid;
   readonly height: number;
   /** Undefined for a mutual close or a splice. */
@@ -49,7 +49,7 @@ export interface WatchedEnding {
   readonly outputs: readonly WatchedOutput[];
 }
 
-export function endingOf({ obscuringFactor }: WatchTerms, transaction: Transaction, height: number): WatchedEnding {
+export function watchedSpendOf({ obscuringFactor }: WatchTerms, transaction: Transaction, height: number): WatchedSpend {
   const commitmentNumber = revealCommitmentNumber(obscuringFactor, transaction);
   const indexes = commitmentNumber === undefined ? [] : [...transaction.outs.keys()];
   const outputs = indexes.flatMap((index) => outputAt(transaction, index, height) ?? []);
@@ -57,7 +57,7 @@ export function endingOf({ obscuringFactor }: WatchTerms, transaction: Transacti
 }
 
 /** Adds the commitment's secret and script, if the peer has revoked it. */
-export function withSecret(ending: WatchedEnding, terms: WatchTerms, revocations: Revocations): WatchedEnding {
+export function withSecret(ending: WatchedSpend, terms: WatchTerms, revocations: Revocations): WatchedSpend {
   if (ending.revoked !== undefined || ending.commitmentNumber === undefined) return ending;
   const perCommitmentSecret = secretOf(revocations, ending.commitmentNumber);
   if (perCommitmentSecret === undefined) return ending;
@@ -73,7 +73,7 @@ export function withSecret(ending: WatchedEnding, terms: WatchTerms, revocations
  * Records a block's spends of the watched outputs. One block may contain both an HTLC transaction and the spend of its
  * output.
  */
-export function withBlock(ending: WatchedEnding, height: number, spendOf: SpendFinder): WatchedEnding {
+export function withBlock(ending: WatchedSpend, height: number, spendOf: SpendFinder): WatchedSpend {
   const follow = (output: WatchedOutput): WatchedOutput[] => {
     const found = output.spend === undefined ? spendOf(output.outpoint) : undefined;
     if (found === undefined) return [output];
@@ -91,7 +91,7 @@ export function withBlock(ending: WatchedEnding, height: number, spendOf: SpendF
  * Undoes the blocks from this height on after a reorg. Returns undefined if they contained the spend of the funding
  * output itself.
  */
-export function withoutBlock(ending: WatchedEnding, height: number): WatchedEnding | undefined {
+export function withoutBlock(ending: WatchedSpend, height: number): WatchedSpend | undefined {
   if (ending.height >= height) return undefined;
   const outputs = ending.outputs
     .filter((output) => output.height < height)
@@ -100,7 +100,7 @@ export function withoutBlock(ending: WatchedEnding, height: number): WatchedEndi
 }
 
 /** Returns the outputs that pay the cheater after its delay, spent or not. */
-export function cheatersOutputs({ revoked, outputs }: WatchedEnding): WatchedOutput[] {
+export function cheatersOutputs({ revoked, outputs }: WatchedSpend): WatchedOutput[] {
   if (revoked === undefined) return [];
   const script = p2wsh(revoked.witnessScript);
   return outputs.filter((output) => equals(output.script, script));
@@ -109,7 +109,7 @@ export function cheatersOutputs({ revoked, outputs }: WatchedEnding): WatchedOut
 /**
  * Returns claims for the outputs that the revocation key can spend now (BOLT 5, "Revoked Transaction Close Handling").
  */
-export function penaltyClaims(ending: WatchedEnding, { toSelfDelay }: WatchTerms): Claim[] {
+export function penaltyClaims(ending: WatchedSpend, { toSelfDelay }: WatchTerms): Claim[] {
   const { revoked } = ending;
   if (revoked === undefined) return [];
   return cheatersOutputs(ending)
@@ -131,14 +131,14 @@ export function penaltyClaims(ending: WatchedEnding, { toSelfDelay }: WatchTerms
  * Returns whether the watchtower can forget the channel, assuming that blocks up to `height` are final. Every watched
  * output of a revoked commitment must be spent, since it could be an HTLC that the cheater can still claim.
  */
-export function isSettledAt(ending: WatchedEnding, height: number): boolean {
+export function isSettledAt(ending: WatchedSpend, height: number): boolean {
   if (ending.height > height) return false;
   if (ending.revoked === undefined) return true;
   const concerning = [...ending.outputs.filter((output) => isOfCommitment(output, ending)), ...cheatersOutputs(ending)];
   return concerning.every(({ spend }) => spend !== undefined && spend.height <= height);
 }
 
-const isOfCommitment = ({ outpoint }: WatchedOutput, { txid }: WatchedEnding): boolean => equals(outpoint.txid, txid);
+const isOfCommitment = ({ outpoint }: WatchedOutput, { txid }: WatchedSpend): boolean => equals(outpoint.txid, txid);
 
 /**
  * Returns the output to watch. Returns undefined for anchors and non-P2WSH outputs, which can be neither HTLCs nor

@@ -10,17 +10,17 @@ const MARK = 0xd1;
 /** Values shorter than this are not replaced by a stand-in. */
 const SHORTEST_BYTES = 96;
 
-export function isStandIn(bytes: Uint8Array): boolean {
+export function isPlaceholder(bytes: Uint8Array): boolean {
   if (bytes.length < SHORTEST_BYTES || bytes[DIGEST_BYTES] !== MARK) return false;
   return bytes.every((byte, at) => byte === 0 || at <= DIGEST_BYTES);
 }
 
 /** Returns the SHA-256 of the bytes. For a stand-in, returns the stored hash of the original. */
 export const digestOf = (bytes: Uint8Array): Uint8Array =>
-  isStandIn(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
+  isPlaceholder(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
 
 /** Overwrites the bytes with their stand-in, and returns them. */
-export function toStandIn(bytes: Uint8Array): Uint8Array {
+export function toPlaceholder(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHORTEST_BYTES) return bytes;
   bytes.set(digestOf(bytes));
   bytes.fill(0, DIGEST_BYTES)[DIGEST_BYTES] = MARK;

@@ -2,7 +2,7 @@
 import { systemClock } from '../common/runtime/clock.ts';
 import { answerWithin } from '../common/runtime/patience.ts';
 import type { Tower } from '../features/tower/tower.ts';
-import type { CopyRestorer } from '../lightning/backup/copy-restorer.ts';
+import type { PeerBackupRestorer } from '../lightning/backup/copy-restorer.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
 import type { ChainConnection } from './chain-connection.ts';
@@ -14,7 +14,7 @@ type Connection = Pick<ChainConnection, 'lack'> & { readonly chain: Pick<ChainCo
 interface Reader {
   readonly feed: Pick<ChainFeed, 'height'>;
   readonly follower: Pick<ChainFollower, 'tip' | 'isCurrent'>;
-  readonly peerStorage: { readonly restorer: Pick<CopyRestorer, 'scannedHeight'> };
+  readonly peerStorage: { readonly restorer: Pick<PeerBackupRestorer, 'scannedHeight'> };
 }
 
 /** A running node that is fewer blocks behind is merely busy with the latest ones. */

@@ -51,7 +51,7 @@ export interface LightningOptions extends FeatureTerms {
   readonly towerTransport: TowerTransport;
   /** Loads the script interpreter that verifies test penalties from the owner's tower. */
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
-  /** See `CoverOptions.minGainSat` (default 0). */
+  /** See `TowerClientOptions.minGainSat` (default 0). */
   readonly towerMinGainSat?: Sat;
   /** Resolves Lightning addresses and LNURLs. If omitted, the node cannot pay them. */
   readonly addresses?: Addresses | undefined;

@@ -4,7 +4,7 @@
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
-import { isOpeningTogether } from '../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../machines/channel/splice/attempts.ts';
 import { forwardViolation } from '../../machines/forwarding/invariants.ts';
 import type { HtlcChange } from '../../machines/htlc/htlc-table.ts';
 import { hexOf } from '../../protocols/hex.ts';
@@ -18,13 +18,13 @@ import { StorageError } from '../common/storage/database.ts';
 import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
 import { closeToCold } from '../lightning/chain/cold-payouts.ts';
 import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
-import { AnswerWatch } from '../lightning/channels/answer-watch.ts';
-import type { ChannelWorld } from '../lightning/channels/channel-outbox.ts';
+import { ResponseTimeouts } from '../lightning/channels/answer-watch.ts';
+import type { ChannelEffectHandlers } from '../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../lightning/channels/live-channel.ts';
 import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
 import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
 import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
-import { SpliceAllowance } from '../lightning/channels/splicing/splice-allowance.ts';
+import { SpliceRateLimit } from '../lightning/channels/splicing/splice-allowance.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
 import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
@@ -32,9 +32,9 @@ import type { StreamListener } from '../lightning/streams/streams.ts';
 import type { NodeParts } from './node-parts.ts';
 
 /** Returns the handlers that perform the channels' effects after a turn. */
-export function channelWorld(parts: NodeParts): ChannelWorld {
+export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
   const { options, dispatcher, peers, opener, funding, announcements } = parts;
-  const answers = new AnswerWatch({
+  const answers = new ResponseTimeouts({
     clock: options.clock,
     overdue: (channelIndex, message) =>
       dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'answerOverdue', message } }),
@@ -64,14 +64,14 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
       parts.peerLog(nodeId)?.warn({ peer: nodeId }, `closing the connection: ${reason}`);
       void peers.disconnect(nodeId, reason);
     },
-    hangUpFor(channel, reason) {
-      parts.hangUps.request(channel, reason);
+    requestDisconnect(channel, reason) {
+      parts.disconnectBackoff.request(channel, reason);
       // The channel may have rejected the peer's feerate because of a stale estimate, so refresh it before the peer
       // reconnects.
       parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
-    broadcastEnding: (transaction) => funding.broadcastEnding(transaction),
+    broadcastChannelTx: (transaction) => funding.broadcastChannelTx(transaction),
     broadcastSplice: (transaction, splice) => funding.broadcastSplice(transaction, splice),
     broadcastDualFunding: (transaction, attempt) => funding.broadcastDualFunding(transaction, attempt),
     spliceFailed(channel, reason) {
@@ -79,7 +79,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
         .peerLog(channel.nodeId)
         ?.info(
           { peer: channel.nodeId },
-          `${isOpeningTogether(channel.data) ? 'an RBF attempt' : 'a splice'} has failed: ${reason}`,
+          `${isDualFundingPending(channel.data) ? 'an RBF attempt' : 'a splice'} has failed: ${reason}`,
         );
       parts.splicer.failed(channel, reason);
     },
@@ -88,7 +88,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
     announce: (channel, shortChannelId, theirs) => announcements.publish(channel, shortChannelId, theirs),
     delaysSignature: (channel) => parts.signingDelay.holds(channel),
     failureViolation(htlc) {
-      const forward = parts.payments.desk.forwardOf(htlc);
+      const forward = parts.payments.inTurnApi.forwardOf(htlc);
       const outgoing = parts.channels.get(forward?.outgoing.channelIndex ?? -1);
       return forward && forwardViolation(forward, outgoing, parts.feed.height);
     },
@@ -100,7 +100,7 @@ export function channelWorld(parts: NodeParts): ChannelWorld {
       answers.changed(channel);
       pauses.changed(channel);
       resumptions.changed(channel);
-      parts.hangUps.changed(channel);
+      parts.disconnectBackoff.changed(channel);
       parts.signingDelay.changed(channel, htlcs);
       channelChanged(parts, channel, before, htlcs);
       if (htlcs.length > 0) options.whenIdle?.(() => channel.prepareKeys());
@@ -115,7 +115,7 @@ function channelChanged(
   before: ChannelStateValue,
   htlcs: readonly HtlcChange[],
 ): void {
-  const { opener, accepter, endings, backups, peers, balanceFees, closingScript, announcements, updates, channels } =
+  const { opener, accepter, onchainResolver, backups, peers, balanceFees, closingScript, announcements, updates, channels } =
     parts;
   const { clock, events } = parts.options;
   const nodeId = hexOf(channel.data.remoteNodeId);
@@ -123,11 +123,11 @@ function channelChanged(
   accepter.changed(channel);
   parts.splicer.changed(channel, before);
   parts.spliceChecker.changed(channel);
-  parts.dualFundings.changed(channel, before);
+  parts.dualFundingWatch.changed(channel, before);
   if (channel.data.failure?.code === 'feerate_out_of_bounds' && channel.isEnded) parts.feeEstimate.refresh();
-  parts.doubts.changed(channel);
-  endings.changed(channel);
-  parts.trustedFundings.changed(channel);
+  parts.unverifiedChannels.changed(channel);
+  onchainResolver.changed(channel);
+  parts.zeroConfWatch.changed(channel);
   parts.spliceAlarms.changed(channel);
   backups.changed(channel);
   parts.peerStorage.channelChanged(channel, before);
@@ -157,14 +157,14 @@ export function releasePeer({ channels, peerStreams, features, peers }: NodePart
 }
 
 /** Notifies the other components of a changed stream channel, once the turn is written. */
-export function streamListener({ endings, backups, peerStreams, options }: NodeParts): StreamListener {
+export function streamListener({ onchainResolver, backups, peerStreams, options }: NodeParts): StreamListener {
   const { clock, events } = options;
   return (stream, before) => {
     const isPaidMore = stream.role === 'payee' && before?.role === 'payee' && stream.voucher !== before.voucher;
-    if (stream.state === 'closing' && isPaidMore) endings.update();
+    if (stream.state === 'closing' && isPaidMore) onchainResolver.update();
     if (stream.state === before?.state) return;
     backups.streamChanged(stream, before);
-    endings.update();
+    onchainResolver.update();
     events.publish(streamEvent(stream, clock.now()));
     peerStreams.changed(stream, before);
   };
@@ -172,7 +172,7 @@ export function streamListener({ endings, backups, peerStreams, options }: NodeP
 
 /** Lists the participants in turns, and handles the recovery from a discarded turn. */
 export function turnHandlers(parts: NodeParts): TurnHandlers {
-  const { channels, payments, feed, streams, backups, endings, opener, accepter, dispatcher } = parts;
+  const { channels, payments, feed, streams, backups, onchainResolver, opener, accepter, dispatcher } = parts;
   const { logger, onFatal } = parts.options;
   return {
     channels,
@@ -191,7 +191,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       logger.error({ err: error }, 'a turn was discarded: nothing was written or sent');
       for (const channelIndex of channels.takeReloaded())
         dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'restored' } });
-      endings.update();
+      onchainResolver.update();
       opener.abortLost('the turn was discarded');
       accepter.forgetLost();
       // A storage failure stops the node, but never closes a channel.
@@ -208,7 +208,7 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
 
 /** Notifies the components of a block, once the turn that processed the block is written. */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
-  const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, endings, reserve, fees, feed, options } =
+  const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, onchainResolver, reserve, fees, feed, options } =
     parts;
   const { events, logger, clock, onFatal } = options;
   const publish = ({ height, hash }: BlockRef): void =>
@@ -226,15 +226,15 @@ export function blockHandlers(parts: NodeParts): BlockHandlers {
     onBlockSkipped: publish,
     onBlockGone: (block) => gossip.blockDisconnected(block),
     onCurrent() {
-      endings.update();
-      parts.doubts.watch(feed.height);
+      onchainResolver.update();
+      parts.unverifiedChannels.watch(feed.height);
       reserve.update().catch((error: unknown) => logger.warn({ err: error }, 'could not check the fee reserve'));
       funding.watch(feed.height);
       parts.spliceAlarms.watch(feed.height);
-      parts.dualFundings
+      parts.dualFundingWatch
         .watch(feed.height)
         .catch((error: unknown) => logger.warn({ err: error }, 'could not check the pending dual-funded channels'));
-      parts.trustedFundings
+      parts.zeroConfWatch
         .watch(feed.height)
         .catch((error: unknown) =>
           logger.warn({ err: error }, 'could not check the funding transactions of zero-conf channels'),
@@ -271,8 +271,8 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     accepter,
     featuresWith: (nodeId) => peers.channelFeatures(nodeId),
     send: (nodeId, messages) => peers.send(nodeId, messages),
-    hangUps: parts.hangUps,
-    allowance: new SpliceAllowance(clock),
+    disconnectBackoff: parts.disconnectBackoff,
+    allowance: new SpliceRateLimit(clock),
     // A BOLT 8 peer sends all its gossip over this connection. Any peer also uses it for the `channel_update` of a
     // private channel, which the gossip store rejects but our route hints need (BOLT 7).
     onGossip(nodeId, bytes) {
@@ -282,11 +282,11 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     onOnionMessage: (nodeId, message) => parts.messenger.receive(nodeId, message),
     onLsps: (nodeId, payload) => parts.lsps.receive(nodeId, payload),
     storage: parts.peerStorage,
-    onReestablish: (channel, message, turn) => parts.doubts.heard(channel, message, turn),
+    onReestablish: (channel, message, turn) => parts.unverifiedChannels.heard(channel, message, turn),
     onSpliceSigned: (channel, turn) => parts.splicer.signed(channel, turn),
     onShutdown: (channel, turn) => closeToCold(parts, channel, turn),
     onPeer(nodeId, isUp) {
-      parts.hangUps.peerChanged(nodeId);
+      parts.disconnectBackoff.peerChanged(nodeId);
       parts.peerStorage.peerChanged(nodeId, isUp);
       events.publish({ type: 'peer', timeMs: clock.now(), nodeId, connected: isUp });
       peerStreams.peerChanged(nodeId, isUp);

@@ -42,7 +42,7 @@ export class NodeLifecycle {
     const { options, backups, waking, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
     const { network, recovery } = options;
     const { signal } = this.#parts.tasks;
-    await this.#parts.doubts.start();
+    await this.#parts.unverifiedChannels.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
     // A watchtower may reveal that our database is stale. Check this before any block or peer can trigger a force
@@ -81,7 +81,7 @@ export class NodeLifecycle {
     if (signing !== undefined) await signing;
     parts.follower.stop();
     parts.waking.stop();
-    parts.endings.stop();
+    parts.onchainResolver.stop();
     for (const feature of Object.values(parts.features)) feature.stop?.();
     parts.opener.abortAll('the node is stopping');
     parts.accepter.stop();

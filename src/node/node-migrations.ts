@@ -3,10 +3,10 @@ import { sweepMigrations } from '../bitcoin/sweep/sweep-store.ts';
 import { walletMigrations } from '../bitcoin/wallet/schema.ts';
 import type { Migration } from '../common/storage/database.ts';
 import { lastCommitMigrations } from '../common/storage/last-commit.ts';
-import { copyMigrations } from '../lightning/backup/copy-store.ts';
+import { peerBackupMigrations } from '../lightning/backup/copy-store.ts';
 import { chainMigrations } from '../lightning/chain/chain-feed.ts';
 import { seenCommitmentMigrations } from '../lightning/chain/seen-commitments.ts';
-import { doubtMigrations } from '../lightning/channels/doubt-store.ts';
+import { unverifiedMigrations } from '../lightning/channels/doubt-store.ts';
 import { contributionMigrations } from '../lightning/channels/opening/contribution-store.ts';
 import { channelMigrations } from '../lightning/channels/schema.ts';
 import { feedMigrations } from '../lightning/feed/schema.ts';
@@ -53,10 +53,10 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   books: booksMigrations,
   rates: rateMigrations,
   contributions: contributionMigrations,
-  doubts: doubtMigrations,
+  doubts: unverifiedMigrations,
   offers: offersMigrations,
   orders: orderMigrations,
-  'backup copies': copyMigrations,
+  'backup copies': peerBackupMigrations,
   'peer storage': blobMigrations,
   towers: towerMigrations,
   'lnd-towers': lndTowerMigrations,

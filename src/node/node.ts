@@ -6,11 +6,11 @@ import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
 import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
-import { DualFundings } from '../lightning/chain/dual-fundings.ts';
+import { DualFundingWatch } from '../lightning/chain/dual-fundings.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import { canRelayCommitment } from '../lightning/chain/zero-fee-relay.ts';
-import { Doubts } from '../lightning/channels/doubts.ts';
-import { HangUps } from '../lightning/channels/hang-ups.ts';
+import { UnverifiedChannels } from '../lightning/channels/doubts.ts';
+import { DisconnectBackoff } from '../lightning/channels/hang-ups.ts';
 import { Contributions } from '../lightning/channels/opening/contributions.ts';
 import { SigningDelay } from '../lightning/channels/signing-delay.ts';
 import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
@@ -53,7 +53,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     Object.values(features).map((each) => each.terms?.(given as never) ?? {}),
   );
   const slots = {} as Slots;
-  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) => parts.doubts.withholds(transaction));
+  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) => parts.unverifiedChannels.withholds(transaction));
   const tasks = new Tasks(options.clock);
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
@@ -65,7 +65,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,
-    isUnverified: (channelIndex) => doubts.isWaiting(channelIndex),
+    isUnverified: (channelIndex) => unverifiedChannels.isWaiting(channelIndex),
     canRelay: (data) => canRelayCommitment(options, data),
     blockHeight: () => chain.feed.height,
     accepted,
@@ -106,7 +106,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     policy: options.channelPolicy,
   });
   const ownParts = new Contributions({ ...options, ...channels, ...chain, peerLog: network.peerLog });
-  const doubts: Doubts = new Doubts(options, { dispatcher, tasks, ...channels, ...chain });
+  const unverifiedChannels: UnverifiedChannels = new UnverifiedChannels(options, { dispatcher, tasks, ...channels, ...chain });
   const parts: NodeParts = {
     options,
     nodeId,
@@ -116,10 +116,10 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     features: {},
     slots,
     risk,
-    doubts,
+    unverifiedChannels,
     splicer,
     spliceChecker: new SpliceChecker({ ...options, ...channels, ...chain, dispatcher, risk, ownParts }),
-    dualFundings: new DualFundings({
+    dualFundingWatch: new DualFundingWatch({
       ...options,
       ...channels,
       ...chain,
@@ -128,12 +128,12 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
       submit: (channelIndex, event) => dispatcher.submit({ to: 'channel', channelIndex, event }),
     }),
     signingDelay: new SigningDelay({ delayMs: options.signingDelayMs ?? 0, clock: options.clock, tasks, dispatcher }),
-    hangUps: new HangUps({
+    disconnectBackoff: new DisconnectBackoff({
       ...channels,
       ...chain,
       clock: options.clock,
       isNeeded: (peer) => parts.peerStreams.isPaying(peer),
-      hangUp(peer, reason) {
+      disconnectPeer(peer, reason) {
         network.peerLog(peer)?.warn({ peer }, `closing the connection: ${reason}`);
         void network.peers.disconnect(peer, reason);
       },
@@ -160,21 +160,21 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     sales,
     moneyFeed,
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }, () =>
-      doubts.databaseIsOld(),
+      unverifiedChannels.databaseIsStale(),
     ),
-    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => doubts.compared(agreed)),
+    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => unverifiedChannels.compared(agreed)),
     ...streams,
     ...peerStreams,
   };
   const node: Node = Object.assign(new NodeLifecycle(parts), parts);
   addFeatures(node, features);
-  payments.desk.held.holder = slots.forwardHolder;
+  payments.inTurnApi.held.holder = slots.forwardHolder;
   parts.channels.start(channelWorld(parts));
   parts.peers.start(peerHandlers(parts));
   streams.streams.start(streamListener(parts));
-  chain.endings.start(
+  chain.onchainResolver.start(
     (channelIndex, id) => payments.upstreamExpiry(channelIndex, id),
-    (commitment) => doubts.withholds(commitment),
+    (commitment) => unverifiedChannels.withholds(commitment),
   );
   dispatcher.start(turnHandlers(parts));
   return node;

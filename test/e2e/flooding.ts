@@ -37,7 +37,7 @@ export async function meshConnection({ address }: Target): Promise<[Connection, 
     announce: [],
     topic: gossipTopic(chainHash),
     limits: defaultMeshLimits,
-    liars: nobody,
+    misbehavingPeers: nobody,
     isKept: () => false,
   });
   await node.start();

@@ -10,7 +10,7 @@ import { encodeFrames } from '../../src/adapters/tcp/framing.ts';
 import { encodeHello } from '../../src/adapters/tcp/link-handshake.ts';
 import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import { NetworkError } from '../../src/lightning/network/errors.ts';
-import { Liars } from '../../src/lightning/network/liars.ts';
+import { MisbehavingPeers } from '../../src/lightning/network/liars.ts';
 import { defaultNetworkLimits } from '../../src/lightning/network/limits.ts';
 import { bytes, chainHash, code, newKey, nobody, nodes, numberOf, numbered, stopAll, until } from './network-node.ts';
 import type { TestNode } from './network-node.ts';
@@ -29,7 +29,7 @@ async function rawPeer(target: TestNode, { linked = true } = {}): Promise<Libp2p
     announce: [],
     topic,
     limits: defaultNetworkLimits,
-    liars: nobody,
+    misbehavingPeers: nobody,
     isKept: () => false,
   });
   await raw.start();
@@ -199,7 +199,7 @@ describe('gossip over libp2p', () => {
     await alice.network.connect(bob.id, bob.address);
     for (let lies = 0; lies < 3; lies++) bob.network.distrustGossip(alice.id);
     await until(() => expect(alice.events.at(-1)).toMatch(`-${bob.id}`));
-    const refusals = vi.spyOn(Liars.prototype, 'isRefused');
+    const refusals = vi.spyOn(MisbehavingPeers.prototype, 'isRefused');
     await expect(alice.network.connect(bob.id, bob.address)).rejects.toBeInstanceOf(NetworkError);
     expect(refusals.mock.results.filter(({ value }) => value === true)).toHaveLength(1);
   });

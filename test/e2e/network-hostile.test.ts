@@ -29,7 +29,7 @@ async function rawNode(privateKey = nodeKey(newKey())): Promise<RawNode> {
     announce: [],
     topic,
     limits: defaultNetworkLimits,
-    liars: nobody,
+    misbehavingPeers: nobody,
     isKept: () => false,
   });
   await raw.start();

@@ -61,7 +61,7 @@ export async function bare(): Promise<Bare> {
     announce: [],
     topic: 'none',
     limits: defaultMeshLimits,
-    liars: nobody,
+    misbehavingPeers: nobody,
     isKept: () => false,
   });
   await node.start();

@@ -183,7 +183,7 @@ describe('each check can fail', () => {
   });
 
   it('if an end fails the channel', () => {
-    expect(violationWith('hasFallenBehind', true, payment).message).toMatch(/fails the channel/);
+    expect(violationWith('provesDataLoss', true, payment).message).toMatch(/fails the channel/);
   });
 
   it('if the two answer each other for ever', () => {

@@ -50,7 +50,7 @@ async function forwarding() {
     const path = commitPathOf(files.path);
     writeFileSync(path, `${readFileSync(path, 'utf8').split('\n')[0]}\n${stampOf(identityOf(path, boot))}`);
   };
-  const state = () => node.node.doubts.stateOf(channelOf(node, payee));
+  const state = () => node.node.unverifiedChannels.stateOf(channelOf(node, payee));
   const mine = async (blocks: number): Promise<void> => {
     for (let each = 0; each < blocks; each++) await mineAbove(mesh);
   };

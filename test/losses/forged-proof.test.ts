@@ -42,7 +42,7 @@ it(
       outputIndex: index,
       sequence: REPLACEABLE,
     }));
-    const restSat = inputs.reduce((sum, each) => sum + unknown.node.wallet.coinSat(each), -16_000n);
+    const restSat = inputs.reduce((sum, each) => sum + unknown.node.wallet.utxoSat(each), -16_000n);
     const decoy = { script: fundingScriptOf(negotiated(data)), amountSat: 15_000n };
     const other = unsignedTransaction(inputs, [decoy, { script: ELSEWHERE, amountSat: restSat }], 0);
     unknown.node.wallet.signInputs(other);
@@ -50,9 +50,9 @@ it(
     payee.crash();
 
     await restart(mesh, node, true);
-    expect(node.node.doubts.stateOf(channelOf(node, payee))).toBe('trusted');
+    expect(node.node.unverifiedChannels.stateOf(channelOf(node, payee))).toBe('trusted');
     await mineOnly(mesh, [other]);
-    expect(node.node.doubts.stateOf(channelOf(node, payee))).toBe('trusted');
+    expect(node.node.unverifiedChannels.stateOf(channelOf(node, payee))).toBe('trusted');
 
     const isOpen = () => node.node.channels.ofPeer(payee.nodeId).some(({ data }) => data.fundingSpend === undefined);
     while (mesh.chain.height < incoming && isOpen()) await mineAbove(mesh);

@@ -92,7 +92,7 @@ describe('the channel with a peer that is offline', () => {
     const idle = mesh.named('idle');
     for (const peer of [offline, witness, idle]) await openBetween(mesh, peer, node, 1_000_000n, 0n);
     await mesh.runFor(60_000);
-    const stateWith = (peer: MeshNode) => node.node.doubts.stateOf(channelOf(node, peer));
+    const stateWith = (peer: MeshNode) => node.node.unverifiedChannels.stateOf(channelOf(node, peer));
     /** Copies the stopped node, which gives no sign of being a copy. Returns a function that starts the copy. */
     const copyStopped = async (): Promise<() => Promise<void>> => {
       await mesh.outcome(node.stop());

@@ -267,7 +267,7 @@ describe('a node that cannot pay for the largest commitment', () => {
     await holder.answer(mesh, hash);
     const { wallet } = node.node;
     const send = (amountSat: bigint | 'all') =>
-      wallet.rehearse(() => wallet.buildSend({ address, amountSat, feeratePerKw: 253, reference: 'it' })).transaction;
+      wallet.dryRun(() => wallet.buildSend({ address, amountSat, feeratePerKw: 253, reference: 'it' })).transaction;
     expect(send('all').outs.flatMap(({ script, value }) => (wallet.owns(script) ? value : []))).toEqual([89_470n]);
     expect(send(70_000n).ins).toHaveLength(2);
   });

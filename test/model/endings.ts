@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { localCommitment } from '../../machines/channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../../machines/channel/context.ts';
-import { endingOf, kindOfSpend } from '../../machines/channel/ending/spending.ts';
+import { confirmedCommitmentOf, kindOfSpend } from '../../machines/channel/ending/spending.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../machines/onchain/output.ts';
 import type { Party } from '../harness/channel/pair.ts';
@@ -36,8 +36,8 @@ function expectEndingOn(owner: Party, context: ChannelContext, other: Party, oth
   const due =
     isNext && request.commitmentNumber === otherContext.data.remoteCommitmentNumber ? 'remoteNext' : 'remoteCurrent';
   assert.equal(kind, due, `${other.name} knows ${owner.name}'s commitment ${request.commitmentNumber}`);
-  const mine = endingOf(context, event)?.outputs ?? [];
-  const theirs = endingOf(otherContext, event)?.outputs ?? [];
+  const mine = confirmedCommitmentOf(context, event)?.outputs ?? [];
+  const theirs = confirmedCommitmentOf(otherContext, event)?.outputs ?? [];
   for (const output of built.outputs) {
     const watchers = [mine, theirs].map((rows) => rows.find(({ outpoint }) => outpoint?.outputIndex === output.index));
     const expected =

@@ -60,8 +60,8 @@ async function trial(files: Files): Promise<Outcome> {
   expect(history.bob.self.isUp, history.mesh.problems.join()).toBe(true);
   const old = channels().filter(({ index, data }) => data.localCommitmentNumber < history.numbers.get(index)!);
   if (old.some(hasBroadcast)) return 'revoked by itself';
-  const { alarms, doubts } = history.bob.self.node;
-  const isSuspect = channels().some((channel) => doubts.stateOf(channel) === 'suspect');
+  const { alarms, unverifiedChannels } = history.bob.self.node;
+  const isSuspect = channels().some((channel) => unverifiedChannels.stateOf(channel) === 'suspect');
   for (const place of channels().keys()) await forceClose(place).catch(() => {});
   await history.mesh.runFor(1_000);
   if (old.some(hasBroadcast)) return 'revoked by the owner';

@@ -53,10 +53,10 @@ it.each(['peer', 'tower'])(
     for (const node of [alice, bob]) node.crash();
     alice.start();
     await mesh.until('alice is up', () => alice.isReady);
-    expect(alice.node.doubts.stateOf({ index: 0 })).toBe(witness === 'tower' ? 'trusted' : 'unconfirmed');
+    expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe(witness === 'tower' ? 'trusted' : 'unconfirmed');
     bob.start();
     await mesh.runFor(10_000);
-    expect(alice.node.doubts.stateOf({ index: 0 })).toBe('trusted');
+    expect(alice.node.unverifiedChannels.stateOf({ index: 0 })).toBe('trusted');
     expect([alice.node.channels.nextIndex > 1_000, mesh.problems]).toEqual([true, []]);
   },
   60_000,
@@ -119,7 +119,7 @@ it('takes no tower for a witness that has learnt the state from the copy in doub
   await mesh.runFor(5_000);
   await restart();
   await expire();
-  expect([hasBroadcast(), alice.node.doubts.stateOf({ index: 0 })]).toEqual([false, 'unconfirmed']);
+  expect([hasBroadcast(), alice.node.unverifiedChannels.stateOf({ index: 0 })]).toEqual([false, 'unconfirmed']);
 }, 60_000);
 
 it("ends the alarm about a withheld commitment when a block has the peer's", async () => {

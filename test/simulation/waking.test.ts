@@ -267,11 +267,11 @@ describe('a laptop', { timeout: 60_000 }, () => {
     const { mesh, laptop, hub } = world;
     const lost: string[] = [];
     await restartWith(world, { lostAddress: () => lost.pop() });
-    const hangUps = countHangUps(world);
+    const disconnectBackoff = countHangUps(world);
     const after = async (change: () => unknown): Promise<unknown[]> => {
       change();
       await mesh.runFor(15_000);
-      return [hangUps(), laptop.node.peers.isUp(hub.nodeId)];
+      return [disconnectBackoff(), laptop.node.peers.isUp(hub.nodeId)];
     };
     expect(await after(() => (laptop.clockSkewMs += 45_000))).toEqual([0, true]);
     expect(await after(() => (laptop.clockSkewMs -= HOUR_MS))).toEqual([1, true]);

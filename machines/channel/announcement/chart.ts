@@ -22,7 +22,7 @@ const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as 
  * arrives during transaction construction. LDK fails it if the signatures are for a funding output that LDK has already
  * replaced, which can happen at any time after our splice_locked.
  */
-const meetsSplice = or([and(['isPaused', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
+const meetsSplice = or([and(['isQuiescing', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
 /** The peer may see the confirmations before this node does (BOLT 7, "The announcement_signatures Message"). */
 const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'keepAnnouncement' }] } as const;

@@ -67,7 +67,7 @@ function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version
 }
 
 /** Returns each side's balance excluding pending HTLCs, and the totals of the offered and the received HTLCs. */
-export function balancesBeside(
+export function balancesExcludingHtlcs(
   data: ChannelData,
   htlcs: HtlcRows,
 ): {

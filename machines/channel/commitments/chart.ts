@@ -53,7 +53,7 @@ export const remoteCommitment = channelSetup.createStateConfig({
 const takesSignatures = and([
   'takesUpdates',
   not(isSigningSplice),
-  or([not(stateIn({ funding: 'aborting' })), and(['checksSplices', not('isPaused'), 'signsKnownFunding'])]),
+  or([not(stateIn({ funding: 'aborting' })), and(['checksSplices', not('isQuiescing'), 'signsKnownFunding'])]),
 ]);
 const receive = ['receiveCommitment', 'tellRevocationSent'] as const;
 

@@ -9,7 +9,7 @@ import { isAwaitingRevocation, negotiated, type ChannelContext } from '../contex
 import type { NegotiatedChannel } from '../data.ts';
 import { onAttempt } from '../dual-funding/fundings.ts';
 import { isFirstEdition } from '../policy.ts';
-import { attemptsOf, isOpeningTogether } from '../splice/attempts.ts';
+import { attemptsOf, isDualFundingPending } from '../splice/attempts.ts';
 import { hasDeferredLock, lockedSplice, violationOnAnyFunding } from '../splice/fundings.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, firstViolation, must, refused, type Verdict } from '../violation.ts';
@@ -25,7 +25,7 @@ function commitmentViolation(
   const isFirst = attempt !== undefined && attempt.localSignatures === undefined;
   // An update before channel_ready would leave us without a valid commitment on the other RBF attempts of the funding
   // transaction.
-  if (isOpeningTogether(data) ? !isFirst : data.remoteNextPoint === undefined) {
+  if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
   // Both sides have locked a splice, but it cannot complete until the peer answers our tx_abort. Accepting a signature

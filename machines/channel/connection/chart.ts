@@ -17,7 +17,7 @@ const refusals = {
  * (BOLT 2, "Message Retransmission"). Pending HTLCs are then resolved long before their deadline would force close the
  * channel.
  */
-const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['hangUp', 'dropConnection'] } } as const;
+const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] } } as const;
 
 /** Nothing may come between the messages of a batch (BOLT 2, "Batching channel messages"). */
 const interruptsBatch = and([stateIn({ localCommitment: 'collecting' }), 'isNoSignature']);
@@ -49,7 +49,7 @@ export const connection = channelSetup.createStateConfig({
       description: 'The peer is not connected. Unsigned updates are rolled back. (BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          { guard: 'isSettledTogether', target: 'silent', actions: 'noteFeatures' },
+          { guard: 'isMutualCloseConfirmed', target: 'silent', actions: 'noteFeatures' },
           {
             guard: or(['isFunded', 'hasAttempt']),
             target: 'reestablishing',
@@ -69,7 +69,7 @@ export const connection = channelSetup.createStateConfig({
         // Once the close is confirmed, Core Lightning answers channel_reestablish with an error, and disconnects on any
         // other message.
         message: [
-          { guard: 'isAskedWhereItStands', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] },
+          { guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] },
           {},
         ],
         disconnected: 'offline',
@@ -87,7 +87,7 @@ export const connection = channelSetup.createStateConfig({
           { actions: ['warnOfUnexpected', 'dropConnection'] },
         ],
         channel_reestablish: [
-          { guard: 'hasFallenBehind', actions: 'tellDataLoss' },
+          { guard: 'provesDataLoss', actions: 'tellDataLoss' },
           refuse,
           { guard: 'isPastUpdates', actions: ['resumeRevocation', 'tellReestablished'] },
           { guard: 'revokedLast', actions: ['resumeSplice', 'resumeCommitmentFirst', 'tellReestablished'] },
@@ -123,7 +123,7 @@ export const connection = channelSetup.createStateConfig({
         // We send the error in response to the peer's channel_reestablish, since Core Lightning may not read an error
         // that directly follows ours. We do not respond with another channel_reestablish, or two nodes in this state
         // would loop forever.
-        message: [{ guard: 'isAskedWhereItStands', actions: 'repeatError' }, {}],
+        message: [{ guard: 'isReestablish', actions: 'repeatError' }, {}],
       },
     },
   },

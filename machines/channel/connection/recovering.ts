@@ -4,7 +4,7 @@ import { signedOpenings } from '../dual-funding/fundings.ts';
 import { channelIdOfBasepoints, channelIdOfFunding } from '../opening/channel-id.ts';
 import { formatOf, variedType } from '../opening/channel-type.ts';
 import type { ChannelPolicy } from '../policy.ts';
-import { isOpeningTogether } from '../splice/attempts.ts';
+import { isDualFundingPending } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/fundings.ts';
 
 /**
@@ -33,7 +33,7 @@ export interface StaticChannel extends Pick<
 
 /** Returns whether the channel needs a static backup, which is the case once we have agreed to a funding outpoint. */
 export const isStatic = (data: ChannelData): boolean =>
-  isOpeningTogether(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
+  isDualFundingPending(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 
 /**
  * Returns the channel's static backup, or undefined unless the channel `isStatic`. Splices do not change the backup.
@@ -52,7 +52,7 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     // not know.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
-    ...((isOpeningTogether(data) || data.seeksFunding === true) && { seeksFunding: true }),
+    ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),
     fundingSatoshis: data.fundingSatoshis,
     shortChannelId: data.shortChannelId,
     local: data.local,

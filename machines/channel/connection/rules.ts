@@ -47,7 +47,7 @@ export const missesRevocation = (data: ChannelData, message: Reestablish): boole
  * Returns whether the peer proves that we have lost data, by sending a per-commitment secret that our stored state has
  * not yet revealed. Our stored commitment is then revoked and must not be broadcast (BOLT 2, "Message Retransmission").
  */
-export function hasFallenBehind(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): boolean {
+export function provesDataLoss(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): boolean {
   return (
     message.nextRevocationNumber > data.localCommitmentNumber &&
     opensPoint(message.yourLastPerCommitmentSecret, localPoint(message.nextRevocationNumber - 1))
@@ -132,14 +132,14 @@ export const connectionGuards = {
   isUnexpected: ({ event }) => isPeerMessage(event) && event.type !== 'error' && event.type !== 'warning',
   mayPrecedeReestablish: ({ context, event }) =>
     event.type === 'message' && mayPrecedeReestablish(event.message.type, context.environment.policy),
-  hasFallenBehind: ({ context, event }) =>
-    event.type === 'channel_reestablish' && hasFallenBehind(context.data, event, context.environment.localPoint),
+  provesDataLoss: ({ context, event }) =>
+    event.type === 'channel_reestablish' && provesDataLoss(context.data, event, context.environment.localPoint),
   saysInternalError: ({ context, event }) => keepsChannel(context, event, 'internal error'),
   cannotShutDownYet: ({ context, event }) =>
     ['link failed to shutdown', 'cannot co-op close channel w/ active htlcs'].some((text) =>
       keepsChannel(context, event, text),
     ) || cannotDisableChannel(context, event),
-  isAskedWhereItStands: ({ event }) => event.type === 'message' && event.message.type === 'channel_reestablish',
+  isReestablish: ({ event }) => event.type === 'message' && event.message.type === 'channel_reestablish',
   isFunded: ({ context }) => context.data.localSignatures !== undefined,
   hasChannelId: ({ context }) => context.data.channelId !== undefined,
 } satisfies Guards;

@@ -7,7 +7,7 @@ import type { ChannelEffect } from '../effects.ts';
 import type { ChannelEvent } from '../events.ts';
 import { failureOf, warn } from '../failures.ts';
 import { violationIn } from '../rules.ts';
-import { isOpeningTogether } from '../splice/attempts.ts';
+import { isDualFundingPending } from '../splice/attempts.ts';
 import { fundingRecords, namesUnknownSplice } from '../splice/reestablishing.ts';
 import { always, step, tell } from '../stepping.ts';
 import { withoutRefusedFeerate } from '../updates/refused-feerate.ts';
@@ -74,7 +74,7 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
   message.nextCommitmentNumber === 1 &&
   data.splices === undefined &&
   data.formerFundings === undefined &&
-  (isOpeningTogether(data) || !namesUnknownSplice(data, message));
+  (isDualFundingPending(data) || !namesUnknownSplice(data, message));
 
 /**
  * Repeats the HTLC notices after a restart, since the forwarding, payment and invoice actors may have missed them.
@@ -128,7 +128,7 @@ export const connectionActions = {
   }),
   warnOfUnexpected: always((context, event) => warn(context, unexpected(event))),
   dropConnection: tell(() => ({ type: 'dropConnection' })),
-  hangUp: always((_context, event) => {
+  disconnect: always((_context, event) => {
     const { reason } = failureOf(event);
     return {
       effects: [{ type: 'disconnect', reason: event.type === 'error' ? `the peer says: “${reason}”` : reason }],

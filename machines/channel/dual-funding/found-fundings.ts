@@ -14,7 +14,7 @@ import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData, ChannelFailure } from '../data.ts';
 import { peerKeyIn, readTransaction } from '../ending/found-splices.ts';
 import type { FundingFound } from '../events.ts';
-import { attemptsOf, isOpeningTogether } from '../splice/attempts.ts';
+import { attemptsOf, isDualFundingPending } from '../splice/attempts.ts';
 import { signedOpenings } from './fundings.ts';
 
 export const FUNDED_UNSEEN: ChannelFailure = {
@@ -26,7 +26,7 @@ export const FUNDED_UNSEEN: ChannelFailure = {
 /** Returns whether the real funding transaction could be one that we have not stored. */
 export function mayFindFunding(data: ChannelData): boolean {
   if (data.funding === undefined || (data.fundingSpend ?? data.foundSplices) !== undefined) return false;
-  return data.seeksFunding === true || (isOpeningTogether(data) && data.confirmation === undefined);
+  return data.seeksFunding === true || (isDualFundingPending(data) && data.confirmation === undefined);
 }
 
 /**
@@ -67,7 +67,7 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
  * Switches the channel to the funding output that was found, and treats it as restored from a backup. If the data loss
  * was unknown until now, we disconnect, since we can ask the peer to close only on a new connection.
  */
-export function takeUpFoundFunding({ data }: ChannelContext, { funding, amountSat }: FundingFound): Step {
+export function switchToFoundFunding({ data }: ChannelContext, { funding, amountSat }: FundingFound): Step {
   const found = { funding, fundingSatoshis: amountSat };
   if (data.isRecovered) return { data: found };
   const told = data.failure === undefined ? [{ type: 'channelFailed', failure: FUNDED_UNSEEN } as const] : [];

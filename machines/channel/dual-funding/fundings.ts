@@ -8,13 +8,13 @@ import { fundingOutput } from '../../commitment/funding.ts';
 import { negotiated } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { minimumDepthFor, type ChannelPolicy } from '../policy.ts';
-import { attemptsOf, hasSigned, isOpeningTogether } from '../splice/attempts.ts';
+import { attemptsOf, hasSigned, isDualFundingPending } from '../splice/attempts.ts';
 import { capacityAfter, feeOf, onSplice, reserveFor } from '../splice/fundings.ts';
 import type { Splice } from '../splice/splice-data.ts';
 
 /** Returns the channel as it would be if this splice or dual-funding attempt were its funding transaction. */
 export const onAttempt = (data: ChannelData, attempt: Splice): NegotiatedChannel =>
-  isOpeningTogether(data) ? { ...negotiated(data), ...fundedBy(data, attempt) } : onSplice(data, attempt);
+  isDualFundingPending(data) ? { ...negotiated(data), ...fundedBy(data, attempt) } : onSplice(data, attempt);
 
 /** Returns the data update that makes this dual-funding attempt the channel's funding transaction. */
 export function fundedBy(data: ChannelData, attempt: Splice) {
@@ -49,7 +49,7 @@ export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy
  * signatures.
  */
 export const signedOpenings = (data: ChannelData): Splice[] =>
-  isOpeningTogether(data) ? attemptsOf(data).filter(hasSigned) : [];
+  isDualFundingPending(data) ? attemptsOf(data).filter(hasSigned) : [];
 
 /** Returns the script of the funding output, which is the same for all RBF attempts. */
 export const fundingScriptOf = ({ local, remote }: Pick<NegotiatedChannel, 'local' | 'remote'>): Uint8Array =>

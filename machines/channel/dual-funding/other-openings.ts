@@ -67,7 +67,7 @@ export const otherOpeningNamed = (data: ChannelData, txid: Txid): OtherOpening |
  * `otherOpenings`, since another reorg may bring it back. The balances change only by the difference in contributions,
  * so they still reflect past payments.
  */
-export function takeUpOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
+export function switchToOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
   const other = otherOpeningNamed(data, txid);
   if (other === undefined) return {};
   const first = onFirstFunding(data);

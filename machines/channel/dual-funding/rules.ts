@@ -3,7 +3,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { openingRules } from '../opening/rules.ts';
-import { isOpeningDecided, isOpeningTogether } from '../splice/attempts.ts';
+import { isOpeningDecided, isDualFundingPending } from '../splice/attempts.ts';
 import { capacityFault } from '../splice/rules.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
@@ -15,7 +15,7 @@ function acceptViolation(context: ChannelContext, message: MessageOf<'accept_cha
   const { data } = context;
   const fault = capacityFault(context, { local: data.fundingSatoshis, remote: message.fundingSatoshis });
   return (
-    must(isOpeningTogether(data), 'accept_protocol', 'accept_channel', message.type, 'error') ??
+    must(isDualFundingPending(data), 'accept_protocol', 'accept_channel', message.type, 'error') ??
     openingRules.accept_channel(context, asAcceptChannel(message, data.local, data.fundingSatoshis)) ??
     (fault === undefined ? undefined : new ChannelViolation('accept_funding_amount', fault, 'error'))
   );
@@ -30,7 +30,7 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
  * connection (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
-  isOpeningTogether(data) && data.localReady && !isFundingDeep(data)
+  isDualFundingPending(data) && data.localReady && !isFundingDeep(data)
     ? new ChannelViolation('ready_after_reorg', 'expected channel_ready once the funding is deep again after the reorg')
     : undefined;
 
@@ -41,7 +41,7 @@ export const dualFundingRules = {
 } satisfies Partial<Rules>;
 
 export const dualFundingGuards = {
-  isOpeningTogether: ({ context }) => isOpeningTogether(context.data),
+  isDualFundingPending: ({ context }) => isDualFundingPending(context.data),
   isOpeningDecided: ({ context }) => isOpeningDecided(context.data),
   hasAttempt: ({ context }) => (context.data.openingAttempts?.length ?? 0) > 0,
   hasNoAttemptLeft: ({ context }) => context.data.openingAttempts?.length === 0,

@@ -10,10 +10,10 @@ import { abandon, ANNOUNCE_CHANNEL, sideOf, wantsAnnouncement } from '../opening
 import { attemptWithTxid, attemptsOf } from '../splice/attempts.ts';
 import { acceptance, agreedOn, begin, constructionOf, NO_PART, send } from '../splice/steps.ts';
 import { always, step, tell, type EventOf } from '../stepping.ts';
-import { FUNDED_UNSEEN, takeUpFoundFunding } from './found-fundings.ts';
+import { FUNDED_UNSEEN, switchToFoundFunding } from './found-fundings.ts';
 import { depthFor, fundedBy } from './fundings.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
-import { FUNDING_REPLACED, settleOnFunding, takeUpOtherOpening } from './other-openings.ts';
+import { FUNDING_REPLACED, settleOnFunding, switchToOtherOpening } from './other-openings.ts';
 
 /**
  * The `minimum_depth` in our accept_channel2. We still wait for our policy's depth before we send channel_ready. We
@@ -107,7 +107,7 @@ function contribute(
 }
 
 /** Makes the confirmed RBF attempt the channel's funding transaction. */
-function takeUpAttempt({ data, environment }: ChannelContext, { txid }: EventOf<'attemptConfirmed'>): Step {
+function switchToAttempt({ data, environment }: ChannelContext, { txid }: EventOf<'attemptConfirmed'>): Step {
   const attempt = attemptWithTxid(data, txid);
   if (attempt?.localSignatures === undefined) return {};
   const funded = fundedBy(data, attempt);
@@ -126,8 +126,8 @@ export const dualFundingActions = {
   noteAcceptChannel2: step('accept_channel2', noteAcceptChannel2),
   tellTermsAgreed: tell(() => ({ type: 'termsAgreed' })),
   contribute: step('spliceApproved', contribute),
-  takeUpAttempt: step('attemptConfirmed', takeUpAttempt),
-  takeUpFoundFunding: step('fundingFound', takeUpFoundFunding),
+  switchToAttempt: step('attemptConfirmed', switchToAttempt),
+  switchToFoundFunding: step('fundingFound', switchToFoundFunding),
   tellFundedUnseen: tell(() => ({ type: 'fallBehind', failure: FUNDED_UNSEEN })),
   tellFirstDepth: tell(({ event }) => {
     assertEvent(event, 'fundingFound');
@@ -135,7 +135,7 @@ export const dualFundingActions = {
     return { ...place, type: 'fundingDepth', depth: 1 };
   }),
   settleOnFunding: always(settleOnFunding),
-  takeUpOtherOpening: step('attemptConfirmed', takeUpOtherOpening),
+  switchToOtherOpening: step('attemptConfirmed', switchToOtherOpening),
   failReplaced: tell(() => ({ type: 'fail', failure: FUNDING_REPLACED })),
   tellOpeningAborted: tell(() => ({ type: 'openingAborted' })),
   abandonAborted: always(abandonAborted),

@@ -64,7 +64,7 @@ export const closing = channelSetup.createStateConfig({
     fundingChanged: {
       guard: 'hasLatestCommitment',
       target: 'failed',
-      actions: ['forgetEnding', 'broadcastCommitment'],
+      actions: ['forgetResolution', 'broadcastCommitment'],
     },
     fallBehind: {},
     removeHtlc: { actions: ['rememberRemoval', 'tellPreimage'] },

@@ -25,7 +25,7 @@ export function peerKeyIn(witness: readonly Uint8Array[], ownKey: Uint8Array): U
 }
 
 /** Returns the outputs of the latest unknown splice that could be the channel's funding output. */
-export function possibleFundings({ foundSplices }: ChannelData): (Funding & Output)[] {
+export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding & Output)[] {
   const last = foundSplices?.at(-1);
   const transaction = last && readTransaction(last.transaction);
   if (last === undefined || transaction === undefined) return [];
@@ -43,7 +43,7 @@ export interface FoundFunding {
 }
 
 export function foundFundingIn(data: ChannelData, transaction: Transaction): FoundFunding | undefined {
-  for (const { txid, outputIndex, amountSat: fundingSatoshis } of possibleFundings(data)) {
+  for (const { txid, outputIndex, amountSat: fundingSatoshis } of candidateFundingOutputs(data)) {
     const funding = { txid, outputIndex };
     const input = transaction.ins[inputSpending({ outpoint: funding }, transaction) ?? -1];
     const remoteFundingPubkey = input && peerKeyIn(input.witness, data.local.fundingPubkey);

@@ -10,18 +10,18 @@ import { resolve } from '../../onchain/resolver.ts';
 import { inputSpending, isOpenOffer, preimageIn, spenderOf } from '../../onchain/spend.ts';
 import { stageIn } from '../commitments/balances.ts';
 import { negotiated, type ChannelContext, type Step } from '../context.ts';
-import type { ChannelData, EndingCommitment } from '../data.ts';
+import type { ChannelData, ConfirmedCommitment } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
 import type { BlockConnected, FundingSpent } from '../events.ts';
 import { formatOf } from '../opening/channel-type.ts';
-import { endingOf } from './spending.ts';
+import { confirmedCommitmentOf } from './spending.ts';
 
 /**
  * Starts watching the outputs of the transaction that closed the channel. If the same transaction confirms again after
  * a reorg, its outputs resume from their previous states.
  */
 export function watchOutputs(context: ChannelContext, event: FundingSpent): Step {
-  const found = endingOf(context, event);
+  const found = confirmedCommitmentOf(context, event);
   if (found === undefined) return { data: { ending: undefined, outputs: [] } };
   const { ending, outputs } = context.data;
   if (ending === undefined || !equals(ending.txid, found.ending.txid)) return { data: found };
@@ -215,7 +215,7 @@ function isPaidWithoutOutput({ ending, remoteCommitmentNumber }: ChannelData, { 
   return stageIn(state, ending.owner, isPrevious ? 'previous' : 'latest') === 'gone';
 }
 
-const isOf = ({ outpoint, kind }: OutputRow, { txid }: EndingCommitment): boolean =>
+const isOf = ({ outpoint, kind }: OutputRow, { txid }: ConfirmedCommitment): boolean =>
   kind === 'no_output' || (outpoint !== undefined && equals(outpoint.txid, txid));
 
 const isSame = (a: OutputRow['outpoint'], b: OutputRow['outpoint']): boolean =>

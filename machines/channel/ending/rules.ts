@@ -38,7 +38,7 @@ function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean
 const undoesClose = (context: ChannelContext, event: ChannelEvent): boolean =>
   isUnspent(event) && kindOfSpend(context, event) === 'mutual';
 
-export const endingGuards = {
+export const resolutionGuards = {
   undoesSignedClose: ({ context, event }) =>
     undoesClose(context, event) && context.data.simpleClose?.signed !== undefined,
   undoesUnsignedClose: ({ context, event }) => undoesClose(context, event) && lacksClosingSig(context.data),

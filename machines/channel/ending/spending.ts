@@ -23,7 +23,7 @@ import {
   type CommitmentRequest,
 } from '../commitments/requests.ts';
 import { isAwaitingRevocation, negotiated, type ChannelContext } from '../context.ts';
-import type { ChannelData, EndingCommitment, NegotiatedChannel } from '../data.ts';
+import type { ChannelData, ConfirmedCommitment, NegotiatedChannel } from '../data.ts';
 import type { FundingSpent } from '../events.ts';
 import { onSplice, splicesOf } from '../splice/fundings.ts';
 import { foundFundingIn, readTransaction } from './found-splices.ts';
@@ -66,16 +66,16 @@ export function kindOfSpend(context: ChannelContext, event: FundingSpent): Spend
  * Identifies a confirmed commitment, and returns it with the outputs to watch. Returns undefined for any other
  * transaction.
  */
-export function endingOf(
+export function confirmedCommitmentOf(
   context: ChannelContext,
   { transaction: bytes, blockHeight, pastHtlcs = [] }: FundingSpent,
-): { readonly ending: EndingCommitment; readonly outputs: readonly OutputRow[] } | undefined {
+): { readonly ending: ConfirmedCommitment; readonly outputs: readonly OutputRow[] } | undefined {
   const spend = spendOf(context, bytes);
   if (spend?.commitmentNumber === undefined) return undefined;
   const channel = negotiated(context.data);
   const { kind, transaction, built, commitmentNumber, perCommitmentPoint } = spend;
   const secret = kind === 'revoked' ? secretOf(channel, commitmentNumber) : undefined;
-  const ending: EndingCommitment = {
+  const ending: ConfirmedCommitment = {
     txid: transaction.getHash(),
     owner: kind === 'local' ? 'local' : 'remote',
     commitmentNumber,

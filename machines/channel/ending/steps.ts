@@ -3,7 +3,7 @@ import { negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelFailure } from '../data.ts';
 import type { FundingSpent } from '../events.ts';
 import { errorMessage, failureOf, FORCED } from '../failures.ts';
-import { isOpeningTogether } from '../splice/attempts.ts';
+import { isDualFundingPending } from '../splice/attempts.ts';
 import { confirmedSplice } from '../splice/fundings.ts';
 import { always, step, tell } from '../stepping.ts';
 import { asFundingSpent, forgetFoundSplice, noteFoundSplice, ruleOutOutput, SPLICED_UNSEEN } from './found-splices.ts';
@@ -20,7 +20,7 @@ import { kindOfSpend } from './spending.ts';
  */
 function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step {
   if (data.localSignatures === undefined || confirmedSplice(data) !== undefined) return {};
-  if (isOpeningTogether(data) && data.confirmation === undefined) return {};
+  if (isDualFundingPending(data) && data.confirmation === undefined) return {};
   const commitment = localCommitment(negotiated(data), htlcs, environment.localPoint, 'latest');
   return { effects: [{ type: 'broadcastCommitment', commitment, remoteSignature: data.localSignatures.signature }] };
 }
@@ -43,7 +43,7 @@ function noteUnilateralClose(context: ChannelContext, event: FundingSpent): Step
   };
 }
 
-export const endingActions = {
+export const resolutionActions = {
   sendError: step(
     ['fail', 'fundingUnavailable', 'openingTimedOut', 'fallBehind', 'fundingDepth', 'fundingDoubleSpent'],
     (context, event) => {
@@ -64,7 +64,7 @@ export const endingActions = {
   forgetFoundSplice: always(forgetFoundSplice),
   tellSplicedUnseen: tell(() => ({ type: 'fallBehind', failure: SPLICED_UNSEEN })),
   ruleOutOutput: step('outputRuledOut', ruleOutOutput),
-  tellFoundEnding: tell(({ context }) => asFundingSpent(context.data)),
+  tellFundingSpent: tell(({ context }) => asFundingSpent(context.data)),
   watchOutputs: step('fundingSpent', watchOutputs),
   endOnChain: step('fundingSpent', (context, event) => {
     const { data = {}, effects = [] } = noteUnilateralClose(context, event);

@@ -61,7 +61,7 @@ export const opening = channelSetup.createStateConfig({
       on: {
         open: [
           { guard: 'cannotOpen', target: '#channel.lifecycle.abandoned', actions: 'refuseToOpen' },
-          { guard: not('isOpeningTogether'), target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
+          { guard: not('isDualFundingPending'), target: 'awaitingAcceptance', actions: 'sendOpenChannel' },
           { target: 'awaitingAcceptance', actions: 'sendOpenChannel2' },
         ],
         open_channel2: [refuse, { target: 'fundingTogether', actions: ['noteOpenChannel2', 'tellTermsAgreed'] }],
@@ -74,12 +74,12 @@ export const opening = channelSetup.createStateConfig({
         'This node sent open_channel or open_channel2. The peer has to accept. (BOLT 2, "The open_channel Message")',
       on: {
         accept_channel: [
-          { guard: 'isOpeningTogether', actions: 'failOnUnexpected' },
+          { guard: 'isDualFundingPending', actions: 'failOnUnexpected' },
           refuse,
           { target: 'fundingTransaction', actions: 'requestFunding' },
         ],
         accept_channel2: [refuse, { target: 'fundingTogether', actions: ['noteAcceptChannel2', 'tellTermsAgreed'] }],
-        tx_abort: { guard: 'isOpeningTogether', actions: ['echoAbort', 'failOnPeerError'] },
+        tx_abort: { guard: 'isDualFundingPending', actions: ['echoAbort', 'failOnPeerError'] },
       },
     },
     fundingTogether: {
@@ -144,7 +144,7 @@ export const confirming = channelSetup.createStateConfig({
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
     // A dual-funded channel cannot be closed yet. Only channel_ready stops the peer's RBF attempts, and we would not
     // send it after shutdown.
-    close: { guard: not('isOpeningTogether'), target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
+    close: { guard: not('isDualFundingPending'), target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
   },
   states: {
     depth: {

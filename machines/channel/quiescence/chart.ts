@@ -2,7 +2,7 @@ import { and, not } from 'xstate';
 import { isSigningSplice, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
-const disconnect = ['hangUpOnQuiescence', 'dropConnection'] as const;
+const disconnect = ['disconnectOnQuiescence', 'dropConnection'] as const;
 const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**

@@ -32,5 +32,5 @@ export const quiescenceActions = {
   answerStfu: always((context) => sendStfu(context, 0)),
   holdRemoval: step('removeHtlc', holdRemoval),
   releaseRemovals: always(releaseRemovals),
-  hangUpOnQuiescence: always(() => ({ effects: [{ type: 'disconnect', reason: 'that ends the quiescence' }] })),
+  disconnectOnQuiescence: always(() => ({ effects: [{ type: 'disconnect', reason: 'that ends the quiescence' }] })),
 };

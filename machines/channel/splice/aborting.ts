@@ -5,13 +5,13 @@ import type { ChannelEffect } from '../effects.ts';
 import type { ChannelEvent } from '../events.ts';
 import { violationIn } from '../rules.ts';
 import { always } from '../stepping.ts';
-import { isOpeningDecided, isOpeningTogether } from './attempts.ts';
+import { isOpeningDecided, isDualFundingPending } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
 import { constructionFault, proposalFault } from './rules.ts';
 import { abortMessage, acceptance, dropNegotiation, dropUnsigned } from './steps.ts';
 
 const tooLate = ({ data }: ChannelContext): string =>
-  isOpeningTogether(data) ? 'the funding can no longer be replaced' : 'the pending splice is already confirmed';
+  isDualFundingPending(data) ? 'the funding can no longer be replaced' : 'the pending splice is already confirmed';
 
 /** Returns the reason for the tx_abort that we send in response to this event. */
 function ownReason(context: ChannelContext, event: ChannelEvent): string {

@@ -10,19 +10,19 @@ import type { Splice } from './splice-data.ts';
 type Attempts = Pick<ChannelData, 'splices' | 'openingAttempts'>;
 
 /** Returns whether the channel is dual-funded and its funding transaction is not locked in yet. */
-export const isOpeningTogether = ({ openingAttempts }: Attempts): boolean => openingAttempts !== undefined;
+export const isDualFundingPending = ({ openingAttempts }: Attempts): boolean => openingAttempts !== undefined;
 
 export const attemptsOf = ({ openingAttempts, splices = [] }: Attempts): readonly Splice[] =>
   openingAttempts ?? splices;
 
-export const attemptName = (data: Attempts): string => (isOpeningTogether(data) ? 'funding' : 'splice');
+export const attemptName = (data: Attempts): string => (isDualFundingPending(data) ? 'funding' : 'splice');
 
 export const attemptWithTxid = (data: Attempts, txid: Txid): Splice | undefined =>
   attemptsOf(data).find(({ funding }) => equals(funding.txid, txid));
 
 /** Returns the data update that replaces the list of attempts. */
 export function withAttempts(data: Attempts, attempts: readonly Splice[]): Attempts {
-  if (isOpeningTogether(data)) return { openingAttempts: attempts };
+  if (isDualFundingPending(data)) return { openingAttempts: attempts };
   return { splices: attempts.length === 0 ? undefined : attempts };
 }
 
@@ -40,11 +40,11 @@ export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Spl
 /**
  * Returns the capacity before an attempt's contributions: the current capacity for a splice, and 0 for a dual funding.
  */
-export const capacityBefore = (data: ChannelData): Sat => (isOpeningTogether(data) ? 0n : data.fundingSatoshis);
+export const capacityBefore = (data: ChannelData): Sat => (isDualFundingPending(data) ? 0n : data.fundingSatoshis);
 
 /**
  * Returns whether it is too late for an RBF attempt on a dual-funded channel (BOLT 2, "Fee bumping: tx_init_rbf and
  * tx_ack_rbf").
  */
 export const isOpeningDecided = (data: ChannelData): boolean =>
-  isOpeningTogether(data) && (data.confirmation !== undefined || data.localReady || data.remoteNextPoint !== undefined);
+  isDualFundingPending(data) && (data.confirmation !== undefined || data.localReady || data.remoteNextPoint !== undefined);

@@ -8,7 +8,7 @@ const at = (state: string): string => `#channel.funding.${state}`;
  * The target state after an attempt is signed or aborted. `pending` moves on to `single` if no signed attempt exists.
  */
 const back = at('pending');
-const isEnding = stateIn({ connection: 'refusing' });
+const isPendingClose = stateIn({ connection: 'refusing' });
 const isDisconnected = and([not(online), not(reestablishing)]);
 /**
  * A splice lock in the peer's channel_reestablish takes effect only after we have finished processing that message.
@@ -21,7 +21,7 @@ const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
 /** Dual funding and its RBF attempts need no quiescence, since the channel cannot have updates yet. */
 const isOpening = and([
-  'isOpeningTogether',
+  'isDualFundingPending',
   or([stateIn({ lifecycle: 'opening' }), stateIn({ lifecycle: 'confirming' })]),
 ]);
 const isAtWork = or(['takesUpdates', 'hasAttempt']);
@@ -33,7 +33,7 @@ const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answe
  * Ignores a retransmitted signature for a dual-funding attempt that we completed or aborted after requesting the
  * retransmission.
  */
-const lateSignature = { guard: 'isOpeningTogether' } as const;
+const lateSignature = { guard: 'isDualFundingPending' } as const;
 const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
 const check = { target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] } as const;
 
@@ -47,7 +47,7 @@ const proposal = [
 /** Either side may fee-bump a dual-funding transaction by RBF (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
 const replacementOfOpening = [
   { guard: and([isOpening, not('declinesSplice')]), ...check },
-  { guard: 'isOpeningTogether', ...decline },
+  { guard: 'isDualFundingPending', ...decline },
 ] as const;
 
 /**
@@ -57,7 +57,7 @@ const replacementOfOpening = [
 const echoOnce = [{ guard: not('hasEchoedAbort'), actions: ['echoAbort', 'noteEcho'] }, {}] as const;
 
 const requestSplice = {
-  guard: and([online, 'isNormal', not('isPaused'), 'isRequestSound']),
+  guard: and([online, 'isNormal', not('isQuiescing'), 'isRequestSound']),
   target: at('negotiating.requested'),
   actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
 } as const;
@@ -96,7 +96,7 @@ const acceptance = [refuse, { target: 'constructing', actions: 'beginConstructio
 const construct = { actions: 'construct' } as const;
 const abortNegotiation = { target: at('aborting'), actions: 'abortNegotiation' } as const;
 const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as const;
-const dropIfTooLate = { guard: or([isEnding, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' } as const;
+const dropIfTooLate = { guard: or([isPendingClose, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' } as const;
 const abortIfFaulty = {
   guard: or(['isConstructionFaulty', 'isSpliceConfirmed', 'isOpeningDecided']),
   ...abortNegotiation,
@@ -144,25 +144,25 @@ export const funding = channelSetup.createStateConfig({
       { guard: 'isFunded', actions: 'receiveLock' },
     ],
     spliceDepth: [
-      { guard: and(['isSpliceRemoved', not(isEnding)]), actions: ['noteSpliceDepth', 'broadcastSplice'] },
+      { guard: and(['isSpliceRemoved', not(isPendingClose)]), actions: ['noteSpliceDepth', 'broadcastSplice'] },
       { actions: 'noteSpliceDepth' },
     ],
     attemptConfirmed: [
-      { guard: and(['isOpeningTogether', 'isUnconfirmed']), actions: 'takeUpAttempt' },
+      { guard: and(['isDualFundingPending', 'isUnconfirmed']), actions: 'switchToAttempt' },
       {
         guard: 'isOtherOpening',
         target: '.single',
-        actions: ['leaveAttempt', 'takeUpOtherOpening', 'tellFundingChanged', 'failReplaced'],
+        actions: ['leaveAttempt', 'switchToOtherOpening', 'tellFundingChanged', 'failReplaced'],
       },
     ],
     fundingFound: { guard: 'isLostFunding', target: '.single' },
     fundingDepth: [
-      { guard: and(['hasAttempt', isEnding, 'isUnconfirmed']), actions: 'tellFundingChanged' },
-      { guard: and(['hasAttempt', not(isEnding), 'isUnfunded']), actions: 'broadcastSplice' },
+      { guard: and(['hasAttempt', isPendingClose, 'isUnconfirmed']), actions: 'tellFundingChanged' },
+      { guard: and(['hasAttempt', not(isPendingClose), 'isUnfunded']), actions: 'broadcastSplice' },
     ],
-    restored: { guard: and([not('hasNoSplice'), not(isEnding)]), actions: 'broadcastSplice' },
+    restored: { guard: and([not('hasNoSplice'), not(isPendingClose)]), actions: 'broadcastSplice' },
     fundingSpent: [
-      { guard: 'spendsSplice', target: '.single', actions: ['leaveAttempt', 'takeUpSplice', 'repeatSpend'] },
+      { guard: 'spendsSplice', target: '.single', actions: ['leaveAttempt', 'switchToSplice', 'repeatSpend'] },
       backToFormerFunding,
     ],
     spliceFound: backToFormerFunding,
@@ -189,7 +189,7 @@ export const funding = channelSetup.createStateConfig({
         '(BOLT 2, "Channel Splicing")',
       initial: 'requested',
       always: [
-        { guard: and([online, 'isOpeningTogether', 'takesUpdates']), ...abortNegotiation },
+        { guard: and([online, 'isDualFundingPending', 'takesUpdates']), ...abortNegotiation },
         {
           guard: or([not(online), not(or(['isNormal', isOpening]))]),
           target: 'pending',
@@ -224,8 +224,8 @@ export const funding = channelSetup.createStateConfig({
             tx_ack_rbf: acceptance,
             // Without quiescence, both sides may send tx_init_rbf at once. Both then abort, and each treats the other's
             // tx_abort as the echo of its own.
-            tx_init_rbf: { guard: 'isOpeningTogether', ...abortNegotiation },
-            abortSplice: { guard: 'isOpeningTogether', ...abortNegotiation },
+            tx_init_rbf: { guard: 'isDualFundingPending', ...abortNegotiation },
+            abortSplice: { guard: 'isDualFundingPending', ...abortNegotiation },
             commitment_signed: lateSignature,
             tx_signatures: lateSignature,
           },
@@ -252,7 +252,7 @@ export const funding = channelSetup.createStateConfig({
           always: [abortIfFaulty, { guard: 'isConstructed', target: at('signing'), actions: 'commitToSplice' }],
           on: {
             tx_add_input: [
-              { guard: and(['checksSplices', 'bringsCoin']), target: 'checking', actions: 'noteCoin' },
+              { guard: and(['checksSplices', 'addsPeerInput']), target: 'checking', actions: 'notePeerInput' },
               construct,
             ],
             tx_add_output: construct,
@@ -326,7 +326,7 @@ export const funding = channelSetup.createStateConfig({
             'aborted: only the signatures of the peer, a confirmation or a force close end this state. ' +
             '(BOLT 2, "The tx_abort Message")',
           always: [
-            { guard: isEnding, target: back },
+            { guard: isPendingClose, target: back },
             {
               guard: or(['isLastSpliceConfirmed', isLockedInTime, 'isOpeningDecided']),
               target: back,
@@ -338,7 +338,7 @@ export const funding = channelSetup.createStateConfig({
             tx_abort: echoOnce,
             // The peer has dropped this attempt, but we cannot, since we have signed it. So we decline the peer's next
             // RBF attempt.
-            tx_init_rbf: { guard: 'isOpeningTogether', actions: ['sendAbort', 'noteEcho'] },
+            tx_init_rbf: { guard: 'isDualFundingPending', actions: ['sendAbort', 'noteEcho'] },
             tx_signatures: [
               refuse,
               { target: back, actions: ['receiveSpliceSignatures', 'broadcastSplice', 'endQuiescence'] },
@@ -357,8 +357,8 @@ export const funding = channelSetup.createStateConfig({
       ],
       on: {
         tx_abort: { target: 'pending', actions: 'endQuiescence' },
-        tx_init_rbf: { guard: 'isOpeningTogether' },
-        tx_ack_rbf: { guard: 'isOpeningTogether' },
+        tx_init_rbf: { guard: 'isDualFundingPending' },
+        tx_ack_rbf: { guard: 'isDualFundingPending' },
         tx_add_input: {},
         tx_add_output: {},
         tx_remove_input: {},
@@ -377,14 +377,14 @@ export const funding = channelSetup.createStateConfig({
       always: [
         { guard: 'hasNoAttemptLeft', target: 'single', actions: 'tellOpeningAborted' },
         // A closing channel never exchanges channel_ready, so its funding transaction is locked in by depth alone.
-        { guard: and(['isOpeningTogether', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
+        { guard: and(['isDualFundingPending', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
         { guard: 'hasNoSplice', target: 'single' },
         {
-          guard: and([isEnding, 'isSpliceConfirmed']),
+          guard: and([isPendingClose, 'isSpliceConfirmed']),
           target: 'single',
-          actions: ['takeUpSplice', 'tellFundingChanged'],
+          actions: ['switchToSplice', 'tellFundingChanged'],
         },
-        { guard: and(['isLockedByBoth', not(isEnding)]), target: 'locked' },
+        { guard: and(['isLockedByBoth', not(isPendingClose)]), target: 'locked' },
         ...lockWhenDeep,
       ],
       on: {

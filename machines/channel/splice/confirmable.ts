@@ -105,7 +105,7 @@ export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: Chain
  * Returns why an input of the peer is unacceptable, if it is. `output` is undefined if the chain has no such unspent
  * output.
  */
-export function coinFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
+export function peerInputFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
   if (output === undefined) return `expected confirmed inputs, but ${name} is unknown or spent`;
   const minimum = output.isCoinbase === true ? COINBASE_MATURITY : 1;
   if (output.confirmations >= minimum) return undefined;

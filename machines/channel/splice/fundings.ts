@@ -11,7 +11,7 @@ import { fundingOf, negotiated } from '../context.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { hasNegotiated } from '../features.ts';
 import type { Verdict } from '../violation.ts';
-import { attemptWithTxid, capacityBefore, isOpeningTogether } from './attempts.ts';
+import { attemptWithTxid, capacityBefore, isDualFundingPending } from './attempts.ts';
 import type { Contribution, FormerFunding, Splice } from './splice-data.ts';
 
 export const splicesOf = ({ splices = [] }: Pick<ChannelData, 'splices'>): readonly Splice[] => splices;
@@ -25,7 +25,7 @@ export const confirmedSplice = (data: ChannelData): Splice | undefined =>
 /** Returns whether the attempt is pending, no attempt has confirmed, and the funding output is unspent. */
 export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
   attemptWithTxid(data, funding.txid) !== undefined &&
-  (isOpeningTogether(data) ? data.confirmation : confirmedSplice(data)) === undefined &&
+  (isDualFundingPending(data) ? data.confirmation : confirmedSplice(data)) === undefined &&
   data.fundingSpend === undefined;
 
 /** Returns the splice that both sides have locked (BOLT 2, "The splice_locked Message"). */

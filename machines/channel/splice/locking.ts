@@ -105,7 +105,7 @@ function completeSplice({ data }: ChannelContext): Step {
  * Switches a closing channel to its confirmed splice without splice_locked, which will never be exchanged. Only
  * commitments that spend the splice can confirm now.
  */
-function takeUpSplice({ data }: ChannelContext): Step {
+function switchToSplice({ data }: ChannelContext): Step {
   const splice = confirmedSplice(data);
   if (splice === undefined) return {};
   const splices = splicesOf(data).map((each) => ({ ...each, confirmation: undefined }));
@@ -185,10 +185,10 @@ export const lockingActions = {
   noteLock: always((context) => lockSplice(context, false)),
   receiveLock: step('splice_locked', (context, { spliceTxid }) => receiveLock(context, spliceTxid)),
   completeSplice: always(completeSplice),
-  takeUpSplice: always(takeUpSplice),
+  switchToSplice: always(switchToSplice),
   undoSplice: always(undoSplice),
   tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
-  forgetEnding: always(() => ({ data: { ending: undefined, outputs: [] } })),
+  forgetResolution: always(() => ({ data: { ending: undefined, outputs: [] } })),
   /**
    * Raises the spend event again for the other regions, now that the channel has switched to the funding output that
    * was spent.

@@ -6,7 +6,7 @@
 import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
-import { balancesBeside, spendableMsat } from '../commitments/balances.ts';
+import { balancesExcludingHtlcs, spendableMsat } from '../commitments/balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import { channelReserve, type ChannelPolicy } from '../policy.ts';
 import { onEachFunding, reserveFor } from './fundings.ts';
@@ -20,7 +20,7 @@ function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelP
   return onEachFunding(channel)
     .map((each) => {
       const reserveSat = minOf(reserveFor(each.fundingSatoshis, each), channelReserve(each.fundingSatoshis, policy));
-      return balancesBeside(each, htlcs).remoteMsat - toMsat(reserveSat);
+      return balancesExcludingHtlcs(each, htlcs).remoteMsat - toMsat(reserveSat);
     })
     .reduce(minOf);
 }

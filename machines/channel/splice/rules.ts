@@ -8,7 +8,7 @@ import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Side } from '../../htlc/htlc-states.ts';
 import { addedBy, totalSat, unsignedTransaction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
-import { affordability, balancesBeside, feerateOf } from '../commitments/balances.ts';
+import { affordability, balancesExcludingHtlcs, feerateOf } from '../commitments/balances.ts';
 import { negotiated, type ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
 import { amountsFault, conflictFault } from '../dual-funding/faults.ts';
@@ -22,7 +22,7 @@ import {
   attemptsOf,
   capacityBefore,
   isOpeningDecided,
-  isOpeningTogether,
+  isDualFundingPending,
 } from './attempts.ts';
 import { checksSplices, isDue, transactionFault } from './confirmable.ts';
 import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './fundings.ts';
@@ -58,15 +58,15 @@ export const feerateIn = (message: Proposal): number =>
 /**
  * An RBF attempt must raise the feerate by 1/24 or by 25 sat/kw, whichever is more (BOLT 2, "The tx_init_rbf Message").
  */
-export const leastReplacementFeerate = (feeratePerKw: number): number =>
+export const minRbfFeerate = (feeratePerKw: number): number =>
   Math.max(Math.floor((feeratePerKw * 25) / 24), feeratePerKw + 25);
 
 /** BOLT 2, "The splice_init Message", "The splice_ack Message", "The tx_init_rbf Message", "The tx_ack_rbf Message". */
 function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acceptance): Verdict {
   const isReplacement = message.type === 'tx_init_rbf' || message.type === 'tx_ack_rbf';
-  if (isOpeningTogether(data)) return must(isReplacement, 'splice_out_of_order', 'an open channel', message.type);
+  if (isDualFundingPending(data)) return must(isReplacement, 'splice_out_of_order', 'an open channel', message.type);
   const splices = splicesOf(data);
-  const { remoteMsat } = balancesBeside(data, htlcs);
+  const { remoteMsat } = balancesExcludingHtlcs(data, htlcs);
   const amountSat = contributionIn(message);
   const expected = isReplacement ? 'a pending splice' : 'no pending splice';
   return (
@@ -101,7 +101,7 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
   return (
     attemptFault(channel, feerateIn(message)) ??
     capacityFault(channel, amounts) ??
-    (isOpeningTogether(data) ? amountsFault(data, amounts, channel.environment.policy) : undefined)
+    (isDualFundingPending(data) ? amountsFault(data, amounts, channel.environment.policy) : undefined)
   );
 }
 
@@ -112,7 +112,7 @@ export function requestFault(
 ): Fault {
   const { data } = channel;
   const amounts = { local: amountSat, remote: data.openingAttempts?.at(-1)?.remoteContributionSat ?? 0n };
-  if (isOpeningTogether(data))
+  if (isDualFundingPending(data))
     return attemptFault(channel, feeratePerKw) ?? amountsFault(data, amounts, channel.environment.policy);
   if (!hasNegotiated(data, 'option_splice') || !hasNegotiated(data, 'option_quiesce'))
     return 'the peer does not offer splicing';
@@ -129,9 +129,9 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
   const splices = attemptsOf(data);
   const name = attemptName(data);
   const last = splices.at(-1);
-  const minimum = last === undefined ? policy.minFeeratePerKw : leastReplacementFeerate(last.feeratePerKw);
+  const minimum = last === undefined ? policy.minFeeratePerKw : minRbfFeerate(last.feeratePerKw);
   if (isOpeningDecided(data)) return 'the funding transaction is already confirmed, or channel_ready was sent';
-  if (data.confirmation === undefined && !isOpeningTogether(data))
+  if (data.confirmation === undefined && !isDualFundingPending(data))
     return 'the funding transaction is not confirmed yet';
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'the pending splice is already confirmed';
@@ -178,7 +178,7 @@ function balanceAndMinimum(
   changeSat: Sat,
 ): { balanceMsat: Msat; keptMsat: Msat } {
   const channel = negotiated(data);
-  const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
+  const { localMsat, remoteMsat } = balancesExcludingHtlcs(data, htlcs);
   const matchingSat = reserveFor(data.fundingSatoshis + changeSat, channel);
   const agreedSat = data.formerFundings?.[0]?.remoteReserveSatoshis ?? channel.remote.channelReserveSatoshis;
   const costs = (['local', 'remote'] as const).map(
@@ -216,7 +216,7 @@ export function constructionFault(channel: SplicedChannel): Fault {
   // This check matters only when older journals are replayed. Under current rules, `transactionFault` has already
   // rejected the peer's input.
   const hasOwnInputs =
-    built.isInitiator && !isOpeningTogether(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
+    built.isInitiator && !isDualFundingPending(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
   if (hasOwnInputs && addedBy(built, 'remote').inputs.length > 0)
     return 'expected no input of yours in a splice that spends coins of this node: begin one of your own afterwards';
   const feeSat = totalSat(built.inputs) - totalSat(built.outputs);
@@ -225,7 +225,7 @@ export function constructionFault(channel: SplicedChannel): Fault {
   return (
     repetitionFault(data, unsignedTransaction(built).getHash(), amounts.local) ??
     capacityFault(channel, amounts) ??
-    (isOpeningTogether(data)
+    (isDualFundingPending(data)
       ? (amountsFault(data, amounts, channel.environment.policy) ?? conflictFault(data, built))
       : (balanceFault(channel, amounts, 'remote', hasOutputs('remote')) ??
         balanceFault(channel, amounts, 'local', hasOutputs('local'))))
@@ -268,11 +268,11 @@ export const spliceGuards = {
   declinesSplice: ({ context, event }) =>
     (event.type === 'splice_init' || event.type === 'tx_init_rbf') && proposalFault(context, event) !== undefined,
   checksSplices: ({ context }) => checksSplices(context.environment.policy),
-  bringsCoin: ({ context: { data }, event }) =>
+  addsPeerInput: ({ context: { data }, event }) =>
     event.type === 'tx_add_input' &&
     event.sharedInputTxid === undefined &&
-    (data.spliceConstruction?.data.isInitiator === false || isOpeningTogether(data)),
-  awaitsOwnPart: ({ context: { data } }) => isOpeningTogether(data) && data.spliceConstruction?.coin === undefined,
+    (data.spliceConstruction?.data.isInitiator === false || isDualFundingPending(data)),
+  awaitsOwnPart: ({ context: { data } }) => isDualFundingPending(data) && data.spliceConstruction?.coin === undefined,
   isApprovalDue: ({ context, event }) => event.type === 'spliceApproved' && isDue(context.data, event),
   isConstructionFaulty: ({ context }) => constructionFault(context) !== undefined,
   isConstructed: ({ context }) => context.data.spliceConstruction?.state === 'complete',

@@ -11,7 +11,7 @@ import { fundedBy, onAttempt } from '../dual-funding/fundings.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { always, step, type Guards, type Rules } from '../stepping.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
-import { attemptWithTxid, attemptsOf, isOpeningTogether, withAttempt } from './attempts.ts';
+import { attemptWithTxid, attemptsOf, isDualFundingPending, withAttempt } from './attempts.ts';
 import { isUndecided } from './fundings.ts';
 import type { Splice } from './splice-data.ts';
 import { inputsOf, signingOf } from './transaction.ts';
@@ -54,7 +54,7 @@ function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_sign
 function signSplice({ data }: ChannelContext): Step {
   const splice = lastSplice(data);
   return {
-    ...(isOpeningTogether(data) && { data: fundedBy(data, splice) }),
+    ...(isDualFundingPending(data) && { data: fundedBy(data, splice) }),
     effects: [spliceSignatures(data, splice)],
   };
 }

@@ -27,7 +27,7 @@ import type { ChannelEffect } from '../effects.ts';
 import { ABORTED, printable } from '../failures.ts';
 import { always, step, tell } from '../stepping.ts';
 import { waitingRemovals } from '../updates/steps.ts';
-import { attemptsOf, capacityBefore, isOpeningTogether, withAttempts } from './attempts.ts';
+import { attemptsOf, capacityBefore, isDualFundingPending, withAttempts } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
 import { contributionIn, feerateIn, requestFault, type Acceptance, type Proposal } from './rules.ts';
 import { lastSplice, signedOnSplice } from './signing.ts';
@@ -57,7 +57,7 @@ function propose({ data }: ChannelContext): Step {
   const { contribution, feeratePerKw, locktime } = requestOf(data);
   const channelId = channelIdOf(data);
   const { amountSat } = contribution;
-  const demand = isOpeningTogether(data) && { requireConfirmedInputs: EMPTY };
+  const demand = isDualFundingPending(data) && { requireConfirmedInputs: EMPTY };
   const message: Proposal =
     attemptsOf(data).length === 0
       ? {
@@ -89,7 +89,7 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
   // We omit `require_confirmed_inputs` for dual funding, since it would break Core Lightning's RBF: it treats a UTXO
   // that is spent in the mempool as unconfirmed. We still check each input ourselves.
-  const demand = checksSplices(policy) && !isOpeningTogether(data) && { requireConfirmedInputs: EMPTY };
+  const demand = checksSplices(policy) && !isDualFundingPending(data) && { requireConfirmedInputs: EMPTY };
   const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;
   // Core Lightning refuses a tx_ack_rbf without a contribution.
@@ -101,7 +101,7 @@ export function acceptance({ data, environment: { policy } }: ChannelContext, am
 }
 
 /** Adds the peer's input, and delays our response until the node has checked the input on chain. */
-function noteCoin(context: ChannelContext, message: MessageOf<'tx_add_input'>): Step {
+function notePeerInput(context: ChannelContext, message: MessageOf<'tx_add_input'>): Step {
   const { construction, answers } = stepped(constructionOf(context.data), message);
   const spent = spentBy(construction.data, message);
   const coin = spent && { txid: spent.txid, outputIndex: spent.outputIndex };
@@ -144,7 +144,7 @@ export function agreedOn(data: ChannelData, own: SpliceRequest, peer: PeerTerms)
     feeratePerKw,
     locktime,
     dustLimitSatoshis: local.dustLimitSatoshis,
-    sharedInput: isOpeningTogether(data) ? undefined : fundingOutputOf(data),
+    sharedInput: isDualFundingPending(data) ? undefined : fundingOutputOf(data),
     sharedOutput: {
       script: fundingOutput(local.fundingPubkey, remoteFundingPubkey).scriptPubkey,
       amountSat: maxOf(capacityBefore(data) + contribution.amountSat + remoteContributionSat, 0n),
@@ -265,7 +265,7 @@ export const spliceActions = {
   sendHeldRemovals: always((context) => ({ effects: waitingRemovals(context) })),
   proposeSplice: always(propose),
   noteProposal: step(['splice_init', 'tx_init_rbf'], noteProposal),
-  noteCoin: step('tx_add_input', noteCoin),
+  notePeerInput: step('tx_add_input', notePeerInput),
   answerChecked: always(answerChecked),
   beginConstruction: step(['splice_ack', 'tx_ack_rbf'], beginConstruction),
   construct: step(['tx_add_input', 'tx_add_output', 'tx_remove_input', 'tx_remove_output', 'tx_complete'], construct),

@@ -4,7 +4,7 @@ import { isSameOutpoint } from '../../interactive/construction.ts';
 import { inputSighashes } from '../../onchain/input-sighashes.ts';
 import { fundingOf, negotiated } from '../context.ts';
 import type { ChannelData, Funding } from '../data.ts';
-import { isOpeningTogether } from './attempts.ts';
+import { isDualFundingPending } from './attempts.ts';
 import type { OwnInput, Splice } from './splice-data.ts';
 
 /**
@@ -22,7 +22,7 @@ export function signingOf(data: ChannelData, splice: Splice): SpliceSigning {
   const channel = negotiated(data);
   return {
     splice,
-    spent: isOpeningTogether(data) ? undefined : fundingOf(channel),
+    spent: isDualFundingPending(data) ? undefined : fundingOf(channel),
     spentSatoshis: channel.fundingSatoshis,
     localFundingPubkey: channel.local.fundingPubkey,
     remoteFundingPubkey: channel.remote.fundingPubkey,

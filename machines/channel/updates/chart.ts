@@ -30,13 +30,13 @@ export const normal = channelSetup.createStateConfig({
     ...refusedFeerate,
     addHtlc: [
       { guard: not(online), actions: 'refuseHtlcOffline' },
-      { guard: 'isPaused', actions: 'refuseHtlcQuiescent' },
+      { guard: 'isQuiescing', actions: 'refuseHtlcQuiescent' },
       { guard: or(['isFundingMissing', 'hasDeferredLock']), actions: 'refuseHtlcUnfunded' },
       { guard: 'cannotOffer', actions: 'refuseHtlc' },
       { actions: 'offerHtlc' },
     ],
     setFeerate: {
-      guard: and([online, not('isPaused'), not('hasDeferredLock'), 'mayProposeFeerate']),
+      guard: and([online, not('isQuiescing'), not('hasDeferredLock'), 'mayProposeFeerate']),
       actions: 'proposeFeerate',
     },
     reestablished: { actions: 'tellUsable' },

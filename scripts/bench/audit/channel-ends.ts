@@ -15,7 +15,7 @@ import { createSigner } from '../../../src/bitcoin/keys/signer.ts';
 import { Dispatcher } from '../../../src/common/runtime/dispatcher.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
-import type { ChannelWorld } from '../../../src/lightning/channels/channel-outbox.ts';
+import type { ChannelEffectHandlers } from '../../../src/lightning/channels/channel-outbox.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import type { JournalLimits } from '../../../src/lightning/channels/journal.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
@@ -135,13 +135,13 @@ export class ChannelEnd {
     if (notice.type === 'htlcRefused') throw new Error(`an HTLC was refused: ${notice.reason}`);
   }
 
-  #world(): ChannelWorld {
+  #world(): ChannelEffectHandlers {
     const nothing = (): void => {};
     return {
       send: (_nodeId, messages) => void this.outbox.push(...messages),
       // After a turn that was discarded, which says itself why.
       disconnect: nothing,
-      hangUpFor: nothing,
+      requestDisconnect: nothing,
       fundChannel: () =>
         this.#dispatcher.submit({
           to: 'channel',
@@ -149,7 +149,7 @@ export class ChannelEnd {
           event: { type: 'fundingReady', transaction: new Uint8Array(200), txid: digest('funding'), outputIndex: 0 },
         }),
       broadcastFunding: nothing,
-      broadcastEnding: nothing,
+      broadcastChannelTx: nothing,
       broadcastDualFunding: nothing,
       broadcastSplice: nothing,
       spliceFailed: nothing,

@@ -7,7 +7,7 @@
 import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { AdjacencyIndex } from '../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
-import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
 import { findParts } from '../../../src/lightning/routing/parts/find-parts.ts';
 import type { RouteRequest } from '../../../src/lightning/routing/route-request.ts';
 import { findPath } from '../../../src/lightning/routing/search/find-path.ts';
@@ -158,7 +158,7 @@ const rows = withoutContradictions(readGraphRows(MAINNET));
 
 const before = memoryMB();
 const graph = addRows(new ChannelGraph(), rows);
-const adjacency = new AdjacencyIndex(graph, new Liquidity(systemClock));
+const adjacency = new AdjacencyIndex(graph, new MissionControl(systemClock));
 adjacency.refresh();
 runnel(adjacency, DEFAULT_WEIGHTS)(pairsOf(graph, 'memory').next().value as Pair, 1_000_000n, MAX_PARTS);
 console.log(
@@ -182,7 +182,7 @@ console.log('\nOne route for 100,000 sat, by the size of the graph');
 const points: { readonly label: string; readonly value: number }[] = [];
 for (const times of [1, 2, 5, 10]) {
   const larger = addRows(new ChannelGraph(), largerGraph(rows, times));
-  const ask = runnel(new AdjacencyIndex(larger, new Liquidity(systemClock)), DEFAULT_WEIGHTS);
+  const ask = runnel(new AdjacencyIndex(larger, new MissionControl(systemClock)), DEFAULT_WEIGHTS);
   const ms: number[] = [];
   let index = 0;
   for (const pair of pairsOf(larger, `size ${times}`)) {

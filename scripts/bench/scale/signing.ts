@@ -16,5 +16,5 @@ export function signingOf(numCoins: number): () => void {
   wallet.handleChainEvent({ type: 'blockConnected', block });
   const { address } = wallet.newAddress();
   return () =>
-    void wallet.rehearse(() => wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 253, reference: 'bench' }));
+    void wallet.dryRun(() => wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 253, reference: 'bench' }));
 }

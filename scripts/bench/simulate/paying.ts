@@ -5,7 +5,7 @@ import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { requestBeside } from '../../../src/lightning/payments/search-routes.ts';
 import { htlcsOf } from '../../../src/lightning/routing/hop-payloads.ts';
 import { withAdvice } from '../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { RouteRequest } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';
 import type { Weights } from '../../../src/lightning/routing/weights.ts';
@@ -77,7 +77,7 @@ export function runnelPayer(balances: HiddenBalances, self: NodeId, weights: Wei
     self,
     chainHash: NOTHING,
     graph: balances.graph,
-    liquidity: new Liquidity(new VirtualClock(1e12)),
+    liquidity: new MissionControl(new VirtualClock(1e12)),
     weights,
     localChannels: () => balances.localChannels(self),
   });

@@ -2,7 +2,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import type { Liars } from '../../lightning/network/liars.ts';
+import type { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews, NetworkHandlers } from '../../lightning/network/network.ts';
 import type { PeerLink } from '../tcp/peer-link.ts';
@@ -13,7 +13,7 @@ export interface LightningGossipOptions {
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
   readonly limits: NetworkLimits;
-  readonly liars: Liars;
+  readonly misbehavingPeers: MisbehavingPeers;
   readonly handlers: Pick<NetworkHandlers, 'onSyncRequest' | 'isKept'>;
 }
 
@@ -39,13 +39,13 @@ export class LightningGossip {
    * is to send its news. It sends none if that is undefined.
    */
   start(nodeId: NodeId, link: PeerLink, sinceSeconds: number | undefined): void {
-    const { clock, limits, chainHash, handlers, liars } = this.#options;
+    const { clock, limits, chainHash, handlers, misbehavingPeers } = this.#options;
     const partner = new GossipPartner({
       link,
       clock,
       limits,
       chainHash,
-      isHeard: () => !liars.isDistrusted(nodeId),
+      isHeard: () => !misbehavingPeers.isDistrusted(nodeId),
       mayHold: (count) => count * this.#partners.size <= MAX_WAITING_FOR_STRANGERS || handlers.isKept(nodeId),
       turn: () => this.#turns.next(),
       answer: (request) => handlers.onSyncRequest(nodeId, request),
@@ -95,7 +95,7 @@ export class LightningGossip {
 
   /** Counts gossip that the peer must know to be false. */
   distrust(nodeId: NodeId): void {
-    this.#options.liars.lied(nodeId);
+    this.#options.misbehavingPeers.recordInvalid(nodeId);
   }
 
   /** BOLT 7, "Rebroadcasting": flushes come at regular times, whenever the news arrived. */

@@ -3,7 +3,7 @@ import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import { Liars } from '../../lightning/network/liars.ts';
+import { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import { defaultNetworkLimits, type NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
 import { Dialer, TOR_HANDSHAKE_MS } from '../tcp/dialer.ts';
@@ -37,7 +37,7 @@ export class LightningNetwork implements Network {
   readonly #options: LightningNetworkOptions;
   readonly #listen: readonly NodeAddress[];
   readonly #clock: Clock;
-  readonly #liars: Liars;
+  readonly #misbehavingPeers: MisbehavingPeers;
   #running: Running | undefined;
   #started = false;
 
@@ -47,7 +47,7 @@ export class LightningNetwork implements Network {
     this.nodeId = options.nodeId;
     this.#clock = options.clock ?? systemClock;
     // The call is deferred, since handlers never run inside a call to the network.
-    this.#liars = new Liars({
+    this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
       onDistrusted: (nodeId) => queueMicrotask(() => this.#onDistrusted(nodeId)),
     });
@@ -70,14 +70,14 @@ export class LightningNetwork implements Network {
       ...(dialer.hasTor && { handshakeTimeoutMs: TOR_HANDSHAKE_MS }),
       ...this.#options.limits,
     };
-    const gossip = new LightningGossip({ self: nodeId, chainHash, clock, limits, liars: this.#liars, handlers });
+    const gossip = new LightningGossip({ self: nodeId, chainHash, clock, limits, misbehavingPeers: this.#misbehavingPeers, handlers });
     const links = new LightningLinks({
       nodeId,
       key,
       limits,
       clock,
       dialer,
-      isRefused: (peer) => this.#liars.isRefused(peer),
+      isRefused: (peer) => this.#misbehavingPeers.isRefused(peer),
       handlers: {
         onPeerConnected: (peer, info) => handlers.onPeerConnected(peer, info),
         onPeerDisconnected: (peer, reason) => {
@@ -110,7 +110,7 @@ export class LightningNetwork implements Network {
     if (nodeId === this.nodeId) throw new NetworkError('peer_is_self', `${nodeId} is this node itself`);
     if (links.isLinked(nodeId)) return;
     // A peer that this node dials is wanted for more than its gossip, so its lies no longer keep it out.
-    this.#liars.refuse(nodeId, false);
+    this.#misbehavingPeers.refuse(nodeId, false);
     if (address !== undefined) return links.connect(nodeId, address);
     let failure: unknown;
     for await (const candidate of this.#options.findAddresses(nodeId)) {
@@ -175,7 +175,7 @@ export class LightningNetwork implements Network {
   #onDistrusted(nodeId: NodeId): void {
     const running = this.#running;
     if (running === undefined || running.handlers.onGossipDistrusted(nodeId)) return;
-    this.#liars.refuse(nodeId, true);
+    this.#misbehavingPeers.refuse(nodeId, true);
     void running.links.close(nodeId, 'its gossip is invalid');
   }
 

@@ -11,7 +11,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import { hostOf } from '../../common/runtime/ip-address.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import type { Liars } from '../../lightning/network/liars.ts';
+import type { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { Budget } from '../tcp/budget.ts';
 import { Dialer } from '../tcp/dialer.ts';
@@ -55,7 +55,7 @@ export interface Libp2pNodeOptions {
   readonly announce: readonly string[];
   readonly topic: string;
   readonly limits: NetworkLimits;
-  readonly liars: Pick<Liars, 'isDistrusted' | 'isRefused'>;
+  readonly misbehavingPeers: Pick<MisbehavingPeers, 'isDistrusted' | 'isRefused'>;
   readonly isKept: (nodeId: NodeId) => boolean;
   /** This node's addresses at relays, and the peers that may bring it circuits. */
   readonly reservations?: () => { readonly addresses: readonly Multiaddr[]; isRelay(nodeId: NodeId): boolean };
@@ -82,12 +82,12 @@ const PUSH_DELAY_MS = 10;
  * @throws NetworkError `invalid_config`
  */
 export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<NodeServices>> {
-  const { limits, privateKey, liars, clock = systemClock, dialer = new Dialer() } = options;
+  const { limits, privateKey, misbehavingPeers, clock = systemClock, dialer = new Dialer() } = options;
   polyfillWithResolvers();
   patchKeySignatures();
   const isRefused = (peer: PeerId): boolean => {
     const nodeId = nodeIdOf(peer.toString());
-    return nodeId === undefined || liars.isRefused(nodeId);
+    return nodeId === undefined || misbehavingPeers.isRefused(nodeId);
   };
   const tcp = dialledTcp(dialer);
   const withTor = announceFilter(dialer, options.onion ?? []);
@@ -160,7 +160,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       }),
       ping: ping({ maxInboundStreams: MAX_PING_STREAMS, maxOutboundStreams: MAX_PING_STREAMS }),
       dht: dhtService,
-      pubsub: gossipService(options.topic, liars, limits),
+      pubsub: gossipService(options.topic, misbehavingPeers, limits),
     },
   });
   const budget = new Budget(limits);

@@ -5,7 +5,7 @@ import { toString as bytesToString } from 'uint8arrays/to-string';
 import type { NodeId } from '../../../protocols/units.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { MAX_BOLT_MESSAGE_BYTES, messageTooLarge } from '../../lightning/network/errors.ts';
-import type { Liars } from '../../lightning/network/liars.ts';
+import type { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { GossipVerdict } from '../../lightning/network/network.ts';
 import { isNeighbour } from '../tcp/inbound-rate.ts';
@@ -32,7 +32,7 @@ const GRAYLIST_THRESHOLD = -80;
  */
 export function gossipService(
   topic: string,
-  liars: Pick<Liars, 'isDistrusted'>,
+  misbehavingPeers: Pick<MisbehavingPeers, 'isDistrusted'>,
   { maxGossipPeersPerHost }: Pick<NetworkLimits, 'maxGossipPeersPerHost'>,
 ): (components: GossipSubComponents) => GossipSub {
   return gossipsub({
@@ -50,7 +50,7 @@ export function gossipService(
     scoreParams: {
       appSpecificScore: (peer) => {
         const nodeId = nodeIdOf(peer);
-        return nodeId !== undefined && liars.isDistrusted(nodeId) ? 2 * GRAYLIST_THRESHOLD : 0;
+        return nodeId !== undefined && misbehavingPeers.isDistrusted(nodeId) ? 2 * GRAYLIST_THRESHOLD : 0;
       },
       appSpecificWeight: 1,
       // gossipsub distrusts all peers of an address that has more than ten. Those behind one router, proxy or container
@@ -91,7 +91,7 @@ export interface GossipTopicOptions {
   readonly pubsub: GossipSub;
   readonly topic: string;
   readonly limits: NetworkLimits;
-  readonly liars: Pick<Liars, 'lied' | 'isDistrusted'>;
+  readonly misbehavingPeers: Pick<MisbehavingPeers, 'lied' | 'isDistrusted'>;
   isKept(nodeId: NodeId): boolean;
   onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict>;
 }
@@ -118,13 +118,13 @@ export class GossipTopic {
   }
 
   start(): void {
-    const { pubsub, topic, liars } = this.#options;
+    const { pubsub, topic, misbehavingPeers } = this.#options;
     pubsub.topicValidators.set(topic, async (peer, { data }) => {
       limitMemory(pubsub);
       const from = nodeIdOf(peer.toString());
       if (from === undefined) return TopicValidatorResult.Reject;
       const verdict = await this.#validate(data, from);
-      if (verdict === 'reject') liars.lied(from);
+      if (verdict === 'reject') misbehavingPeers.recordInvalid(from);
       // Otherwise one peer could keep a message from us, by sending it first at a moment when we have no room for it.
       if (verdict === 'later') forgetSeen(pubsub, messageId(data));
       return verdicts[verdict];
@@ -153,9 +153,9 @@ export class GossipTopic {
 
   async #validate(message: Uint8Array, from: NodeId): Promise<GossipVerdict> {
     // gossipsub checks a peer's score only now and then, and accepts many messages in between.
-    if (this.#options.liars.isDistrusted(from)) return 'later';
+    if (this.#options.misbehavingPeers.isDistrusted(from)) return 'later';
     if (message.length < MIN_MESSAGE_BYTES || message.length > MAX_BOLT_MESSAGE_BYTES) return 'reject';
-    const { limits, liars, onGossip } = this.#options;
+    const { limits, misbehavingPeers, onGossip } = this.#options;
     if (!this.#hasRoom(from)) return 'later';
     this.#count(from, message, 1);
     if (this.#running < limits.gossipConcurrency) {
@@ -168,7 +168,7 @@ export class GossipTopic {
     }
     try {
       // An earlier message may have shown meanwhile that the peer lies.
-      if (liars.isDistrusted(from)) return 'later';
+      if (misbehavingPeers.isDistrusted(from)) return 'later';
       // The message is copied, since the data is a view into the buffer that it arrived in.
       return await onGossip(new Uint8Array(message), from);
     } finally {

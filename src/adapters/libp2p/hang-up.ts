@@ -32,7 +32,7 @@ async function closeConnections(connections: readonly Connection[]): Promise<voi
 }
 
 /** Ends all connections to a peer. If `gently`, what was sent leaves first. */
-export async function hangUp(node: Libp2p, nodeId: NodeId, gently: boolean): Promise<void> {
+export async function disconnectPeer(node: Libp2p, nodeId: NodeId, gently: boolean): Promise<void> {
   const connections = node.getConnections(peerIdOf(nodeId));
   if (gently) await closeConnections(connections);
   else for (const connection of connections) abortConnection(connection, 'disconnected');

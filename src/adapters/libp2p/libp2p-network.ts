@@ -7,7 +7,7 @@ import { systemClock } from '../../common/runtime/clock.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import { Liars } from '../../lightning/network/liars.ts';
+import { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import { defaultMeshLimits } from '../../lightning/network/limits.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
@@ -18,7 +18,7 @@ import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { addressOf, dialPeer } from './dial-peer.ts';
 import { GossipTopic } from './gossip-topic.ts';
-import { hangUp } from './hang-up.ts';
+import { disconnectPeer } from './hang-up.ts';
 import { LinkTable } from './link-table.ts';
 import { withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf, peerIdOf } from './node-ids.ts';
@@ -91,7 +91,7 @@ class Libp2pNetwork implements Network {
   #syncStreams = 0;
   /** The address at which the peer of a connection says that it can be dialled. */
   readonly #said = new WeakMap<Connection, string>();
-  readonly #liars: Liars;
+  readonly #misbehavingPeers: MisbehavingPeers;
 
   constructor(options: Libp2pNetworkOptions) {
     this.#options = options;
@@ -101,7 +101,7 @@ class Libp2pNetwork implements Network {
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
     // The call is deferred, since handlers never run inside a call to the network.
-    this.#liars = new Liars({
+    this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
       onDistrusted: (nodeId) => queueMicrotask(() => this.#onDistrusted(nodeId)),
     });
@@ -125,7 +125,7 @@ class Libp2pNetwork implements Network {
       announce,
       topic,
       limits,
-      liars: this.#liars,
+      misbehavingPeers: this.#misbehavingPeers,
       isKept,
       reservations: () => relays.reservations,
       clock: this.#clock,
@@ -160,13 +160,13 @@ class Libp2pNetwork implements Network {
       },
       limits,
       clock: this.#clock,
-      hangUp: (nodeId, gently) => hangUp(node, nodeId, gently),
+      disconnectPeer: (nodeId, gently) => disconnectPeer(node, nodeId, gently),
     });
     const gossip = new GossipTopic({
       pubsub: node.services.pubsub,
       topic,
       limits,
-      liars: this.#liars,
+      misbehavingPeers: this.#misbehavingPeers,
       isKept,
       onGossip: (message, from) => handlers.onGossip(message, from),
     });
@@ -228,7 +228,7 @@ class Libp2pNetwork implements Network {
     const peerId = peerIdOf(nodeId);
     if (links.connection(nodeId) !== undefined) return;
     // A peer that this node dials is wanted for more than its gossip, so its lies no longer keep it out.
-    this.#liars.refuse(nodeId, false);
+    this.#misbehavingPeers.refuse(nodeId, false);
     await this.#inTime(async (signal) => {
       for (let attempt = 1; ; attempt++) {
         // The list is copied, since libp2p adds new connections to its own.
@@ -274,7 +274,7 @@ class Libp2pNetwork implements Network {
   }
 
   distrustGossip(nodeId: NodeId): void {
-    this.#liars.lied(nodeId);
+    this.#misbehavingPeers.recordInvalid(nodeId);
   }
 
   async *requestSync(nodeId: NodeId, request: Uint8Array): AsyncIterable<Uint8Array> {
@@ -340,8 +340,8 @@ class Libp2pNetwork implements Network {
     if (this.#running === undefined) return;
     const { node, links, handlers } = this.#running;
     if (handlers.onGossipDistrusted(nodeId)) return;
-    this.#liars.refuse(nodeId, true);
-    if (links.connection(nodeId) === undefined) void hangUp(node, nodeId, false);
+    this.#misbehavingPeers.refuse(nodeId, true);
+    if (links.connection(nodeId) === undefined) void disconnectPeer(node, nodeId, false);
     else void links.close(nodeId, 'its gossip is invalid');
   }
 

@@ -21,7 +21,7 @@ export interface LinkTableOptions {
   readonly limits: NetworkLimits;
   readonly clock: Clock;
   /** Ends all connections to the peer. If `gently`, what was sent leaves first. */
-  hangUp(nodeId: NodeId, gently: boolean): Promise<void>;
+  disconnectPeer(nodeId: NodeId, gently: boolean): Promise<void>;
 }
 
 /** The link that a pair uses. */
@@ -129,7 +129,7 @@ export class LinkTable {
     this.#reportLeft(nodeId, peer);
     await closed;
     this.#forget(nodeId, peer);
-    if (peer.up === undefined) await this.#options.hangUp(nodeId, true);
+    if (peer.up === undefined) await this.#options.disconnectPeer(nodeId, true);
   }
 
   /** Closes all links and accepts no more. */
@@ -248,7 +248,7 @@ export class LinkTable {
       // A peer that has come back may have another connection. Only the old one is closed.
       abortConnection(established.connection, code);
     } else {
-      void this.#options.hangUp(nodeId, false);
+      void this.#options.disconnectPeer(nodeId, false);
     }
     this.#options.handlers.onPeerDisconnected(nodeId, `${code}: ${detail}`);
     this.#forget(nodeId, peer);

@@ -4,7 +4,7 @@ import { WireError } from '../../../protocols/wire/errors.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { noResolver, type Addresses, type Resolved, type Wish } from '../../lightning/payments/addresses/addresses.ts';
+import { noResolver, type Addresses, type Resolved, type AddressRequest } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
 import { followAliases } from './dns/aliases.ts';
@@ -44,7 +44,7 @@ export class AddressResolver implements Addresses {
     this.#options = options;
   }
 
-  async resolve(code: string, wish: Wish): Promise<Resolved> {
+  async resolve(code: string, wish: AddressRequest): Promise<Resolved> {
     if (this.#underWay.size >= MAX_LOOK_UPS) {
       throw new AddressError('address_unreachable', `${MAX_LOOK_UPS} addresses are being looked up already`);
     }
@@ -68,7 +68,7 @@ export class AddressResolver implements Addresses {
     for (const lookUp of this.#underWay) lookUp.abort();
   }
 
-  async #resolve(code: string, wish: Wish, signal: AbortSignal): Promise<Resolved> {
+  async #resolve(code: string, wish: AddressRequest, signal: AbortSignal): Promise<Resolved> {
     const { resolver, trustAnchors, clock, dialer = new Dialer(), ...web } = this.#options;
     // The system's resolvers would be asked past Tor.
     const isBarred = typeof resolver === 'function' && dialer.isStrict;

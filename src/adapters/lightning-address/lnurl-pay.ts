@@ -7,7 +7,7 @@ import { InvoiceError } from '../../../protocols/invoice/errors.ts';
 import type { Invoice } from '../../../protocols/invoice/invoice.ts';
 import { bolt11 } from '../../api/fields.ts';
 import { formatMsat } from '../../common/amounts.ts';
-import type { FetchedInvoice, Wish } from '../../lightning/payments/addresses/addresses.ts';
+import type { FetchedInvoice, AddressRequest } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { getJson, urlOf, webUrlOf, type WebOptions } from './web-client.ts';
 
@@ -51,7 +51,7 @@ const terms = z.object({
  */
 export async function fetchInvoice(
   url: URL,
-  { amountMsat, payerNote = '' }: Wish,
+  { amountMsat, payerNote = '' }: AddressRequest,
   web: WebOptions,
 ): Promise<FetchedInvoice> {
   const { host } = url;

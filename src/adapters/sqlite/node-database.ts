@@ -5,7 +5,7 @@ import { StorageError, type Database } from '../../common/storage/database.ts';
 import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
 import { hasTable, lastCommitOf } from '../../common/storage/last-commit.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
-import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
 import { commitPathOf, readCommitFile } from './commit-file.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { CountedDatabase } from './counted-database.ts';
@@ -57,7 +57,7 @@ export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabas
   const database = new ConnectedDatabase(openCheckedFile(path, false, pageBytes), path, false, noteDamage);
   try {
     recover(database);
-    if (doubt !== undefined) new DoubtStore(database).doubtAll(doubt);
+    if (doubt !== undefined) new UnverifiedStore(database).markAllUnverified(doubt);
     return { database, repaired };
   } catch (error) {
     database.close();

@@ -13,7 +13,7 @@ export function failoverApi(node: ApiNode): Pick<NodeApi, 'handover' | 'confirms
       throw new ApiError('refused', 'no_standby', 'this node runs on SQLite alone, so it has no standby', { hint });
     },
     async confirmstate({ channel }) {
-      const confirmed = node.doubts.end(
+      const confirmed = node.unverifiedChannels.end(
         'ownerConfirms',
         channel === undefined ? undefined : [findLiveChannel(node, channel)],
       );

@@ -35,7 +35,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   /** Tries a transaction. The warning is left to the action itself unless HTLCs are at stake, which is worth a question. */
   const rehearsed = (work: () => Estimate): Estimate => {
     const before = wallet.feeReserve();
-    return wallet.rehearse(() => ({
+    return wallet.dryRun(() => ({
       ...work(),
       ...(node.reserve.inFlightSat() > 0n && spendingWarning(node, before)),
     }));
@@ -57,7 +57,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
 
   const merge = async ({ belowSat, feeratePerKw }: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = feeratePerKw ?? (await chain.feeratePerKw(WITHDRAW_TARGET_BLOCKS));
-    const { feeSat, changeSat } = wallet.rehearse(() =>
+    const { feeSat, changeSat } = wallet.dryRun(() =>
       wallet.buildMerge({ belowSat, feeratePerKw: feerate, reference: REFERENCE }),
     );
     return { feeSat, amountSat: changeSat };
@@ -90,7 +90,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
         return { feeSat, amountSat, ...chosen };
       });
     }
-    const script = wallet.rehearse(() => scriptOut(node, input.address));
+    const script = wallet.dryRun(() => scriptOut(node, input.address));
     const { feeSat, amountSat } = planOut(node, channel, input.amountSat, script, feerate);
     const leaseWarning = node.slots.soldChannels.leaseWarning(channel);
     return { feeSat, amountSat, ...chosen, ...(leaseWarning !== undefined && { leaseWarning }) };
@@ -126,7 +126,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) {
-      const doubt = node.doubts.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNINGS.unconfirmed };
+      const doubt = node.unverifiedChannels.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNINGS.unconfirmed };
       return {
         feeSat: forcedCost(node, channel, own).feeSat,
         amountSat,

@@ -1,4 +1,4 @@
-import { isEnding } from '../../../machines/channel/lifecycle.ts';
+import { isPendingClose } from '../../../machines/channel/lifecycle.ts';
 import { bytesOf, displayHash, hexOf } from '../../../protocols/hex.ts';
 import { peerIdFromNodeId } from '../../../protocols/ids.ts';
 import { totalOf, type ContributionRule } from '../../lightning/channels/opening/contributions.ts';
@@ -46,7 +46,7 @@ async function getinfo(node: ApiNode): ReturnType<NodeApi['getinfo']> {
     numActiveChannels: active.length,
     numInactiveChannels: normal.length - active.length,
     numPendingChannels: channels.length - normal.length,
-    numClosingChannels: channels.filter(({ lifecycle }) => isEnding(lifecycle)).length,
+    numClosingChannels: channels.filter(({ lifecycle }) => isPendingClose(lifecycle)).length,
     numGraphNodes: node.graph.nodeCount,
     numGraphChannels: node.graph.channelCount,
     ...graphSyncOf(node),

@@ -1,4 +1,4 @@
-import { isEnding, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
+import { isPendingClose, isPendingOpen } from '../../../machines/channel/lifecycle.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
 import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
@@ -50,7 +50,7 @@ export function overviewOf(node: ApiNode): Overview {
     numChannels: {
       opening: live.filter(({ lifecycle }) => isPendingOpen(lifecycle)).length,
       normal: normal.length,
-      closing: live.filter(({ lifecycle }) => isEnding(lifecycle)).length,
+      closing: live.filter(({ lifecycle }) => isPendingClose(lifecycle)).length,
       frozen: live.filter(({ index }) => node.channels.isFrozen(index)).length,
     },
     numPeers: peers.list().filter(({ isConnected }) => isConnected).length,

@@ -3,7 +3,7 @@ import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import type { Doubts } from '../../lightning/channels/doubts.ts';
+import type { UnverifiedChannels } from '../../lightning/channels/doubts.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { LightningOptions } from '../../lightning/options.ts';
@@ -24,9 +24,9 @@ export interface OwnChannels {
 export interface EndingParts extends OwnChannels, NodeNames {
   readonly height: number;
   readonly options: Pick<LightningOptions, 'channelPolicy'>;
-  readonly doubts: Pick<Doubts, 'stateOf'>;
+  readonly unverifiedChannels: Pick<UnverifiedChannels, 'stateOf'>;
   readonly peers: Pick<PeerManager, 'features' | 'isUp'>;
   readonly reserve: Pick<FeeReserve, 'maxUnbackedSat'>;
   readonly sweeper: Pick<Sweeper, 'status' | 'isPostponed'>;
-  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'payingChild'>;
+  readonly wallet: Pick<Wallet, 'history' | 'listTransactions' | 'owns' | 'cpfpTransaction'>;
 }

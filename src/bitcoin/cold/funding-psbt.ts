@@ -26,7 +26,7 @@ export interface ExternalUtxo extends Payment {
 export interface UnsignedPsbt {
   readonly bytes: Uint8Array;
   readonly transaction: Transaction;
-  readonly coins: readonly ExternalUtxo[];
+  readonly utxos: readonly ExternalUtxo[];
   readonly feeSat: Sat;
 }
 
@@ -55,7 +55,7 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   const transaction = Transaction.fromBuffer(data.getTransaction());
   if (transaction.ins.length === 0)
     throw psbtError('the PSBT has no inputs: let the wallet select UTXOs, as `walletcreatefundedpsbt` does');
-  const coins = transaction.ins.map(({ hash, index: outputIndex }, place): ExternalUtxo => {
+  const utxos = transaction.ins.map(({ hash, index: outputIndex }, place): ExternalUtxo => {
     const input = data.inputs[place] ?? {};
     const txid = displayTxid(hash);
     const name = `input ${txid}:${outputIndex}`;
@@ -73,9 +73,9 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
     const minWitnessWeight = output.script[0] === 0 ? witnessWeight(input.witnessScript) : TAPROOT_WITNESS_WEIGHT;
     return { txid, outputIndex, script: output.script, amountSat: output.value, minWitnessWeight };
   });
-  const feeSat = sumOf(coins.map(({ amountSat }) => amountSat)) - sumOf(transaction.outs.map(({ value }) => value));
+  const feeSat = sumOf(utxos.map(({ amountSat }) => amountSat)) - sumOf(transaction.outs.map(({ value }) => value));
   if (feeSat < 0n) throw psbtError(`the PSBT pays ${formatSat(-feeSat)} more than its inputs have`);
-  return { bytes, transaction, coins, feeSat };
+  return { bytes, transaction, utxos, feeSat };
 }
 
 /** For each capacity, returns the index of a draft output that pays that amount to the node's wallet. */
@@ -98,9 +98,9 @@ export function placesIn(
 }
 
 /** Returns the minimum weight of the signed funding transaction, with funding outputs at the indexes `places`. */
-export function leastWeight({ transaction, coins }: UnsignedPsbt, places: readonly number[]): number {
+export function minSignedWeight({ transaction, utxos }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
-  const witnesses = coins.map(({ minWitnessWeight }) => minWitnessWeight);
+  const witnesses = utxos.map(({ minWitnessWeight }) => minWitnessWeight);
   // The segwit marker and flag weigh 2.
   return [...grown, ...witnesses].reduce((sum, weight) => sum + weight, transaction.weight() + 2);
 }
@@ -126,12 +126,12 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
  * that wallets do not offer a replacement, whose funding outputs would have no commitment. An input keeps its relative
  * lock time only if its script may need it.
  */
-export function withFundings(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
+export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
   // `Psbt` has no method to change an output, so we edit the internal transaction that it serializes.
   const { tx } = data.globalMap.unsignedTx as unknown as { readonly tx: Transaction };
   for (const [place, input] of tx.ins.entries()) {
-    const isLock = input.sequence < NO_RELATIVE_LOCK && mayCheckSequence(data.inputs[place], draft.coins[place]);
+    const isLock = input.sequence < NO_RELATIVE_LOCK && mayCheckSequence(data.inputs[place], draft.utxos[place]);
     // Any sequence up to `REPLACEABLE` signals RBF (BIP 125). This includes the anti-fee-sniping sequences of BIP 326.
     if (input.sequence <= REPLACEABLE && !isLock) input.sequence = REPLACEABLE + 1;
   }
@@ -166,7 +166,7 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
   if (lacking !== -1) throw notSigned(unsigned, lacking);
   if (!equals(transaction.getHash(), unsigned.transaction.getHash()))
     throw psbtError('the signatures have changed the txid: do not broadcast this transaction, and cancel the opening');
-  const sighashes = transaction.ins.flatMap(({ witness }, place) => sighashesIn(witness, unsigned.coins[place]));
+  const sighashes = transaction.ins.flatMap(({ witness }, place) => sighashesIn(witness, unsigned.utxos[place]));
   if (!sighashes.every((sighash) => COMPLETE_SIGHASHES.includes(sighash)))
     throw psbtError(`a signature has ${MALLEABLE}: do not broadcast this transaction, and sign with SIGHASH_ALL`);
   return transaction;
@@ -207,8 +207,8 @@ function finalized(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
   }
 }
 
-function notSigned({ coins }: UnsignedPsbt, place: number): RunnelError {
-  const name = `${coins[place]?.txid}:${coins[place]?.outputIndex}`;
+function notSigned({ utxos }: UnsignedPsbt, place: number): RunnelError {
+  const name = `${utxos[place]?.txid}:${utxos[place]?.outputIndex}`;
   return psbtError(`input ${name} lacks a signature: sign the PSBT with each key that it needs, and finalize it`);
 }
 

@@ -188,17 +188,17 @@ export class PeerPool {
         wantsAddresses = false;
         this.#learn(addressesIn(message, network.forkServices), groupOf(address.host));
       },
-      onEnd: (_, reason, hasLied) => {
+      onEnd: (_, reason, hasMisbehaved) => {
         this.#peers.delete(peer.name);
         if (this.#tasks.isStopped) return;
         this.lastProblem = `${peer.name}: ${reason}`;
-        logger[hasLied ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer has disconnected');
+        logger[hasMisbehaved ? 'warn' : 'debug']({ peer: peer.name, reason }, 'a Bitcoin peer has disconnected');
         const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
         const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
         const delayMs = Math.max(backoff(beforeMs, LAST_RETRY_MS), FIRST_RETRY_MS);
-        this.#retries.set(peer.name, { delayMs, isBan: hasLied, atMs: clock.now() + (hasLied ? BAN_MS : delayMs) });
+        this.#retries.set(peer.name, { delayMs, isBan: hasMisbehaved, atMs: clock.now() + (hasMisbehaved ? BAN_MS : delayMs) });
         // While no peer answers, the fault may be this machine's, and the addresses are kept.
-        if (!isNamed && hasLied) this.#book.forget(address);
+        if (!isNamed && hasMisbehaved) this.#book.forget(address);
         else if (!isNamed && readyAtMs === undefined && this.ready.length > 0 && !this.#book.failed(address))
           this.#retries.delete(peer.name);
         this.#events.onEnd(peer);

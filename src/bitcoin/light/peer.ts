@@ -43,7 +43,7 @@ export interface PeerOptions {
   /** Gets the messages that answer no question. */
   readonly onMessage: (peer: Peer, message: BitcoinMessage) => void;
   /** Called once. A timeout is no lie. */
-  readonly onEnd: (peer: Peer, reason: string, hasLied: boolean) => void;
+  readonly onEnd: (peer: Peer, reason: string, hasMisbehaved: boolean) => void;
 }
 
 /** Looks at a message, and says whether it is none of the answer, a part of it, or its end. May throw `PeerLie`. */
@@ -189,8 +189,8 @@ export class Peer {
     await this.ask({ command: 'ping', nonce: this.#options.nonce }, isPong).catch(() => {});
   }
 
-  end(reason: string, hasLied = false): void {
-    this.#step({ type: 'end', reason, hasLied });
+  end(reason: string, hasMisbehaved = false): void {
+    this.#step({ type: 'end', reason, hasMisbehaved });
   }
 
   /** Counts bytes that brought nothing which the node needs, and ends the connection if they are too many. */
@@ -276,17 +276,17 @@ export class Peer {
           this.#options.onReady(this);
           break;
         case 'close':
-          this.#close(effect.reason, effect.hasLied);
+          this.#close(effect.reason, effect.hasMisbehaved);
       }
     }
   }
 
-  #close(reason: string, hasLied: boolean): void {
+  #close(reason: string, hasMisbehaved: boolean): void {
     this.#cancelTimer();
     this.#connection.close();
     const error = new ChainUnavailableError(`the Bitcoin peer ${this.name} has disconnected: ${reason}`);
     for (const question of this.#questions) question.fail(error);
     this.#questions.clear();
-    this.#options.onEnd(this, reason, hasLied);
+    this.#options.onEnd(this, reason, hasMisbehaved);
   }
 }

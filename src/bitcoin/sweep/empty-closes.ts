@@ -71,7 +71,7 @@ export class EmptyCloses {
   #canSpare(utxos: ReturnType<typeof walletInputsOf>): boolean {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);
-    const takenSat = sumOf(utxos.map((utxo) => wallet.coinSat(utxo)));
+    const takenSat = sumOf(utxos.map((utxo) => wallet.utxoSat(utxo)));
     const leftSat = wallet.reserve.worthSat(left, keptFunds(wallet.reserve.enforcement()).singlesSat);
     return leftSat >= maxOf(wallet.reserve.neededSat(), takenSat);
   }

@@ -67,9 +67,9 @@ export interface DeadlineTiming {
 /** The highest feerates that a transaction may pay. */
 export interface FeerateLimits {
   /** The absolute limit. */
-  readonly most: number;
+  readonly max: number;
   /** The limit up to which an approaching deadline may raise the feerate above the estimate. */
-  readonly inHaste: number;
+  readonly maxForUrgency: number;
 }
 
 /** Returns the number of blocks in which the transaction can still confirm in time. Below 1, the deadline is missed. */
@@ -87,10 +87,10 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
 export function wantedFeerate(
   estimates: FeeEstimates,
   timing: DeadlineTiming,
-  { most, inHaste }: FeerateLimits,
+  { max, maxForUrgency }: FeerateLimits,
 ): number {
-  const estimate = Math.min(estimateFor(estimates, blocksLeft(timing)), most);
-  const limit = Math.min(most, inHaste, MAX_FEERATE_PER_KW);
+  const estimate = Math.min(estimateFor(estimates, blocksLeft(timing)), max);
+  const limit = Math.min(max, maxForUrgency, MAX_FEERATE_PER_KW);
   if (timing.deadline === undefined || limit <= estimate) return estimate;
   const end = timing.deadline - 1;
   const start = Math.max(timing.sinceHeight, end - URGENT_BLOCKS);

@@ -128,8 +128,8 @@ export class FundingBumper {
   async #raise(txid: DisplayTxid, maxSat: Sat, { timing, estimates, alarm }: Task): Promise<string | undefined> {
     const waiting = this.#options.wallet.waitingPackage(txid);
     if (waiting === undefined) return undefined;
-    const most = maxPackageFeerate(waiting, maxSat);
-    const wanted = wantedFeerate(estimates, timing, { most, inHaste: most });
+    const max = maxPackageFeerate(waiting, maxSat);
+    const wanted = wantedFeerate(estimates, timing, { max, maxForUrgency: max });
     // If the UTXOs or the budget cannot pay the target feerate, halve the increase until they can.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;

@@ -238,7 +238,7 @@ export function budgetFeerates(job: Job): FeerateLimits {
   const weight = jobWeight(job);
   const feerateFor = (feeSat: Sat): number =>
     parent === undefined ? feerateOf(feeSat, weight) : parentFeerate(parent, feeSat, weight);
-  return { most: feerateFor(budgetSat), inHaste: feerateFor(urgencyBudgetSat + presentPaddingSat) };
+  return { max: feerateFor(budgetSat), maxForUrgency: feerateFor(urgencyBudgetSat + presentPaddingSat) };
 }
 
 /**
@@ -246,15 +246,15 @@ export function budgetFeerates(job: Job): FeerateLimits {
  * then evict their own spend. So in that case our balance is excluded from the budget.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
-  const { most, inHaste } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });
-  return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(most, inHaste) : most;
+  const { max, maxForUrgency } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });
+  return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(max, maxForUrgency) : max;
 }
 
 /** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
 export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   if (parent === undefined) return 0n;
   return ancestorsOf(parent).reduce(
-    (most, { weight, feeSat }) => maxOf(most, feeOf(weight, feeratePerKw) - feeSat),
+    (max, { weight, feeSat }) => maxOf(max, feeOf(weight, feeratePerKw) - feeSat),
     0n,
   );
 }

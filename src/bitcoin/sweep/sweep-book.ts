@@ -1,5 +1,5 @@
 import { sumOf, type Sat } from '../../../protocols/units.ts';
-import { rehearse, type Database } from '../../common/storage/database.ts';
+import { dryRun, type Database } from '../../common/storage/database.ts';
 import { without } from '../wallet/coins.ts';
 import { WalletError } from '../wallet/errors.ts';
 import { BudgetExceededError } from './errors.ts';
@@ -85,8 +85,8 @@ export class SweepBook {
   }
 
   /** A dry run of `make`, which builds the transaction but records nothing. Errors from `build` propagate. */
-  rehearse(replaced: Sweep | undefined, build: () => BuiltSweep): BuiltSweep {
-    return rehearse(this.#database, () => {
+  dryRun(replaced: Sweep | undefined, build: () => BuiltSweep): BuiltSweep {
+    return dryRun(this.#database, () => {
       if (replaced !== undefined) this.#erase(replaced);
       return build();
     });
@@ -178,13 +178,13 @@ export class SweepBook {
     if (wallet === undefined) return false;
     return (
       wallet.conflictHeight(sweep.txid) !== undefined ||
-      walletInputsOf(sweep).some((utxo) => wallet.coinSat(utxo) === 0n)
+      walletInputsOf(sweep).some((utxo) => wallet.utxoSat(utxo) === 0n)
     );
   }
 
   #utxosSat(sweep: Sweep): Sat {
     const sat =
-      this.#valuesSat.get(sweep) ?? sumOf(walletInputsOf(sweep).map((utxo) => this.#wallet?.coinSat(utxo) ?? 0n));
+      this.#valuesSat.get(sweep) ?? sumOf(walletInputsOf(sweep).map((utxo) => this.#wallet?.utxoSat(utxo) ?? 0n));
     this.#valuesSat.set(sweep, sat);
     return sat;
   }

@@ -91,7 +91,7 @@ export class SweepBuilder {
     const utxos = walletInputsOf({ transaction, claimed: job.claims });
     if (utxos.length === 0) return;
     // Count only the change from wallet UTXOs. The value of the claims does not belong to the wallet yet.
-    const changeSat = sumOf(utxos.map((utxo) => this.#wallet.coinSat(utxo))) - feeSat;
+    const changeSat = sumOf(utxos.map((utxo) => this.#wallet.utxoSat(utxo))) - feeSat;
     checkKeptFunds(this.#wallet, job, { utxos, changeSat, feeratePerKw }, feeSat, kept ?? this.#kept(job));
   }
 

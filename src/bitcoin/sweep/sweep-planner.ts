@@ -180,7 +180,7 @@ export class SweepPlanner {
     if (raising === undefined) return undefined;
     const { job, replaced } = raising;
     const { book, builder } = this.#options;
-    const built = book.rehearse(replaced, () => builder.build(job, feeratePerKw, replaced));
+    const built = book.dryRun(replaced, () => builder.build(job, feeratePerKw, replaced));
     return { ...built, amountSat: worthSat(job) };
   }
 
@@ -253,7 +253,7 @@ export class SweepPlanner {
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined && !isBidding(sweep, job, refusal, round.height)) return false;
     if (sweep.feeratePerKw >= feeratePerKw) return true;
-    return feeratePerKw <= budgetFeerates(job).inHaste && this.#try(job, feeratePerKw, round, sweep) === 'made';
+    return feeratePerKw <= budgetFeerates(job).maxForUrgency && this.#try(job, feeratePerKw, round, sweep) === 'made';
   }
 
   #resume(sweep: Sweep, job: Job, { height }: Round): boolean {
@@ -389,7 +389,7 @@ export class SweepPlanner {
   #watchBudget(job: Job, { estimates, height }: Round): void {
     const { deadline } = job;
     if (!isUrgent(deadline, height)) return;
-    if (budgetFeerates(job).most >= estimateFor(estimates, blocksLeft({ height, deadline }))) return;
+    if (budgetFeerates(job).max >= estimateFor(estimates, blocksLeft({ height, deadline }))) return;
     this.#alarm('fee_budget_exceeded', job, TOO_EXPENSIVE);
   }
 

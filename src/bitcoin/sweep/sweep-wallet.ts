@@ -92,7 +92,7 @@ export interface SweepWallet {
   /** Returns the unconfirmed UTXOs whose transactions nobody else can double-spend. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
-  coinSat(outpoint: Outpoint): Sat;
+  utxoSat(outpoint: Outpoint): Sat;
   /** Whether another transaction spends an output of this one, or is about to. */
   isBuiltOn(txid: DisplayTxid): boolean;
   /** Returns true if the transaction is unconfirmed and the wallet still expects it to confirm. */

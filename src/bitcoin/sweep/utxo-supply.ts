@@ -127,7 +127,7 @@ export class UtxoSupply {
   }
 
   #heldSat(sweep: Sweep | undefined): Sat {
-    return sweep === undefined ? 0n : sumOf(walletInputsOf(sweep).map((utxo) => this.#options.wallet.coinSat(utxo)));
+    return sweep === undefined ? 0n : sumOf(walletInputsOf(sweep).map((utxo) => this.#options.wallet.utxoSat(utxo)));
   }
 
   /**
@@ -163,9 +163,9 @@ export class UtxoSupply {
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
-      const pieceSat = wallet.coinSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
+      const pieceSat = wallet.utxoSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
       // Add two outputs: one for the replaced sweep, and one for the next job.
-      const pieces = Math.min(Number(wallet.coinSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
+      const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;
@@ -197,7 +197,7 @@ export class UtxoSupply {
       .ownChange()
       .map((utxo) => sourceOf(utxo, undefined))
       .filter(helps);
-    return [...change, ...held].sort((a, b) => Number(wallet.coinSat(b.utxo) - wallet.coinSat(a.utxo)));
+    return [...change, ...held].sort((a, b) => Number(wallet.utxoSat(b.utxo) - wallet.utxoSat(a.utxo)));
   }
 
   /** Builds and records a split. Returns false if the UTXO or the budget cannot pay for it. */

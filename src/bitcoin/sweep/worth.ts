@@ -26,8 +26,8 @@ const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLa
  */
 export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNothing): Sat {
   const budget = claims.reduce((sum, claim) => sum + budgetSat(valueSat(claim), mayTakeAll(claim)), 0n);
-  const most = claims.reduce((sum, claim) => sum + valueSat(claim), -dustLimit(PAYOUT));
-  return budget < most || claims.some(isFundedByWallet) ? budget : most;
+  const max = claims.reduce((sum, claim) => sum + valueSat(claim), -dustLimit(PAYOUT));
+  return budget < max || claims.some(isFundedByWallet) ? budget : max;
 }
 
 /**

@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Replaceable } from './records.ts';
-import type { PayingChild } from './types.ts';
+import type { CpfpTransaction } from './types.ts';
 
 /** A transaction whose inputs are all the wallet's. */
 export interface OwnTransaction {
@@ -61,7 +61,7 @@ export class BumpStore {
    * undefined. Any such child must be a CPFP transaction, since the wallet creates no other spend of `txid` before it
    * confirms.
    */
-  payingChild(txid: DisplayTxid, blockHeight: number | undefined): PayingChild | undefined {
+  cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(
       `SELECT DISTINCT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
        WHERE i.spent_txid = ? AND t.block_height IS ? AND t.conflict_height IS NULL`,

@@ -48,7 +48,7 @@ export const maxFeeInputs = (formats: readonly ChannelFormat[]): number =>
  * parallel, and the next payment need not make the whole reserve unconfirmed. `left` lists the UTXOs that the
  * transaction does not spend. The result has at least `minCount` entries if the change is large enough.
  */
-export function reserveCoins(
+export function reserveUtxos(
   reserveSat: Sat,
   changeSat: Sat,
   left: readonly { readonly amountSat: Sat }[],
@@ -56,12 +56,12 @@ export function reserveCoins(
 ): Sat[] {
   if (reserveSat === 0n) return [];
   const missing = RESERVE_UTXOS - 1 - left.filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length;
-  const coinSat = maxOf(
+  const utxoSat = maxOf(
     minOf(maxOf(reserveSat, USUAL_UTXO_SAT), changeSat / BigInt(RESERVE_UTXOS)),
     RESERVE_PER_CHANNEL_SAT,
   );
-  const count = Math.min(Math.max(missing, minCount), Number(changeSat / coinSat) - 1);
-  return Array<Sat>(Math.max(count, 0)).fill(coinSat);
+  const count = Math.min(Math.max(missing, minCount), Number(changeSat / utxoSat) - 1);
+  return Array<Sat>(Math.max(count, 0)).fill(utxoSat);
 }
 
 /** Returns the warning for the owner while the reserve is too small. */

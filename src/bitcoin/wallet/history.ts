@@ -129,7 +129,7 @@ export class WalletHistory {
   }
 
   /** Returns the wallet's confirmed balance as of the block at `height`. */
-  coinsSatAt(height: number): Sat {
+  balanceSatAt(height: number): Sat {
     const sql = `SELECT SUM(amount_sat) AS coins_sat FROM wallet_transactions t JOIN wallet_outputs o USING (txid)
       WHERE t.block_height <= ? AND NOT EXISTS (
         SELECT 1 FROM wallet_inputs i CROSS JOIN wallet_transactions spender ON spender.txid = i.txid

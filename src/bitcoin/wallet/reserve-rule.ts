@@ -98,7 +98,7 @@ export class ReserveRule {
   }
 
   /** Returns the smallest confirmed UTXOs that cover the reserve. Coin selection avoids them if possible. */
-  keptCoins(): Utxo[] {
+  keptUtxos(): Utxo[] {
     const reserveSat = this.neededSat();
     const singlesSat = this.singlesSat();
     const all = largestFirst(this.#utxoSet.confirmed());

@@ -23,7 +23,7 @@ import {
 import { without, type UtxoSet } from './coins.ts';
 import { selectMerge, withSendable } from './consolidation.ts';
 import { WalletError } from './errors.ts';
-import { reserveCoins, reserveError } from './fee-reserve.ts';
+import { reserveUtxos, reserveError } from './fee-reserve.ts';
 import type { Utxo } from './records.ts';
 import type { ReservationStore } from './reservation-store.ts';
 import type { ReserveRule } from './reserve-rule.ts';
@@ -62,7 +62,7 @@ export class Spender {
         : usual;
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
-    const { amountsSat, feeSat } = this.#reserveCoins(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
+    const { amountsSat, feeSat } = this.#reserveUtxos(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
     // The fee for the extra outputs must not come out of the reserve.
     if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
@@ -80,7 +80,7 @@ export class Spender {
       this.#selectAll(confirmed, script, feeratePerKw, keptSat),
     );
     const amountSat = sumOf(selection.utxos) - selection.feeSat - selection.changeSat;
-    const { amountsSat, feeSat } = this.#reserveCoins([script], selection, feeratePerKw);
+    const { amountsSat, feeSat } = this.#reserveUtxos([script], selection, feeratePerKw);
     if (amountSat - feeSat < dustLimit(script)) return this.#complete([{ script, amountSat }], selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat };
     return this.#complete([{ script, amountSat: amountSat - feeSat }], paid, reference, amountsSat);
@@ -146,7 +146,7 @@ export class Spender {
     const left = without(confirmed, usual.utxos);
     if (reserve.worthSat(left, reserve.singlesSat()) >= reserve.neededSat()) return usual;
     try {
-      return this.#select(without(confirmed, reserve.keptCoins()), outputs, feeratePerKw, isZeroConf);
+      return this.#select(without(confirmed, reserve.keptUtxos()), outputs, feeratePerKw, isZeroConf);
     } catch (error) {
       if (error instanceof WalletError) return usual;
       throw error;
@@ -217,10 +217,10 @@ export class Spender {
   }
 
   /** Returns the amounts of the reserve UTXOs to split off the change, and the extra fee for their outputs. */
-  #reserveCoins(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, minCount = 0) {
+  #reserveUtxos(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, minCount = 0) {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);
-    const amountsSat = reserveCoins(reserve.neededSat(), selection.changeSat, untouched, minCount);
+    const amountsSat = reserveUtxos(reserve.neededSat(), selection.changeSat, untouched, minCount);
     const before = [...scripts.map(({ length }) => length), P2WPKH_SCRIPT_LENGTH];
     const after = [...before, ...amountsSat.map(() => P2WPKH_SCRIPT_LENGTH)];
     const count = selection.utxos.length;

@@ -27,7 +27,7 @@ export interface FeeReserve {
 }
 
 /** A CPFP transaction of the wallet. */
-export interface PayingChild {
+export interface CpfpTransaction {
   readonly txid: DisplayTxid;
   readonly feeSat: Sat;
   readonly weight: number;

@@ -1,7 +1,7 @@
 import { Transaction, type Network } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
-import { atomically, rehearse, type Database } from '../../common/storage/database.ts';
+import { atomically, dryRun, type Database } from '../../common/storage/database.ts';
 import type { BlockRef, ChainEvent } from '../chain/chain.ts';
 import { ColdAddresses } from '../cold/cold-addresses.ts';
 import type { OnchainSigner } from '../keys/signer-api.ts';
@@ -33,7 +33,7 @@ import type {
   Merge,
   MergeRequest,
   PaidTransaction,
-  PayingChild,
+  CpfpTransaction,
   SendRequest,
   ListedUtxo,
   Urgency,
@@ -180,8 +180,8 @@ export class Wallet implements SweepWallet {
    * Returns the wallet's CPFP transaction for a closing transaction. The result is confirmed at `blockHeight`, or
    * unconfirmed if `blockHeight` is undefined.
    */
-  payingChild(txid: DisplayTxid, blockHeight: number | undefined): PayingChild | undefined {
-    return this.#bumps.payingChild(txid, blockHeight);
+  cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
+    return this.#bumps.cpfpTransaction(txid, blockHeight);
   }
 
   /** Returns the total fee of the wallet's CPFP transactions for `txid`, confirmed or not. */
@@ -260,8 +260,8 @@ export class Wallet implements SweepWallet {
   }
 
   /** Runs wallet calls as a dry run: returns their result, and rolls back their writes. */
-  rehearse<T>(work: () => T): T {
-    return rehearse(this.#database, work);
+  dryRun<T>(work: () => T): T {
+    return dryRun(this.#database, work);
   }
 
   addFunds(request: FundsRequest): FundedInputs {
@@ -282,16 +282,16 @@ export class Wallet implements SweepWallet {
     return this.#utxoSet.ownChange();
   }
 
-  coinSat(outpoint: Outpoint): Sat {
+  utxoSat(outpoint: Outpoint): Sat {
     return this.#store.output(outpoint)?.amountSat ?? 0n;
   }
 
   signInputs(transaction: Transaction): void {
-    signInputs(transaction, this.coinsSpentBy(transaction), this.#signer);
+    signInputs(transaction, this.utxosSpentBy(transaction), this.#signer);
   }
 
   /** Returns the wallet's UTXO for each input, or undefined where the input belongs to others. */
-  coinsSpentBy({ ins }: Transaction): (SigningUtxo | undefined)[] {
+  utxosSpentBy({ ins }: Transaction): (SigningUtxo | undefined)[] {
     return ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
       return output && { ...output, script: this.#addresses.scriptAt(output) };
@@ -366,7 +366,7 @@ export class Wallet implements SweepWallet {
   }
 
   /** Reserves these UTXOs, which must not be reserved already. */
-  reserveCoins(utxos: readonly Outpoint[], reference: string): void {
+  reserveUtxos(utxos: readonly Outpoint[], reference: string): void {
     this.#write(() => utxos.forEach((utxo) => this.#reservations.reserve(utxo, reference, undefined)));
   }
 

@@ -85,7 +85,7 @@ class DryRunRollback<T> extends Error {
 }
 
 /** Runs `work` and rolls back all its writes. Errors from `work` propagate. Must not be called inside a transaction. */
-export function rehearse<T>(database: Pick<Database, 'transaction'>, work: () => T): T {
+export function dryRun<T>(database: Pick<Database, 'transaction'>, work: () => T): T {
   try {
     return database.transaction((): T => {
       throw new DryRunRollback(work());

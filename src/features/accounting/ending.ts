@@ -19,7 +19,7 @@ import {
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
-import { unseenChildOf } from '../../lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf } from '../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';
@@ -146,7 +146,7 @@ export class Ending {
   }
 
   #unseenSpend(row: OutputRow): OutputSpend | undefined {
-    const txid = unseenChildOf(row, this.#facts.history);
+    const txid = untrackedCpfpOf(row, this.#facts.history);
     const blockHeight = txid && this.#facts.wallet.get(txid)?.blockHeight;
     return txid && blockHeight ? { txid: txidOf(txid), blockHeight, by: 'us' } : undefined;
   }

@@ -7,7 +7,7 @@
  * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import { sumOf, type Msat } from '../../../protocols/units.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
@@ -103,7 +103,7 @@ async function stateAt(store: ChannelStore, index: number, timeMs: number): Prom
   const replayed = (await replayTo(store, index, earlier))?.channel;
   if (replayed === undefined) return 'dropped';
   // The balances of a dual funding are those of one attempt, until the channel has settled on the one that counts.
-  const isUnopened = replayed.data.funding === undefined || isOpeningTogether(replayed.data);
+  const isUnopened = replayed.data.funding === undefined || isDualFundingPending(replayed.data);
   return isUnopened ? 'unopened' : { data: replayed.data, htlcs: [...replayed.htlcs.rows()] };
 }
 

@@ -85,7 +85,7 @@ function walletBalances(books: Books, { fromMs, endMs }: Period, [opening, closi
   const { sources, transactions, cutoff, channels } = books;
   const { history } = sources.wallet;
   const balanceMsat = (timeMs: number, height: number): Msat =>
-    toMsat(history.coinsSatAt(height)) -
+    toMsat(history.balanceSatAt(height)) -
     sumOf([...channels.values()].map((each) => books.earlyMsat(each, timeMs, height)));
   const waiting = [...transactions.values()].filter(({ blockHeight }) => blockHeight === undefined).length;
   const note = `Transactions count once they are confirmed. ${waiting} ${waiting === 1 ? 'is' : 'are'} still unconfirmed.`;

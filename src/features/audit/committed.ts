@@ -4,7 +4,7 @@ import { localCommitment, type CommitmentRequest } from '../../../machines/chann
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, CommitmentSignatures } from '../../../machines/channel/data.ts';
 import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
-import { attemptWithTxid, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { attemptWithTxid, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
 import { buildCommitment, type BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
@@ -43,7 +43,7 @@ function localIn({ entry, before }: ReplayStep, replay: ChannelReplay): Committe
     if (known === undefined) throw new AuditError('audit_replay', `the point of commitment ${number} is not known`);
     return known;
   };
-  return (isOpeningTogether(data) ? onEachOpening(data) : onEachFunding(negotiated(data))).flatMap((channel) => {
+  return (isDualFundingPending(data) ? onEachOpening(data) : onEachFunding(negotiated(data))).flatMap((channel) => {
     const { funding, localSignatures, localCommitmentNumber } = channel;
     if (funding === undefined || localSignatures === undefined) return [];
     const hadIt =

@@ -1,6 +1,6 @@
 import { equals } from 'uint8arrays';
 import type { SideParameters } from '../../../machines/channel/data.ts';
-import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { encodeJson } from '../../../protocols/json.ts';
@@ -93,7 +93,7 @@ export function verifiedFile(verify: Verify): VerifiedFile {
   let header: AuditHeader | undefined;
   let isUnsettled = false;
   const report = verify({
-    onEntry: (_entry, { data }) => void (isUnsettled = isOpeningTogether(data) || data.seeksFunding === true),
+    onEntry: (_entry, { data }) => void (isUnsettled = isDualFundingPending(data) || data.seeksFunding === true),
     onHeader: (read) => void (header = read),
     onCommitted: (each) => logs[each.owner].add(each),
   });

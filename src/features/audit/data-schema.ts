@@ -10,7 +10,7 @@ import type {
   ChannelData,
   ChannelFailure,
   ClosingNegotiation,
-  EndingCommitment,
+  ConfirmedCommitment,
   FeeUpdate,
   FoundSplice,
   FundingSpend,
@@ -273,7 +273,7 @@ export const channelData = object<ChannelData>({
   simpleClose: simpleClose.optional(),
   foundSplices: z.array(object<FoundSplice>(foundSpliceFields)).min(1).max(MAX_FORMER_FUNDINGS).optional(),
   fundingSpend: object<FundingSpend>({ transaction, blockHeight: count }).optional(),
-  ending: object<EndingCommitment>({
+  ending: object<ConfirmedCommitment>({
     txid: hash,
     owner: side,
     commitmentNumber,

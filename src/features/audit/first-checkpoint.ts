@@ -11,7 +11,7 @@ import {
   attemptName,
   attemptsOf,
   attemptWithTxid,
-  isOpeningTogether,
+  isDualFundingPending,
 } from '../../../machines/channel/splice/attempts.ts';
 import { lockedSplice } from '../../../machines/channel/splice/fundings.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
@@ -32,7 +32,7 @@ import { readSpend } from './spend.ts';
  */
 export function expectProven({ value, data, htlcs }: ChannelSnapshot): void {
   // If a channel was restored from a backup, nobody has signed its balances or HTLCs.
-  if (isOpeningTogether(data)) expectOnAttempt({ value, data, htlcs });
+  if (isDualFundingPending(data)) expectOnAttempt({ value, data, htlcs });
   else if (!data.isRecovered && data.localSignatures === undefined && !isSettledByOutputs(data))
     throw unproven('it lacks the peer’s signature of the latest commitment');
   if (data.isRecovered && (data.localSignatures !== undefined || htlcs.length > 0))
@@ -79,7 +79,7 @@ function expectSignedSplices({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
     const isDue = locked === undefined ? !isAwaited || splice !== attemptsOf(data).at(-1) : splice === locked;
     if (isDue && splice.localSignatures === undefined)
       throw unproven(`it lacks the peer’s signature of the latest commitment on ${name}`);
-    if (splice.remoteSignatures === undefined || isOpeningTogether(data)) continue;
+    if (splice.remoteSignatures === undefined || isDualFundingPending(data)) continue;
     const signing = signingOf(data, splice);
     const { sharedSighash } = inputsOf(signing);
     if (

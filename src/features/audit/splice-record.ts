@@ -2,7 +2,7 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
-import { attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, feeOf, shortChannelIdOf, spliceNamed } from '../../../machines/channel/splice/fundings.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
@@ -49,7 +49,7 @@ export class SpliceRecord {
     this.#data = data;
     if (before === undefined) {
       this.#numEarlier = numSplicesOf(data);
-      this.#wasFundedEarlier = isDualFunded(data) && !isOpeningTogether(data);
+      this.#wasFundedEarlier = isDualFunded(data) && !isDualFundingPending(data);
       return;
     }
     const added = attemptsOf(data).length > attemptsOf(before).length ? attemptsOf(data).at(-1) : undefined;
@@ -109,12 +109,12 @@ export class SpliceRecord {
     return [
       isDualFunded(data) &&
         "that the inputs of the dual-funded transaction exist, and that the peer's witnesses for its own inputs are valid",
-      isOpeningTogether(data) &&
+      isDualFundingPending(data) &&
         data.localSignatures === undefined &&
         'the contributions and the balances: the two sides have not signed a funding transaction yet',
       this.#wasFundedEarlier &&
         "who contributed what to the dual funding, and its fee: that lies before the first entry. Compare with the peer's own export",
-      !isOpeningTogether(data) &&
+      !isDualFundingPending(data) &&
         this.fundings.length > 1 &&
         "that the splices are confirmed, that their inputs exist, and that the peer's witnesses for its own inputs are valid",
       this.#numEarlier > 0 &&
@@ -152,7 +152,7 @@ function fundingLineOf(data: ChannelData): ListedFunding[] {
   const { funding, formerFundings = [], dualFunding } = data;
   if (funding === undefined) return [];
   const first = firstContributions(data);
-  const locked = (isOpeningTogether(data) ? [] : [...formerFundings, { ...data, funding }]).map(
+  const locked = (isDualFundingPending(data) ? [] : [...formerFundings, { ...data, funding }]).map(
     (each, place): ListedFunding => {
       const spent = formerFundings[place - 1];
       return {
@@ -167,7 +167,7 @@ function fundingLineOf(data: ChannelData): ListedFunding[] {
     },
   );
   // The row keeps its splices after another transaction has spent the funding, for the case of a reorg.
-  const attempts = isOpeningTogether(data) ? openingsOf(data) : data.fundingSpend === undefined ? attemptsOf(data) : [];
+  const attempts = isDualFundingPending(data) ? openingsOf(data) : data.fundingSpend === undefined ? attemptsOf(data) : [];
   const pending = attempts.map((splice): ListedFunding => ({
     funding: splice.funding,
     shortChannelId: shortChannelIdOf(splice),

@@ -1,7 +1,7 @@
 /** Checks the proof of what a stream channel has paid. */
 import { z } from 'zod';
 import { scriptHashOutput, streamScript } from '../../../machines/stream/script.ts';
-import { LEAST_RETURN_SAT, spendableMsat, type StreamTerms } from '../../../machines/stream/terms.ts';
+import { MIN_RETURN_SAT, spendableMsat, type StreamTerms } from '../../../machines/stream/terms.ts';
 import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { bytesOf, hexOf, txidOf } from '../../../protocols/hex.ts';
@@ -73,7 +73,7 @@ export function verifyStreamProof(text: string): StreamProof | undefined {
     payerKey: bytesOf(payerKey),
     refundKey: bytesOf(proof.refundKey),
   };
-  const isPossible = capacitySat >= LEAST_RETURN_SAT && paidMsat <= spendableMsat(terms);
+  const isPossible = capacitySat >= MIN_RETURN_SAT && paidMsat <= spendableMsat(terms);
   if (
     !isPossible ||
     !secp256k1.verify(bytesOf(proof.signature), new VoucherHashes(terms).of(paidMsat), terms.payerKey)

@@ -10,7 +10,7 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
-import { attemptName, attemptsOf, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { attemptName, attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
 import type { OwnPart, Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
@@ -244,7 +244,7 @@ const termsOf = (data: ChannelData) => ({
   ...(data.isJit === true && { isJit: data.isJit }),
   ...(data.localAlias !== undefined && { localAlias: data.localAlias }),
   ...(data.feeEstimatePerKw !== undefined && { feeEstimatePerKw: data.feeEstimatePerKw }),
-  isScriptPromised: data.local.upfrontShutdownScript.length > 0,
+  hasUpfrontShutdownScript: data.local.upfrontShutdownScript.length > 0,
   feeratePerKw: data.feeratePerKw,
   openingFeeratePerKw: data.openingFeeratePerKw,
 });
@@ -329,7 +329,7 @@ function expectSound(data: ChannelData, splice: Splice): void {
   const name = `the ${attemptName(data)} ${displayTxid(funding.txid)}`;
   const transaction = read(splice.transaction);
   if (!equals(transaction.getHash(), funding.txid)) throw wrong(`${name} has the bytes of another transaction`);
-  if (!isOpeningTogether(data) && inputSpending({ outpoint: data.funding }, transaction) === undefined)
+  if (!isDualFundingPending(data) && inputSpending({ outpoint: data.funding }, transaction) === undefined)
     throw wrong(`${name} does not spend the funding output`);
   const output = transaction.outs[funding.outputIndex];
   const capacitySat = capacityAfter(data, splice);

@@ -11,7 +11,7 @@ import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import { hasStandIn } from '../../lightning/channels/journal-digests.ts';
+import { hasPlaceholder } from '../../lightning/channels/journal-digests.ts';
 import type { ChainedEntry, JournalEvent } from '../../lightning/channels/journal.ts';
 
 export const VERSION_WITH_NOTES = 7;
@@ -67,7 +67,7 @@ function needsVersion6(event: JournalEvent): boolean {
 export function versionFor(entries: readonly ChainedEntry[]): number {
   if (entries.some(({ entry }) => needsVersion5(entry.event)))
     return entries.some(({ entry }) => needsVersion6(entry.event)) ? 6 : 5;
-  if (entries.some(({ entry }) => hasStandIn(entry))) return 4;
+  if (entries.some(({ entry }) => hasPlaceholder(entry))) return 4;
   if (entries.some(({ entry }) => needsVersion3(entry.event))) return 3;
   return entries.some(({ entry }) => needsVersion2(entry.event)) ? 2 : 1;
 }

@@ -28,7 +28,7 @@ export function followDelivery(parts: BuyerParts, purchases: Purchases, trust: T
     purchase.kind === 'order' &&
     (purchase.paidMs === undefined || (purchase.feePaidMsat === 0n && isPending(purchase)))
   ) {
-    const payment = payments.desk.payments.stateOf(purchase.paymentHash);
+    const payment = payments.inTurnApi.payments.stateOf(purchase.paymentHash);
     if (payment === 'succeeded') send({ type: 'paid', feePaidMsat: purchase.priceMsat, nowMs: clock.now(), height });
     else if (payment !== undefined && payment !== 'failed' && purchase.state === 'ordered')
       send({ type: 'paymentSent', height });

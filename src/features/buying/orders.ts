@@ -46,7 +46,7 @@ export class Orders {
   /** Resolves once the order and the beginning of its payment are on disk. If it rejects, nothing was paid. */
   async place(request: OrderRequest): Promise<Purchase> {
     const {
-      payments: { desk },
+      payments: { inTurnApi },
       settings,
       feed,
     } = this.#parts;
@@ -61,7 +61,7 @@ export class Orders {
       ...order,
     } as const;
     const price = `${this.#providers.name(provider)} asks ${formatMsat(order.priceMsat)}`;
-    return desk.command(() => {
+    return inTurnApi.command(() => {
       if (request.isNeeded?.() === false) throw unavailable(NOT_NEEDED);
       const overLimit = isAutomatic ? this.#purchases.overLimit(terms) : undefined;
       if (overLimit !== undefined || order.priceMsat > toMsat(maxPriceSat))
@@ -85,7 +85,7 @@ export class Orders {
           throw new BuyingError('liquidity_busy', `${MAX_UNPAID} orders are already awaiting payment`);
         return this.#purchases.add(terms);
       }
-      desk.payments.pay({ ...desk.plan({ invoice: order.invoice }), tokenId });
+      inTurnApi.payments.pay({ ...inTurnApi.plan({ invoice: order.invoice }), tokenId });
       return this.#purchases.send(this.#purchases.add(terms), { type: 'paymentSent', height: feed.height });
     });
   }
@@ -125,7 +125,7 @@ export class Orders {
     // An offline LSP gets a day to report that another wallet has paid meanwhile.
     const graceMs = this.#parts.peers.isUp(provider) ? 0 : DAY_MS;
     if (state === 'ordered') return nowMs >= expiresMs + graceMs ? { type: 'lapsed' } : undefined;
-    if (payments.desk.payments.stateOf(paymentHash) !== 'failed') return undefined;
+    if (payments.inTurnApi.payments.stateOf(paymentHash) !== 'failed') return undefined;
     if (state !== 'paying') return isAutomatic ? { type: 'refunded' } : undefined;
     return {
       type: 'paymentFailed',
@@ -134,7 +134,7 @@ export class Orders {
   }
 
   #isPaying({ paymentHash }: Purchase): boolean {
-    return (this.#parts.payments.desk.payments.stateOf(paymentHash) ?? 'failed') !== 'failed';
+    return (this.#parts.payments.inTurnApi.payments.stateOf(paymentHash) ?? 'failed') !== 'failed';
   }
 
   #canSend(amountMsat: Msat): boolean {

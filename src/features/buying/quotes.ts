@@ -92,7 +92,7 @@ export class Quotes {
   /** Tells whether a payment or a purchase has this hash. An invoice that was paid before must not pass for a new one. */
   isUsed(paymentHash: Uint8Array): boolean {
     return (
-      (this.#purchases.get(hexOf(paymentHash)) ?? this.#parts.payments.desk.payments.stateOf(paymentHash)) !== undefined
+      (this.#purchases.get(hexOf(paymentHash)) ?? this.#parts.payments.inTurnApi.payments.stateOf(paymentHash)) !== undefined
     );
   }
 
@@ -172,7 +172,7 @@ export class Quotes {
     if ((decoded.minFinalCltvExpiryDelta ?? 0) > MAX_HOLD_BLOCKS)
       throw badAnswer(`it could hold the payment for more than ${MAX_HOLD_BLOCKS} blocks`);
     // The plan refuses an invoice that has expired or is for another chain, which no other wallet should see either.
-    const { paymentHash } = payments.desk.plan({ invoice });
+    const { paymentHash } = payments.inTurnApi.plan({ invoice });
     if (this.isUsed(paymentHash)) throw badAnswer('its invoice has a payment hash that was used before');
     const expiresMs = Math.min(expiryMs(decoded), Date.parse(bolt11.expires_at), clock.now() + DAY_MS);
     if (expiresMs <= clock.now()) throw badAnswer('its order has expired');

@@ -191,7 +191,7 @@ export class Rooms {
     if (!channel.isFunded) return 'funding';
     if (this.#trust.isOnTrust(channel)) {
       if (this.#trust.isUnbought(channel)) return 'unbought';
-      if (this.#parts.trustedFundings.isAbsent(channel)) return 'funding';
+      if (this.#parts.zeroConfWatch.isAbsent(channel)) return 'funding';
       if (this.#trust.leftMsat() < partMsat) return 'trust';
     }
     const { nowMsat, hindrance } = this.#shareOf(channel);

@@ -10,7 +10,7 @@ import { ApiError } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
-import { leastWeight, placesIn, psbtError, readUnsigned, type UnsignedPsbt } from '../../bitcoin/cold/funding-psbt.ts';
+import { minSignedWeight, placesIn, psbtError, readUnsigned, type UnsignedPsbt } from '../../bitcoin/cold/funding-psbt.ts';
 import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
@@ -22,12 +22,12 @@ import type { ColdMover } from './cold-mover.ts';
 import type { methods } from './contract.ts';
 import { hotMoney, waitingMoves } from './hot-money.ts';
 import { sourceName } from './move-planner.ts';
-import type { OutsideFundings } from './outside-fundings.ts';
+import type { PsbtOpens } from './outside-fundings.ts';
 import type { OutsideFunding } from './outside-store.ts';
 import type { ColdRule } from './settings.ts';
 
 interface ColdParts {
-  readonly outsideFundings: OutsideFundings;
+  readonly outsideFundings: PsbtOpens;
   readonly coldMover: Pick<ColdMover, 'plan'>;
   readonly rule: ColdRule | undefined;
 }
@@ -96,7 +96,7 @@ async function waitsOf(coldMover: ColdParts['coldMover']): Promise<string[]> {
 const addressOf = ({ options }: Node, script: Uint8Array): string =>
   segwitAddress(script, bitcoinNetwork(options.chainName));
 
-function findFunding(outsideFundings: OutsideFundings, ref: string): OutsideFunding {
+function findFunding(outsideFundings: PsbtOpens, ref: string): OutsideFunding {
   const digits = ref.replace(/[…:].*/, '');
   const [found, other] = outsideFundings.all().filter(({ txid }) => txid.startsWith(digits));
   if (found !== undefined && other === undefined) return found;
@@ -152,7 +152,7 @@ async function checkDraft(
   draft: UnsignedPsbt,
   places: readonly number[],
 ): Promise<void> {
-  const leastSat = feeFor(leastWeight(draft, places), await chain.floorFeeratePerKw());
+  const leastSat = feeFor(minSignedWeight(draft, places), await chain.floorFeeratePerKw());
   if (draft.feeSat < leastSat) {
     const why = 'each funding output is 12 vB larger than the placeholder output that it replaces';
     throw psbtError(
@@ -161,7 +161,7 @@ async function checkDraft(
     );
   }
   if (chain.light !== undefined) return;
-  for (const { txid, outputIndex, script, amountSat } of draft.coins) {
+  for (const { txid, outputIndex, script, amountSat } of draft.utxos) {
     const name = `input ${txid}:${outputIndex}`;
     const coin = await chain.unspentOutput(txid, outputIndex);
     if (coin === undefined) throw psbtError(`${name} is spent, or on another network: make a new PSBT`);

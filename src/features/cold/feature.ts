@@ -2,7 +2,7 @@ import { feature } from '../../node/feature.ts';
 import { coldApi } from './api.ts';
 import { ColdMover } from './cold-mover.ts';
 import * as contract from './contract.ts';
-import { OutsideFundings } from './outside-fundings.ts';
+import { PsbtOpens } from './outside-fundings.ts';
 import { outsideMigrations, OutsideStore } from './outside-store.ts';
 
 /** Opens channels with the coins of an outside wallet, and moves surplus money to cold storage. */
@@ -12,7 +12,7 @@ export const cold = feature({
   create(node, { options, alarms }) {
     const rule = options.cold?.rule;
     const outsideStore = new OutsideStore(node.options.database);
-    const psbtOpens = new OutsideFundings({ ...node, outsideStore });
+    const psbtOpens = new PsbtOpens({ ...node, outsideStore });
     const mover = new ColdMover(
       {
         ...node,

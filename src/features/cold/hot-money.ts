@@ -1,6 +1,6 @@
 /** Reads what the node's keys can spend, and what is on its way to cold storage. Nothing is stored for either. */
 import { Transaction } from 'bitcoinjs-lib';
-import { balancesBeside } from '../../../machines/channel/commitments/balances.ts';
+import { balancesExcludingHtlcs } from '../../../machines/channel/commitments/balances.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
@@ -8,7 +8,7 @@ import { sumOf, toSatFloor, type DisplayTxid, type Sat } from '../../../protocol
 import type { CoreParts } from '../../api/core-parts.ts';
 import { feerateOf } from '../../bitcoin/sweep/fee-policy.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { leastFeerateAfter } from '../../lightning/channels/splicing/splice-plans.ts';
+import { minFeerateAfter } from '../../lightning/channels/splicing/splice-plans.ts';
 import { leadingSplice } from '../../lightning/channels/splicing/splice-progress.ts';
 
 type HotParts = Pick<CoreParts, 'wallet' | 'channels'>;
@@ -53,7 +53,7 @@ export function hotMoneyAfterMoves(parts: HotParts): HotMoney {
   const { confirmedSat, unconfirmedSat } = parts.wallet.balance();
   const balances = openChannels(parts).map(
     ({ data, htlcs }) =>
-      toSatFloor(balancesBeside(data, htlcs).localMsat) + (leadingSplice(data)?.contribution.amountSat ?? 0n),
+      toSatFloor(balancesExcludingHtlcs(data, htlcs).localMsat) + (leadingSplice(data)?.contribution.amountSat ?? 0n),
   );
   return { walletSat: confirmedSat + unconfirmedSat, channelsSat: sumOf(balances) };
 }
@@ -66,7 +66,7 @@ export function waitingMoves(parts: HotParts): Move[] {
     sinceHeight: transaction.locktime,
   });
   const withdrawals = wallet.unconfirmedTransactions().map((transaction): Move => {
-    const spentSat = sumOf(wallet.coinsSpentBy(transaction).map((coin) => coin?.amountSat ?? 0n));
+    const spentSat = sumOf(wallet.utxosSpentBy(transaction).map((coin) => coin?.amountSat ?? 0n));
     const feeratePerKw = feerateOf(spentSat - sumOf(transaction.outs.map(({ value }) => value)), transaction.weight());
     const leastFeeratePerKw = feeratePerKw + INCREMENTAL_FEERATE_PER_KW;
     return { channel: undefined, feeratePerKw, leastFeeratePerKw, ...moveOf(transaction) };
@@ -75,7 +75,7 @@ export function waitingMoves(parts: HotParts): Move[] {
     const attempts = channel.data.splices ?? [];
     const splice = attempts.at(-1);
     if (splice?.isInitiator !== true || attempts.some(({ confirmation }) => confirmation !== undefined)) return [];
-    const feerates = { feeratePerKw: splice.feeratePerKw, leastFeeratePerKw: leastFeerateAfter(splice) };
+    const feerates = { feeratePerKw: splice.feeratePerKw, leastFeeratePerKw: minFeerateAfter(splice) };
     return [{ channel, ...feerates, ...moveOf(Transaction.fromBuffer(splice.transaction)) }];
   });
   return [...withdrawals, ...splices].filter(({ amountSat }) => amountSat > 0n);

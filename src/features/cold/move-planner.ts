@@ -122,7 +122,7 @@ export class MovePlanner {
 
   /** Both sources keep enough for the fee of a replacement at the limit. */
   #spareOfChannel(channel: LiveChannel, script: Uint8Array): Sat {
-    return this.#parts.splicer.mostOutSat(channel, script, this.#rule.maxFeeratePerKw) - CHANNEL_MARGIN_SAT;
+    return this.#parts.splicer.maxSpliceOutSat(channel, script, this.#rule.maxFeeratePerKw) - CHANNEL_MARGIN_SAT;
   }
 
   #spareOfWallet(script: Uint8Array): Sat {
@@ -153,7 +153,7 @@ export class MovePlanner {
     const isForced = [...channels.all()].some(({ awaitsCommitment }) => awaitsCommitment);
     if (!isForced && reserve.inFlightSat() === 0n) return undefined;
     return refusalOf(() =>
-      wallet.rehearse(() => {
+      wallet.dryRun(() => {
         wallet.fundTransaction({ outputs: [output], feeratePerKw, reference: 'cold' });
         const { availableSat, neededSat } = wallet.feeReserve();
         if (availableSat < neededSat)

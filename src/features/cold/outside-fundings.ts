@@ -21,7 +21,7 @@ import {
   RAISE_FEE_ADVICE,
   signedTransaction,
   transactionIn,
-  withFundings,
+  withFundingOutputs,
   type UnsignedPsbt,
 } from '../../bitcoin/cold/funding-psbt.ts';
 import { PATIENCE_BLOCKS } from '../../lightning/chain/unconfirmed.ts';
@@ -42,7 +42,7 @@ const STRAY_ADVICE =
  * Opens channels that an outside wallet pays for, and takes their batch through its chart from the moment at which all
  * peers have signed. The channels know only the unsigned transaction.
  */
-export class OutsideFundings {
+export class PsbtOpens {
   readonly #parts: OutsideParts;
   readonly #store: OutsideStore;
   /** The drafts whose peers have not all signed yet. */
@@ -172,7 +172,7 @@ export class OutsideFundings {
       channel: { channelIndex, nodeId: requests[position]?.nodeId ?? '', outputIndex: places[position] ?? 0 },
       script,
     }));
-    const psbt = withFundings(draft, new Map(made.map(({ channel, script }) => [channel.outputIndex, script])));
+    const psbt = withFundingOutputs(draft, new Map(made.map(({ channel, script }) => [channel.outputIndex, script])));
     const channels = made.map(({ channel }) => channel);
     this.#store.add(psbt, channels, this.#parts.feed.height);
     const { transaction } = psbt;
@@ -230,7 +230,7 @@ export class OutsideFundings {
   async #inMempool({ psbt, spender }: OutsideFunding): Promise<Transaction[]> {
     const { chain } = this.#parts.options;
     if (spender !== undefined || chain.light !== undefined) return [];
-    return chain.mempoolSpends(psbt.coins.map(({ txid, outputIndex }) => ({ txid, outputIndex }))).catch(() => []);
+    return chain.mempoolSpends(psbt.utxos.map(({ txid, outputIndex }) => ({ txid, outputIndex }))).catch(() => []);
   }
 
   #warnOfStray(txid: DisplayTxid, strayTxid: DisplayTxid | undefined): void {

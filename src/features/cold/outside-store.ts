@@ -122,7 +122,7 @@ export class OutsideStore {
 
   /** A light node finds the blocks that spend the coins by these scripts. */
   watchedScripts(): Uint8Array[] {
-    return this.all().flatMap(({ psbt }) => psbt.coins.map(({ script }) => script));
+    return this.all().flatMap(({ psbt }) => psbt.utxos.map(({ script }) => script));
   }
 
   /** Notes what a block does with the coins. It runs within the block's database transaction. */

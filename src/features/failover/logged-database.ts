@@ -1,4 +1,4 @@
-import { rehearse, type SqlParameter } from '../../common/storage/database.ts';
+import { dryRun, type SqlParameter } from '../../common/storage/database.ts';
 import { RecordingDatabase } from '../../common/storage/recording-database.ts';
 import type { Mark } from './log-store.ts';
 import { sealRecord, type SealedRecord, type Secrets } from './record.ts';
@@ -32,7 +32,7 @@ export class LoggedDatabase extends RecordingDatabase {
   }
 
   transaction<T>(work: () => T): T {
-    return this.#isClosed ? rehearse(this.inner, work) : this.#commit(work, false);
+    return this.#isClosed ? dryRun(this.inner, work) : this.#commit(work, false);
   }
 
   /** Writes a record without statements, which tells standbys that a snapshot is made here. */

@@ -2,7 +2,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
 import { hasLeft, TWO_STATES } from './advice.ts';
 import { Follower, type Standing } from './follower.ts';
 import type { Host } from './host.ts';
@@ -101,9 +101,9 @@ export async function moveFromLog(host: Host, onProgress?: Progress): Promise<bo
 
 /** Makes a working copy the database of a node on SQLite alone. */
 export function detach(copy: WorkingCopy, isDoubted: boolean): void {
-  const doubts = isDoubted ? new DoubtStore(copy.database) : undefined;
+  const doubts = isDoubted ? new UnverifiedStore(copy.database) : undefined;
   copy.database.transaction(() => {
-    doubts?.doubtAll();
+    doubts?.markAllUnverified();
     copy.end();
   });
 }

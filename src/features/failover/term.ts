@@ -1,7 +1,7 @@
 import type { Gate } from '../../common/runtime/gate.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { DoubtStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
 import { notReplayed } from './advice.ts';
 import { Appender, RELEASED, type Tenure } from './appender.ts';
 import { messageOf, unlessAborted, type Host } from './host.ts';
@@ -47,7 +47,7 @@ export class Term {
     this.#appender = new Appender(host, copy, tenure);
     this.#database = new LoggedDatabase(copy, host, this.#appender);
     if (!isDoubted) return;
-    new DoubtStore(this.#database).doubtAll();
+    new UnverifiedStore(this.#database).markAllUnverified();
     this.#appender.doubtedUntil = this.#database.tip.position;
   }
 

@@ -12,7 +12,7 @@ import { u64, type Database } from '../../common/storage/database.ts';
 import { Archived } from '../../lightning/payments/archived.ts';
 import { CircuitStore, forwardRecord } from '../../lightning/payments/circuit-store.ts';
 import { InvoiceStore } from '../../lightning/payments/invoice-store.ts';
-import { standInHashOf } from '../../lightning/payments/live-invoice.ts';
+import { substituteHashOf } from '../../lightning/payments/live-invoice.ts';
 import { PaymentStore } from '../../lightning/payments/payment-store.ts';
 import type { Node } from '../../node/node.ts';
 import { lineOf, PORTION_ROWS, type Line, type Portion } from './archive.ts';
@@ -86,7 +86,7 @@ export function invoicePortions({ payments, options: { database } }: Node, limit
         // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
         else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
         if (stored.state === 'paid' || stored.state === 'lost')
-          archived.addInvoice(hash, stored.isHidden === undefined ? undefined : standInHashOf(stored.data));
+          archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data));
         database.run(
           `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)
              AND created_ms = ? AND payment_hash = ?`,
@@ -113,7 +113,7 @@ export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
   return portionsOf<{ charged_msat: Msat }>(database, PAYMENTS, limit, (row) => {
     const { payment_hash: hash } = row;
     const bought = purchaseOf(node, row);
-    if (bought === 'has credit' || store.getIfSound(hash) === undefined) return undefined;
+    if (bought === 'has credit' || store.getIfReadable(hash) === undefined) return undefined;
     const record = node.payments.getPayment(hash);
     const metadata = appMetadata(database, 'outgoing', row);
     return {

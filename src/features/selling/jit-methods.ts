@@ -54,7 +54,7 @@ export function jitMethods(
       if (jitCapacitySat(settings, paymentMsat ?? 0n) > largestChannelSat(selling, buyer, await feerates.forPrices()))
         throw rejection('the provider cannot open such a channel at present');
       const { cltvExpiryDelta } = forwardingPolicy;
-      return payments.desk.begin(() => {
+      return payments.inTurnApi.begin(() => {
         const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
         checkQuota('reservations', reservations.counts(buyer), hasChannel);
         const shortChannelId = newAlias(channels, randomBytes);

@@ -53,7 +53,7 @@ export function sharesOver(channel: LiveChannel, { parts, amountMsat, feeMsat }:
 
 /** Returns the payments that are complete, and fails the parts that can never be forwarded. */
 export function collectPayments(selling: Selling, reservations: Reservations): JitPayment[] {
-  const { held } = selling.payments.desk;
+  const { held } = selling.payments.inTurnApi;
   const sets = new Map<string, { reservation: Reservation; paymentHash: Uint8Array; parts: HeldPart[] }>();
   for (const part of held.parts()) {
     const { key, paymentHash, outgoing } = part;

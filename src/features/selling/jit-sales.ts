@@ -116,9 +116,9 @@ function open(selling: Selling, openings: SaleOpenings, payment: JitPayment): vo
 function release({ payments }: Selling, payment: JitPayment, channel: LiveChannel, sharesMsat: readonly Msat[]): void {
   const terms = { channelIndex: channel.index, cltvExpiryDelta: payment.reservation.cltvExpiryDelta };
   for (const [place, { key }] of payment.parts.entries())
-    payments.desk.held.release(key, { extraFeeMsat: sharesMsat[place] ?? 0n, ...terms });
+    payments.inTurnApi.held.release(key, { extraFeeMsat: sharesMsat[place] ?? 0n, ...terms });
 }
 
 function fail({ payments }: Selling, { parts }: JitPayment): void {
-  for (const { key } of parts) payments.desk.held.fail(key);
+  for (const { key } of parts) payments.inTurnApi.held.fail(key);
 }

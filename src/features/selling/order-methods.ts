@@ -42,7 +42,7 @@ export function orderMethods(selling: Selling): Pick<LspsHandlers, Extract<keyof
       checkRequest(request, options);
       const feeratePerKw = await feerates.forPrices();
       return orderView(
-        await payments.desk.begin(() => createOrder(selling, buyer, request, feeratePerKw)),
+        await payments.inTurnApi.begin(() => createOrder(selling, buyer, request, feeratePerKw)),
         clock.now(),
       );
     },
@@ -88,7 +88,7 @@ function createOrder(selling: Selling, buyer: NodeId, request: Request, feerateP
     paymentHash,
     invoice = '',
     expiresAtMs = 0,
-  } = payments.desk.invoices.create({
+  } = payments.inTurnApi.invoices.create({
     amountMsat: feeMsat,
     description: `Channel of ${capacitySat} sat for ${leaseBlocks} blocks to ${buyer}`,
     expirySeconds: INVOICE_SECONDS,

@@ -114,7 +114,7 @@ export class Provider {
   /** Must be called when a turn that changed the channel is on disk. */
   channelChanged(channel: LiveChannel): void {
     if (this.sales.ofChannel(channel.index) === undefined) return;
-    if (channel.isEnded || (channel.isUsable && this.#selling.payments.desk.held.size > 0)) this.#wake();
+    if (channel.isEnded || (channel.isUsable && this.#selling.payments.inTurnApi.held.size > 0)) this.#wake();
   }
 
   leaseWarning(channel: LiveChannel): string | undefined {
@@ -153,7 +153,7 @@ export class Provider {
     if (this.#running === undefined || this.#isWoken) return;
     const { payments, options } = this.#selling;
     this.#isWoken = true;
-    payments.desk
+    payments.inTurnApi
       .command(() => this.#review())
       .catch((error: unknown) => {
         this.#isWoken = false;
@@ -197,25 +197,25 @@ export class Provider {
   }
 
   #isPaymentWaiting(): boolean {
-    return this.#selling.payments.desk.held.size > 0 || this.sales.inState('queued', 'settling').length > 0;
+    return this.#selling.payments.inTurnApi.held.size > 0 || this.sales.inState('queued', 'settling').length > 0;
   }
 
   #perform({ id, state, paymentHash, channelIndex = -1 }: Sale, effect: SaleEffect): void {
     const { channels, feerates, options } = this.#selling;
-    const { desk } = this.#selling.payments;
+    const { inTurnApi } = this.#selling.payments;
     const channel = channels.get(channelIndex);
     switch (effect.type) {
       case 'refund':
-        return desk.invoices.withdraw(paymentHash);
+        return inTurnApi.invoices.withdraw(paymentHash);
       case 'close': {
         if (channel === undefined || !isOpen(channel.lifecycle)) return;
         const feeratePerKw = feerates.now()?.fundingFeeratePerKw ?? channel.data.openingFeeratePerKw;
         const event = { type: 'close', scriptpubkey: undefined, feeratePerKw } as const;
-        return desk.dispatch({ to: 'channel', channelIndex, event });
+        return inTurnApi.dispatch({ to: 'channel', channelIndex, event });
       }
       case 'forceClose':
         if (channel === undefined || !isForceable(channel.lifecycle)) return;
-        return desk.dispatch({ to: 'channel', channelIndex, event: { type: 'forceClose' } });
+        return inTurnApi.dispatch({ to: 'channel', channelIndex, event: { type: 'forceClose' } });
       case 'unexpected':
         options.logger.error({ sale: id, state, event: effect.event }, 'a sale got an event that it does not expect');
     }
@@ -304,7 +304,7 @@ function reviewOrders(selling: Selling, openings: SaleOpenings): void {
     if (sales.get(id)?.state === 'awaitingPayment') sales.send(id, { type: 'paymentHeld' });
   for (const { id, state, paymentHash } of sales.inState('queued', 'settling')) {
     if (state === 'settling') settle(selling, paymentHash);
-    const status = payments.desk.invoices.get(paymentHash)?.status;
+    const status = payments.inTurnApi.invoices.get(paymentHash)?.status;
     if (status !== 'accepted' && status !== 'paid') sales.send(id, { type: 'paymentCanceled' });
     else if (status === 'paid' && state === 'settling') sales.send(id, { type: 'paymentSettled' });
   }
@@ -319,7 +319,7 @@ function reviewOrders(selling: Selling, openings: SaleOpenings): void {
 /** If the invoice refuses, its status says whether the next review is to try again. */
 function settle({ payments }: Selling, paymentHash: Uint8Array): void {
   try {
-    payments.desk.invoices.settle(paymentHash, undefined);
+    payments.inTurnApi.invoices.settle(paymentHash, undefined);
   } catch (error) {
     if (!(error instanceof PaymentError)) throw error;
   }

@@ -7,7 +7,7 @@ import type { Sat } from '../../../protocols/units.ts';
 import { WalletError } from '../../bitcoin/wallet/wallet.ts';
 import { failureWords } from '../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import { GIVEN_UP } from '../../lightning/channels/opening/channel-opener.ts';
+import { BATCH_ABORTED } from '../../lightning/channels/opening/channel-opener.ts';
 import type { Selling } from './context.ts';
 import { exposureSat } from './exposure.ts';
 import { sharesOver, UNKNOWN_PEER, type JitPayment } from './jit-payments.ts';
@@ -67,7 +67,7 @@ export class SaleOpenings {
       this.#signing.delete(opening);
       wake();
     };
-    const channels = opener.begin(requests, payments.desk, {
+    const channels = opener.begin(requests, payments.inTurnApi, {
       resolve: ended,
       reject: ended,
       patienceMs: ANSWER_MS,
@@ -101,12 +101,12 @@ export class SaleOpenings {
     const failure = opening?.channels.find(({ index }) => index === channelIndex)?.data.failure;
     const isDisconnected = failure?.code === 'connection_lost';
     const mayReturn = isDisconnected && kind === 'order' && attempts < MAX_ATTEMPTS;
-    if (failure === undefined || failure.reason === GIVEN_UP || mayReturn)
+    if (failure === undefined || failure.reason === BATCH_ABORTED || mayReturn)
       return sales.send(id, { type: 'interrupted' });
     sales.send(id, { type: 'refused', problem: harmless(shortened(failureWords(failure), MAX_PROBLEM_LENGTH)) });
     // bLIP 52, "5. Channel Opening And Forwarding": only a buyer's `error` tells the payer not to try again.
     for (const { key } of opening?.payment?.parts ?? [])
-      payments.desk.held.fail(key, failure.by === 'remote' && !isDisconnected ? UNKNOWN_PEER : undefined);
+      payments.inTurnApi.held.fail(key, failure.by === 'remote' && !isDisconnected ? UNKNOWN_PEER : undefined);
   }
 
   /** Funds or refuses one accepted opening. The next review takes the next, with the coins that are left. */
@@ -117,7 +117,7 @@ export class SaleOpenings {
       const feeSat = this.#fundingFeeSat(outputs, opening);
       if (feeSat === undefined && this.#signing.size > 0) continue;
       const refusal = this.#refusal(opening, feeSat);
-      return payments.desk.afterCommit(() => {
+      return payments.inTurnApi.afterCommit(() => {
         this.#accepted.delete(opening);
         if (refusal !== undefined) {
           const { channelIndex, reason } = refusal;
@@ -141,7 +141,7 @@ export class SaleOpenings {
       const because = (reason: string): Refusal => ({ channelIndex: channel.index, reason });
       const sale = sales.ofChannel(channel.index);
       if (feeSat === undefined) return because(capital.refuse('coins'));
-      if (sale === undefined || payment?.parts.some(({ key }) => !payments.desk.held.has(key)))
+      if (sale === undefined || payment?.parts.some(({ key }) => !payments.inTurnApi.held.has(key)))
         return because('the payment is no longer held');
       if (payment !== undefined && sharesOver(channel, payment) === undefined)
         return because("the payment does not fit the buyer's HTLC limits or channel reserve");
@@ -160,7 +160,7 @@ export class SaleOpenings {
     const { wallet } = this.#selling;
     const needsChange = channels.some(({ data }) => data.isZeroConf === true);
     try {
-      return wallet.rehearse(() => wallet.fundTransaction({ outputs, feeratePerKw, needsChange, reference: 'sale' }))
+      return wallet.dryRun(() => wallet.fundTransaction({ outputs, feeratePerKw, needsChange, reference: 'sale' }))
         .feeSat;
     } catch (error) {
       if (error instanceof WalletError) return undefined;

@@ -2,7 +2,7 @@ import { isStatic, staticChannelId, staticChannelOf } from '../../../machines/ch
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasCommitments } from '../../../machines/channel/lifecycle.ts';
 import { channelIdOfFunding } from '../../../machines/channel/opening/channel-id.ts';
-import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -95,7 +95,7 @@ export class BackupWriter {
     const listed = this.#listed.get(index);
     if (listed !== undefined && isListedAs(data, listed)) return;
     const { funding, shortChannelId } = data;
-    this.#listed.set(index, { funding, shortChannelId, isOpening: isOpeningTogether(data) });
+    this.#listed.set(index, { funding, shortChannelId, isOpening: isDualFundingPending(data) });
     this.#demand();
   }
 
@@ -196,7 +196,7 @@ type Listed = Pick<ChannelData, 'funding' | 'shortChannelId'> & { readonly isOpe
 
 const isListedAs = (data: ChannelData, { funding, shortChannelId, isOpening }: Listed): boolean =>
   data.shortChannelId === shortChannelId &&
-  isOpeningTogether(data) === isOpening &&
+  isDualFundingPending(data) === isOpening &&
   funding !== undefined &&
   isSameOutpoint(funding, data.funding);
 

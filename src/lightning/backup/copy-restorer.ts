@@ -22,7 +22,7 @@ import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn } from './backup-writer.ts';
 import type { Backups } from './backups.ts';
 import { decodePeerBackup } from './copy-codec.ts';
-import type { CopyStore, FoundBackup } from './copy-store.ts';
+import type { PeerBackupStore, FoundBackup } from './copy-store.ts';
 import { withoutAddresses, type RestorePlan } from './restore.ts';
 
 export interface RestorerParts {
@@ -38,7 +38,7 @@ export interface RestorerParts {
 
 export interface PeerBackupRestorerOptions
   extends RestorerParts, Pick<LightningOptions, 'chain' | 'chainHash' | 'clock' | 'logger' | 'signer'> {
-  readonly store: CopyStore;
+  readonly store: PeerBackupStore;
   /** Called once all channels from this peer's backup are restored. */
   readonly onRestored: (nodeId: NodeId) => void;
 }
@@ -68,7 +68,7 @@ const soughtScript = (lost: BackupChannel | BackupStream): Uint8Array | undefine
  * It rescans old blocks with a separate chain follower, so live channels do not see them again. It then creates the
  * channels and replays their on-chain history in a single turn. A channel that closed long ago is stored as closed.
  */
-export class CopyRestorer {
+export class PeerBackupRestorer {
   readonly #options: PeerBackupRestorerOptions;
   readonly #jobs = new Map<NodeId, Job>();
   /** The indexes of channels whose funding transaction never confirmed. */

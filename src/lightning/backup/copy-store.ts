@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 
-export const copyMigrations: readonly Migration[] = [
+export const peerBackupMigrations: readonly Migration[] = [
   {
     name: 'copies at peers, and those that were needed',
     sql: `CREATE TABLE backup_copies (
@@ -38,12 +38,12 @@ export interface FoundBackup {
 }
 
 /** Tracks which backup each peer stores for us. */
-export class CopyStore {
+export class PeerBackupStore {
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('backup copies', copyMigrations);
+    database.migrate('backup copies', peerBackupMigrations);
   }
 
   records(): PeerBackupRecord[] {

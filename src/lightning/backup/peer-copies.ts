@@ -1,8 +1,8 @@
 import {
-  createPeerCopyActor,
-  type PeerCopyEffect,
-  type PeerCopyEvent,
-  type PeerCopyState,
+  createPeerStorageActor,
+  type PeerStorageEffect,
+  type PeerStorageEvent,
+  type PeerStorageState,
 } from '../../../machines/backup/peer-copy.machine.ts';
 import type { Unexpected } from '../../../machines/payment/stepping.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -23,11 +23,11 @@ import {
   withoutUnfunded,
 } from './copy-codec.ts';
 import type { RestorerParts } from './copy-restorer.ts';
-import type { PeerBackupRecord, CopyStore } from './copy-store.ts';
+import type { PeerBackupRecord, PeerBackupStore } from './copy-store.ts';
 
 export interface PeerBackupSenderOptions
   extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
-  readonly store: CopyStore;
+  readonly store: PeerBackupStore;
   /** Called with each backup that a peer returns. Returns whether it has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
   /** Called when a peer returns a newer backup than any that we recorded as sent, which proves our database stale. */
@@ -46,7 +46,7 @@ export interface PeerBackupStatus {
 }
 
 interface Connection {
-  readonly actor: LiveActor<PeerCopyEvent, PeerCopyEffect | Unexpected, PeerCopyState, undefined>;
+  readonly actor: LiveActor<PeerStorageEvent, PeerStorageEffect | Unexpected, PeerStorageState, undefined>;
   cancelTimer: () => void;
   /** Whether the peer has returned our backup on this connection. Further blobs are ignored without decrypting them. */
   hasReturned: boolean;
@@ -80,7 +80,7 @@ export class PeerBackupSender {
     if (!isUp || !this.#offersStorage(nodeId)) return;
     this.#source = undefined;
     this.#connections.set(nodeId, {
-      actor: new LiveActor(createPeerCopyActor),
+      actor: new LiveActor(createPeerStorageActor),
       cancelTimer: () => {},
       hasReturned: false,
     });
@@ -162,7 +162,7 @@ export class PeerBackupSender {
     return hasFeature(this.#options.peers.features(nodeId), 'option_provide_storage');
   }
 
-  #step(nodeId: NodeId, event: PeerCopyEvent): void {
+  #step(nodeId: NodeId, event: PeerStorageEvent): void {
     const { clock, store, tried } = this.#options;
     const connection = this.#connections.get(nodeId);
     if (connection === undefined) return;

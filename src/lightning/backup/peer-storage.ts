@@ -6,8 +6,8 @@ import { StorageError } from '../../common/storage/database.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { LightningOptions } from '../options.ts';
 import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
-import { CopyRestorer, type RestorerParts } from './copy-restorer.ts';
-import { CopyStore } from './copy-store.ts';
+import { PeerBackupRestorer, type RestorerParts } from './copy-restorer.ts';
+import { PeerBackupStore } from './copy-store.ts';
 import { PeerBackupSender } from './peer-copies.ts';
 
 type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
@@ -16,12 +16,12 @@ type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
 export class PeerStorage {
   readonly held: HeldBlobs;
   readonly copies: PeerBackupSender;
-  readonly restorer: CopyRestorer;
+  readonly restorer: PeerBackupRestorer;
   readonly #parts: RestorerParts;
 
   constructor(options: LightningOptions, parts: RestorerParts, onDatabaseOld: () => void) {
     const { channels, feed, backups } = parts;
-    const store = new CopyStore(options.database);
+    const store = new PeerBackupStore(options.database);
     const tried = (use: () => void): void => {
       try {
         use();
@@ -38,7 +38,7 @@ export class PeerStorage {
     const shared = { ...options, ...parts, store, tried };
     this.#parts = parts;
     this.held = new HeldBlobs({ ...shared, standingOf, blockHeight: () => feed.height });
-    this.restorer = new CopyRestorer({ ...shared, onRestored: (nodeId) => this.copies.restored(nodeId) });
+    this.restorer = new PeerBackupRestorer({ ...shared, onRestored: (nodeId) => this.copies.restored(nodeId) });
     this.copies = new PeerBackupSender({
       ...shared,
       onDatabaseOld,

@@ -5,7 +5,7 @@ import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
-import { isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -166,7 +166,7 @@ export class ChainFeed {
       for (const { channel, output } of watch.channelsFundedBy(transaction)) {
         const place = { blockHeight: height, transactionIndex, amountSat: output.value, script: output.script };
         const txid = transaction.getHash();
-        if (isOpeningTogether(channel.data) || otherOpeningNamed(channel.data, txid) !== undefined)
+        if (isDualFundingPending(channel.data) || otherOpeningNamed(channel.data, txid) !== undefined)
           notify(channel, { type: 'attemptConfirmed', txid }, turn);
         notify(channel, { type: 'fundingDepth', depth: 1, ...place }, turn);
         confirmed.add(channel);

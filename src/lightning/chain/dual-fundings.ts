@@ -4,7 +4,7 @@ import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import { hasOwnFunds, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
-import { attemptsOf, attemptWithTxid, isOpeningTogether } from '../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, attemptWithTxid, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../protocols/units.ts';
@@ -17,7 +17,7 @@ import type { Logger } from '../../common/logging.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { holdsCoins, spliceReference } from '../channels/splicing/own-coins.ts';
+import { reservesUtxos, spliceReference } from '../channels/splicing/own-coins.ts';
 import { SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
 import { CLOSING_TARGET_BLOCKS, estimateFor } from '../fees/feerates.ts';
 import { nameOf } from './endings.ts';
@@ -35,7 +35,7 @@ const PHASES = [
   { states: ['signing.awaitingCommitment', 'signing.awaitingSignatures'], patienceMs: SIGNING_MINUTES * 60_000 },
 ] as const;
 
-export interface DualFundingsOptions {
+export interface DualFundingWatchOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
   readonly wallet: Wallet;
   readonly chain: Chain;
@@ -50,12 +50,12 @@ export interface DualFundingsOptions {
  * Prevents a peer from locking up our UTXOs in a dual-funded open (BOLT 2, "Liquidity griefing"). If an attempt stalls
  * before we have signed, we abort it. If it stalls afterwards, we double-spend one of our inputs.
  */
-export class DualFundings {
-  readonly #options: DualFundingsOptions;
+export class DualFundingWatch {
+  readonly #options: DualFundingWatchOptions;
   /** The current timed phase, if any, of each dual-funded channel whose funding transaction is not locked yet. */
   readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
 
-  constructor(options: DualFundingsOptions) {
+  constructor(options: DualFundingWatchOptions) {
     this.#options = options;
   }
 
@@ -69,10 +69,10 @@ export class DualFundings {
   #follow(channel: LiveChannel): void {
     const { index, data, value, lifecycle } = channel;
     const { tasks, wallet, submit } = this.#options;
-    const isOpening = isOpeningTogether(data) && !channel.isEnded;
+    const isOpening = isDualFundingPending(data) && !channel.isEnded;
     // Until the channel is stored, the code that opens or accepts it enforces the timeout.
     if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
-    if (!holdsCoins(channel)) wallet.release(spliceReference(index));
+    if (!reservesUtxos(channel)) wallet.release(spliceReference(index));
     const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
     const phase = PHASES.find(({ states }) => states.some(isIn));
     const abort = (): void => submit(index, { type: 'abortSplice', reason: 'the peer did not go on in time' });
@@ -84,15 +84,15 @@ export class DualFundings {
 
   /** Must be called when all blocks up to `height` are processed. */
   async watch(height: number): Promise<void> {
-    for (const channel of [...this.#options.channels.all()].filter(({ data }) => isOpeningTogether(data))) {
+    for (const channel of [...this.#options.channels.all()].filter(({ data }) => isDualFundingPending(data))) {
       this.#follow(channel);
-      if (holdsCoins(channel)) await this.#poll(channel, height);
-      else if (!channel.isConfirmed && isOpeningTogether(channel.data)) this.#giveUp(channel, height);
+      if (reservesUtxos(channel)) await this.#poll(channel, height);
+      else if (!channel.isConfirmed && isDualFundingPending(channel.data)) this.#giveUp(channel, height);
     }
   }
 
   async #poll(channel: LiveChannel, height: number): Promise<void> {
-    if (channel.isConfirmed || !holdsCoins(channel)) return;
+    if (channel.isConfirmed || !reservesUtxos(channel)) return;
     await this.#reclaim(channel, height).catch((error: unknown) =>
       this.#options.logger.warn(
         { err: error },
@@ -151,7 +151,7 @@ export class DualFundings {
     );
     // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
     // confirm.
-    if (wasInBlock) wallet.reserveCoins(utxos.slice(1), spliceReference(channel.index));
+    if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
       await raiseReclaim(reclaim, first, true);

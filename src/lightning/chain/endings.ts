@@ -13,7 +13,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { dependsOnPeer, isEndingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
+import { dependsOnPeer, isResolvingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
 import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
 import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
 import { isOpenOffer } from '../../../machines/onchain/spend.ts';
@@ -52,7 +52,7 @@ const POLL_INTERVAL_MS = 30_000;
  */
 export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
 
-export interface EndingsOptions {
+export interface OnchainResolverOptions {
   readonly chain: Pick<Chain, 'mempoolSpends' | 'light'>;
   readonly clock: Clock;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
@@ -142,8 +142,8 @@ const HALTED =
  * claims, unconfirmed commitments and unconfirmed funding transactions to the sweeper. These are derived entirely from
  * the stored channels and from the mempool.
  */
-export class Endings {
-  readonly #options: EndingsOptions;
+export class OnchainResolver {
+  readonly #options: OnchainResolverOptions;
   #upstreamExpiries: UpstreamExpiries = () => undefined;
   #isWithheld: (commitment: Transaction) => boolean = () => false;
   #isScheduled = false;
@@ -152,7 +152,7 @@ export class Endings {
   #polls = 0;
   #lastAnswered = 0;
 
-  constructor(options: EndingsOptions) {
+  constructor(options: OnchainResolverOptions) {
     this.#options = options;
     this.#tasks = new Tasks(options.clock);
   }
@@ -165,7 +165,7 @@ export class Endings {
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
     this.#warn(channel);
-    if (isEndingOnChain(channel.lifecycle)) this.update();
+    if (isResolvingOnChain(channel.lifecycle)) this.update();
   }
 
   /** Must be called after each block and at the start. */
@@ -188,7 +188,7 @@ export class Endings {
     const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
     const poll = ++this.#polls;
     // The peer of a channel that is still open may have broadcast its commitment without telling us.
-    const open = [...channels.all()].filter(({ lifecycle, isConfirmed }) => isConfirmed && !isEndingOnChain(lifecycle));
+    const open = [...channels.all()].filter(({ lifecycle, isConfirmed }) => isConfirmed && !isResolvingOnChain(lifecycle));
     const watched = [
       ...this.#closing().flatMap(watchedInMempool),
       ...(chain.light ? [] : open.flatMap(zeroFeeFundingOutputs)),
@@ -227,7 +227,7 @@ export class Endings {
   }
 
   #closing(): LiveChannel[] {
-    return [...this.#options.channels.all()].filter(({ lifecycle }) => isEndingOnChain(lifecycle));
+    return [...this.#options.channels.all()].filter(({ lifecycle }) => isResolvingOnChain(lifecycle));
   }
 
   #request(mempool: MempoolView): SweepRequest {
@@ -242,7 +242,7 @@ export class Endings {
       try {
         const funding = fundingBump(channel, upstreamExpiryOf);
         if (funding !== undefined) fundingBumps.push(funding);
-        if (!isEndingOnChain(channel.lifecycle)) continue;
+        if (!isResolvingOnChain(channel.lifecycle)) continue;
         // Skip HTLCs that the peer is claiming. We now have their preimages, so outbidding the peer would only pay
         // miners.
         const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));

@@ -14,7 +14,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import { holdsCoins, spliceReference } from '../channels/splicing/own-coins.ts';
+import { reservesUtxos, spliceReference } from '../channels/splicing/own-coins.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
 import { UnrelayedWatch } from './unrelayed.ts';
 
@@ -107,7 +107,7 @@ export class Funding {
     const waiting = new Set(wallet.ownChange().map(({ txid }) => txid));
     const request = { outputs: [output], feeratePerKw: output.feeratePerKw, reference: 'rehearsal' };
     try {
-      const { transaction } = wallet.rehearse(() => wallet.fundTransaction(request));
+      const { transaction } = wallet.dryRun(() => wallet.fundTransaction(request));
       return transaction.ins.some(({ hash }) => waiting.has(displayTxid(hash)));
     } catch (error) {
       if (error instanceof WalletError) return false;
@@ -138,7 +138,7 @@ export class Funding {
    * that are being signed and dual-funded opens do survive, so they keep their reservations.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
-    const signing = [...this.#options.channels.all()].filter(holdsCoins).map(({ index }) => spliceReference(index));
+    const signing = [...this.#options.channels.all()].filter(reservesUtxos).map(({ index }) => spliceReference(index));
     for (const reference of this.#options.wallet.reservations()) {
       if (!channelsOf(reference).some(isLive) && !signing.includes(reference)) this.#options.wallet.release(reference);
     }
@@ -146,7 +146,7 @@ export class Funding {
 
   /**
    * Records our funding transaction in the wallet and broadcasts it, now and with each block. An unsigned transaction
-   * is skipped, since an external wallet must sign it: see `OutsideFundings`.
+   * is skipped, since an external wallet must sign it: see `PsbtOpens`.
    */
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
@@ -171,7 +171,7 @@ export class Funding {
    *
    * A zero-fee commitment is left to the sweeper, since mempools accept it only with the sweeper's CPFP transaction.
    */
-  broadcastEnding(transaction: Transaction, isSplice = false): void {
+  broadcastChannelTx(transaction: Transaction, isSplice = false): void {
     if (transaction.version === TRUC_VERSION) return;
     this.#pendingBroadcasts.set(transaction.getId(), {
       transaction,
@@ -192,9 +192,9 @@ export class Funding {
     { isInitiator, contribution }: Pick<Splice, 'isInitiator' | 'contribution'>,
   ): void {
     const { wallet } = this.#options;
-    const utxos = wallet.coinsSpentBy(transaction).filter((utxo) => utxo !== undefined);
+    const utxos = wallet.utxosSpentBy(transaction).filter((utxo) => utxo !== undefined);
     if (isInitiator && utxos.length === contribution.inputs.length) wallet.recordTransaction(transaction);
-    this.broadcastEnding(transaction, true);
+    this.broadcastChannelTx(transaction, true);
   }
 
   /**
@@ -202,7 +202,7 @@ export class Funding {
    * contributed inputs.
    */
   broadcastDualFunding(transaction: Transaction, { contribution }: Pick<Splice, 'contribution'>): void {
-    this.broadcastEnding(transaction, contribution.inputs.length === 0);
+    this.broadcastChannelTx(transaction, contribution.inputs.length === 0);
   }
 
   /** Stops the rebroadcasts and alarms of earlier transactions that conflict with this accepted transaction. */

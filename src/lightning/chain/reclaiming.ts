@@ -77,7 +77,7 @@ export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim
  */
 export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPinned: boolean): Promise<void> {
   const { wallet, funding, utxo, feeratePerKw, budgetSat } = reclaim;
-  const feeOf = ({ outs }: Transaction): Sat => wallet.coinSat(utxo) - sumOf(outs.map(({ value }) => value));
+  const feeOf = ({ outs }: Transaction): Sat => wallet.utxoSat(utxo) - sumOf(outs.map(({ value }) => value));
   const [txid, weight] = [waiting.getId(), waiting.weight()];
   const maxSat = maxOf(feeFor(weight, feeratePerKw), isPinned ? budgetSat : 0n);
   const stepSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);

@@ -11,9 +11,9 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { isSigningSplice, isWithoutCoins } from '../channels/splicing/own-coins.ts';
+import { isSigningSplice, hasReleasedUtxos } from '../channels/splicing/own-coins.ts';
 import { leadingSplice, whyNotReplaceable } from '../channels/splicing/splice-progress.ts';
-import { areCoinsFree, SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
+import { areUtxosFree, SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
 import { nameOf } from './endings.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
@@ -22,7 +22,7 @@ import { PATIENCE_BLOCKS } from './unconfirmed.ts';
  * Signing normally takes moments. This timeout allows for quiescence to end and for the peer to reconnect several
  * times.
  */
-export const SIGNING_PATIENCE_MS = 5 * 60_000;
+export const SIGNING_TIMEOUT_MS = 5 * 60_000;
 
 export interface SpliceAlarmsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
@@ -85,9 +85,9 @@ export class SpliceAlarms {
     if (cancel === undefined)
       this.#timers.set(
         index,
-        clock.setTimer(SIGNING_PATIENCE_MS, () => this.#stalled(index)),
+        clock.setTimer(SIGNING_TIMEOUT_MS, () => this.#stalled(index)),
       );
-    if (isDeferred || isWithoutCoins(channel)) this.#stalled(index);
+    if (isDeferred || hasReleasedUtxos(channel)) this.#stalled(index);
   }
 
   #stalled(channelIndex: number): void {
@@ -116,8 +116,8 @@ function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet'])
   if (matchesState({ signing: 'signedFirst' }, channel.value.funding ?? 'single'))
     return "this node has signed a splice, and the peer's signatures have not arrived; the peer can broadcast it at any time, so it cannot be aborted";
   const unsigned = 'the peer has not finished signing a splice';
-  if (!isWithoutCoins(channel)) return unsigned;
-  return areCoinsFree(channel, wallet)
+  if (!hasReleasedUtxos(channel)) return unsigned;
+  return areUtxosFree(channel, wallet)
     ? `${unsigned}; its UTXOs were released after ${SIGNING_MINUTES} minutes, but the splice can complete only while they stay unspent`
     : `${unsigned}, and the wallet has since spent its UTXOs; if the peer has signed, only a force close resolves this`;
 }

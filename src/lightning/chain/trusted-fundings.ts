@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
-import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
+import { isResolvingOnChain } from '../../../machines/channel/lifecycle.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
@@ -23,7 +23,7 @@ const RELAY_BLOCKS = 3;
  */
 const LIGHT_TRUST_BLOCKS = 12;
 
-export interface TrustedFundingsOptions {
+export interface ZeroConfWatchOptions {
   readonly channels: Pick<ChannelManager, 'all'>;
   readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly wallet: Pick<Wallet, 'conflictHeight'>;
@@ -38,11 +38,11 @@ export interface TrustedFundingsOptions {
  * still confirm, and raises alarms. As opener, we detect a double spend through the wallet. As accepter, we do not know
  * the inputs, and can only see that the transaction is missing from the mempool.
  */
-export class TrustedFundings {
-  readonly #options: TrustedFundingsOptions;
+export class ZeroConfWatch {
+  readonly #options: ZeroConfWatchOptions;
   readonly #absent = new WeakSet<LiveChannel>();
 
-  constructor(options: TrustedFundingsOptions) {
+  constructor(options: ZeroConfWatchOptions) {
     this.#options = options;
   }
 
@@ -111,7 +111,7 @@ export class TrustedFundings {
     if (isThere) this.#absent.delete(channel);
     else this.#absent.add(channel);
     // The funding output of a closing channel also looks missing when a mempool transaction spends it.
-    const mayBeSpent = isEndingOnChain(channel.lifecycle);
+    const mayBeSpent = isResolvingOnChain(channel.lifecycle);
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
   }

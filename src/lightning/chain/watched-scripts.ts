@@ -1,5 +1,5 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { possibleFundings } from '../../../machines/channel/ending/found-splices.ts';
+import { candidateFundingOutputs } from '../../../machines/channel/ending/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { p2wsh, scriptPubkeyOf } from '../../../machines/commitment/scripts.ts';
 import { isSharedAnchor } from '../../../machines/onchain/output.ts';
@@ -51,7 +51,7 @@ function scriptsOfChannel(data: ChannelData): Uint8Array[] {
   const keys = [remote.fundingPubkey, ...others.map(({ remoteFundingPubkey }) => remoteFundingPubkey)];
   return [
     ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
-    ...possibleFundings(data).map(({ script }) => Uint8Array.from(script)),
+    ...candidateFundingOutputs(data).map(({ script }) => Uint8Array.from(script)),
     // Nearly every block would match the script of a shared anchor, which is the same for all channels.
     ...outputs.flatMap((row) =>
       row.outpoint === undefined || isSharedAnchor(row) ? [] : [scriptPubkeyOf(row.witnessScript)],

@@ -7,7 +7,7 @@ import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
  * Returns the wallet's CPFP transaction for an anchor that the channel still considers unspent. The channel does not
  * wait for that transaction, so it may confirm after the channel is fully closed.
  */
-export function unseenChildOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
+export function untrackedCpfpOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
   const { kind, spend, outpoint } = row;
   if (kind !== 'anchor' || spend !== undefined || outpoint === undefined) return undefined;
   return history.spenderOf({ txid: displayTxid(outpoint.txid), outputIndex: outpoint.outputIndex });
@@ -19,9 +19,9 @@ const AS_OURS: Partial<Record<OutputRow['state'], OutputRow['state']>> = {
 };
 
 /** Marks a shared anchor as spent by us if our wallet made the spend. The channel alone cannot tell who spent it. */
-export function withOwnChild(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
+export function withOwnCpfp(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
   const { spend } = row;
   if (!isSharedAnchor(row) || spend === undefined) return row;
-  const isOwn = unseenChildOf({ ...row, spend: undefined }, history) === displayTxid(spend.txid);
+  const isOwn = untrackedCpfpOf({ ...row, spend: undefined }, history) === displayTxid(spend.txid);
   return isOwn ? { ...row, state: AS_OURS[row.state] ?? row.state, spend: { ...spend, by: 'us' } } : row;
 }

@@ -32,7 +32,7 @@ interface Wait {
  * Sends `answerOverdue` to a channel whose peer does not respond in time. The timers live outside the statechart, which
  * must be replayable from a journal without a clock.
  */
-export class AnswerWatch {
+export class ResponseTimeouts {
   readonly #options: ResponseTimeoutsOptions;
   readonly #waits = new Map<number, Map<PromptAnswer, Wait>>();
 

@@ -3,7 +3,7 @@ import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { isStandIn } from '../../../protocols/onion/stand-in.ts';
+import { isPlaceholder } from '../../../protocols/onion/stand-in.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
@@ -72,7 +72,7 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
   if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
     // The journal stores only digests of onions, so restore the onions from the HTLC tables. Skip packets that look
     // like digest placeholders, since a peer could have crafted them.
-    const real = store.htlcs.packets().filter((packet) => !isStandIn(packet));
+    const real = store.htlcs.packets().filter((packet) => !isPlaceholder(packet));
     const packets = new Map(real.map((packet) => [hexOf(placeholderFor(packet)), packet]));
     return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);
   }

@@ -28,7 +28,7 @@ import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runti
 import { StorageError } from '../../common/storage/database.ts';
 import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
-import { ChannelOutbox, type ChannelWorld } from './channel-outbox.ts';
+import { ChannelOutbox, type ChannelEffectHandlers } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import { checkedSend, eventWhileFrozen } from './checked-send.ts';
 import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
@@ -76,7 +76,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   /**
    * Call this once, before the first turn. `world` is not a constructor argument because it depends on this manager.
    */
-  start(world: ChannelWorld): void {
+  start(world: ChannelEffectHandlers): void {
     this.#startedWith = new ChannelOutbox(world);
   }
 
@@ -112,9 +112,9 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
-  /** See `ChannelOutbox.linkEnded`. Call the returned function in the turn that notifies the peer's channels. */
-  linkEnded(nodeId: NodeId): () => void {
-    return this.#outbox.linkEnded(nodeId);
+  /** See `ChannelOutbox.connectionEnded`. Call the returned function in the turn that notifies the peer's channels. */
+  connectionEnded(nodeId: NodeId): () => void {
+    return this.#outbox.connectionEnded(nodeId);
   }
 
   get hasFrozen(): boolean {

@@ -13,17 +13,17 @@ import type { LiveChannel } from './live-channel.ts';
 import { signedSplice } from './splicing/splice-wire.ts';
 
 /** Performs the effects of channels once the turn is written. These functions must not throw. */
-export interface ChannelWorld {
+export interface ChannelEffectHandlers {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
   /**
    * Requests a reconnect for a channel, which is offline until then. It may be delayed for the peer's other channels.
    */
-  hangUpFor(channel: LiveChannel, reason: string): void;
+  requestDisconnect(channel: LiveChannel, reason: string): void;
   /** Broadcasts a funding transaction that this node made. */
   broadcastFunding(transaction: Uint8Array): void;
   /** Broadcasts a mutual close or our commitment. */
-  broadcastEnding(transaction: Transaction): void;
+  broadcastChannelTx(transaction: Transaction): void;
   /** Broadcasts a splice, whichever side began it. */
   broadcastSplice(transaction: Transaction, splice: Splice): void;
   broadcastDualFunding(transaction: Transaction, attempt: Splice): void;
@@ -56,7 +56,7 @@ const notices: ReadonlySet<string> = new Set([
 
 /**
  * Effects that need no handling here. `send…` effects are already encoded as messages, and notices are reported through
- * `ChannelWorld.changed`.
+ * `ChannelEffectHandlers.changed`.
  */
 type Done = Extract<ChannelEffect, { readonly type: `send${string}` }> | ChannelNotice;
 
@@ -64,7 +64,7 @@ const isNotice = (effect: ChannelEffect): effect is HtlcNotice => notices.has(ef
 
 /** Collects the effects of all channels in a turn, and performs them once the turn is written. */
 export class ChannelOutbox {
-  readonly world: ChannelWorld;
+  readonly world: ChannelEffectHandlers;
   /** The messages to each peer, which are sent together at the end of the turn. */
   #sends = new Map<NodeId, Uint8Array[]>();
   /** Peers that have disconnected, but whose channels have not been notified yet. */
@@ -72,7 +72,7 @@ export class ChannelOutbox {
   /** Peers whose channels were notified of a disconnect in the current turn. */
   readonly #disconnected = new Set<NodeId>();
 
-  constructor(world: ChannelWorld) {
+  constructor(world: ChannelEffectHandlers) {
     this.world = world;
   }
 
@@ -94,7 +94,7 @@ export class ChannelOutbox {
         const last = this.#sends.get(nodeId) ?? [];
         this.#sends.delete(nodeId);
         turn.afterCommit(() => world.send(nodeId, last));
-        turn.afterCommit(() => world.hangUpFor(channel, effect.reason));
+        turn.afterCommit(() => world.requestDisconnect(channel, effect.reason));
         return;
       }
       case 'fundChannel':
@@ -113,12 +113,12 @@ export class ChannelOutbox {
         // The statechart repeats this effect after each restart, even if the transaction has confirmed.
         if (channel.data.fundingSpend !== undefined) return;
         const transaction = signedClosing(effect.closing, effect.remoteSignature, keys);
-        turn.afterCommit(() => world.broadcastEnding(transaction));
+        turn.afterCommit(() => world.broadcastChannelTx(transaction));
         return;
       }
       case 'broadcastSimpleClose': {
         const transaction = signedSimpleClose(channel.data, effect.close, keys);
-        turn.afterCommit(() => world.broadcastEnding(transaction));
+        turn.afterCommit(() => world.broadcastChannelTx(transaction));
         return;
       }
       case 'broadcastCommitment': {
@@ -128,7 +128,7 @@ export class ChannelOutbox {
           keys,
           channel.data.localCommitmentNumber,
         );
-        turn.afterCommit(() => world.broadcastEnding(transaction));
+        turn.afterCommit(() => world.broadcastChannelTx(transaction));
         return;
       }
       case 'broadcastSplice': {
@@ -148,7 +148,7 @@ export class ChannelOutbox {
         return;
       case 'broadcastTransaction': {
         const transaction = Transaction.fromBuffer(effect.transaction);
-        turn.afterCommit(() => world.broadcastEnding(transaction));
+        turn.afterCommit(() => world.broadcastChannelTx(transaction));
         return;
       }
       case 'announceChannel':
@@ -164,7 +164,7 @@ export class ChannelOutbox {
    * queued when the peer reconnects, and our responses to them must not be sent over the new connection. Lost messages
    * are retransmitted after `channel_reestablish` (BOLT 2, "Message Retransmission").
    */
-  linkEnded(nodeId: NodeId): () => void {
+  connectionEnded(nodeId: NodeId): () => void {
     const end = Symbol();
     this.#pendingDisconnects.set(nodeId, end);
     return () => {

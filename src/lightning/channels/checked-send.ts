@@ -1,9 +1,9 @@
 /** Sends events to a channel with invariant checks before and after, and filters the events of a frozen channel. */
-import { hasFallenBehind } from '../../../machines/channel/connection/rules.ts';
+import { provesDataLoss } from '../../../machines/channel/connection/rules.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { brokenInvariant } from '../../../machines/channel/invariants.ts';
 import { InvariantError } from './channel-fault.ts';
-import type { ChannelWorld } from './channel-outbox.ts';
+import type { ChannelEffectHandlers } from './channel-outbox.ts';
 import type { LiveChannel, Outcome } from './live-channel.ts';
 
 /** Throws if the statechart throws or an invariant is broken. The channel in memory is unusable after that. */
@@ -12,7 +12,7 @@ export function checkedSend(
   event: ExternalChannelEvent,
   wire: Uint8Array | undefined,
   time: number,
-  world: Pick<ChannelWorld, 'failureViolation'>,
+  world: Pick<ChannelEffectHandlers, 'failureViolation'>,
 ): Outcome {
   if (event.type === 'removeHtlc' && event.removal.kind !== 'fulfilled')
     mustHold(world.failureViolation?.({ channelIndex: channel.index, id: event.id }));
@@ -61,6 +61,6 @@ export function eventWhileFrozen(
   if (ENFORCING.has(event.type)) return event;
   if (event.type !== 'message' || event.message.type !== 'channel_reestablish') return undefined;
   // BOLT 2, "Message Retransmission": once the peer has proven data loss, our commitment must not be broadcast.
-  const isBehind = hasFallenBehind(data, event.message, (number) => keys.channel.perCommitmentPoint(number));
+  const isBehind = provesDataLoss(data, event.message, (number) => keys.channel.perCommitmentPoint(number));
   return isBehind ? { type: 'outdated' } : undefined;
 }

@@ -5,7 +5,7 @@ import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { failureFromMalformed } from '../../../protocols/onion/failures.ts';
-import { digestOf, isStandIn } from '../../../protocols/onion/stand-in.ts';
+import { digestOf, isPlaceholder } from '../../../protocols/onion/stand-in.ts';
 import { bolt1Messages } from '../../../protocols/wire/bolt1.ts';
 import { attributionData, bolt2Messages } from '../../../protocols/wire/bolt2.ts';
 import { encode } from '../../../protocols/wire/codec.ts';
@@ -66,7 +66,7 @@ const fieldsOf = (values: object, message?: string): DecodedField[] =>
 /** Displays the placeholder of a packet as the packet's SHA-256 digest. */
 function digestField(name: string, value: unknown): DecodedField | undefined {
   const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;
-  if (!(bytes instanceof Uint8Array) || !isStandIn(bytes)) return undefined;
+  if (!(bytes instanceof Uint8Array) || !isPlaceholder(bytes)) return undefined;
   return { name: `${name}Sha256`, type: 'hex', value: hexOf(digestOf(bytes)) };
 }
 

@@ -1,7 +1,7 @@
 import { nextDoubt, START_EVENTS, type Doubt, type DoubtState } from '../../../machines/doubt/doubt.machine.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 
-export const doubtMigrations: readonly Migration[] = [
+export const unverifiedMigrations: readonly Migration[] = [
   { name: 'doubted channels', sql: 'CREATE TABLE doubted_channels (channel_index INTEGER PRIMARY KEY) STRICT;' },
   { name: 'kinds of doubt', sql: "ALTER TABLE doubted_channels ADD COLUMN state TEXT NOT NULL DEFAULT 'suspect';" },
   { name: 'time to object', sql: 'ALTER TABLE doubted_channels ADD COLUMN since_height INTEGER;' },
@@ -11,16 +11,16 @@ export const doubtMigrations: readonly Migration[] = [
 export const EVERY_CHANNEL = -1;
 
 /** Stores which channels are unverified, meaning that the database may lack their latest state. */
-export class DoubtStore {
+export class UnverifiedStore {
   readonly #database: Database;
 
   constructor(database: Database) {
     this.#database = database;
-    database.migrate('doubts', doubtMigrations);
+    database.migrate('doubts', unverifiedMigrations);
   }
 
   /** Marks all channels as unverified at the next startup. An existing mark is never downgraded. */
-  doubtAll(doubt: Doubt = 'suspect'): void {
+  markAllUnverified(doubt: Doubt = 'suspect'): void {
     this.save(EVERY_CHANNEL, nextDoubt(this.all().get(EVERY_CHANNEL) ?? 'trusted', START_EVENTS[doubt]));
   }
 

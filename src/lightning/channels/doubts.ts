@@ -1,10 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { matchesState } from 'xstate';
-import { hasFallenBehind, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
+import { provesDataLoss, reestablishViolation } from '../../../machines/channel/connection/rules.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { deadlineHeight } from '../../../machines/channel/ending/deadlines.ts';
-import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
+import { isResolvingOnChain } from '../../../machines/channel/lifecycle.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { capacityAfter } from '../../../machines/channel/splice/fundings.ts';
 import {
@@ -25,11 +25,11 @@ import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import { pastUnknownIndexes } from '../backup/restore.ts';
-import { nameOf, type Endings } from '../chain/endings.ts';
+import { nameOf, type OnchainResolver } from '../chain/endings.ts';
 import type { Funding } from '../chain/funding.ts';
 import type { LightningOptions } from '../options.ts';
 import type { ChannelManager } from './channel-manager.ts';
-import { DoubtStore, EVERY_CHANNEL } from './doubt-store.ts';
+import { UnverifiedStore, EVERY_CHANNEL } from './doubt-store.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
@@ -47,8 +47,8 @@ interface Parts {
   readonly repairedIndexes: readonly number[];
   readonly dispatcher: Dispatcher;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  readonly funding: Pick<Funding, 'broadcastEnding'>;
-  readonly endings: Pick<Endings, 'update'>;
+  readonly funding: Pick<Funding, 'broadcastChannelTx'>;
+  readonly onchainResolver: Pick<OnchainResolver, 'update'>;
 }
 
 type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
@@ -58,10 +58,10 @@ type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' |
  * commitment may be revoked, and broadcasting it would forfeit the whole channel. A channel is trusted again when the
  * peer's `channel_reestablish` matches our state (BOLT 2, "Message Retransmission"), or when the owner overrides.
  */
-export class Doubts {
+export class UnverifiedChannels {
   readonly #options: Options;
   readonly #parts: Parts;
-  readonly #store: DoubtStore;
+  readonly #store: UnverifiedStore;
   #states: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
@@ -74,7 +74,7 @@ export class Doubts {
   constructor(options: Options, parts: Parts) {
     this.#options = options;
     this.#parts = parts;
-    this.#store = new DoubtStore(options.database);
+    this.#store = new UnverifiedStore(options.database);
     this.#states = this.#store.all();
   }
 
@@ -90,7 +90,7 @@ export class Doubts {
       else if (doubt === 'suspect' && !isSpent(channel)) this.#alarm(channel);
     }
     for (const channel of channels.all()) {
-      const mayBeOld = this.has(channel) || !isEndingOnChain(channel.lifecycle);
+      const mayBeOld = this.has(channel) || !isResolvingOnChain(channel.lifecycle);
       if (mayBeOld && !isSettled(channel) && !isSpent(channel)) this.#uncheckedSinceStart.add(channel.index);
     }
     if (this.#states.size === 0) return;
@@ -116,7 +116,7 @@ export class Doubts {
    * Called on proof that the database is stale. All channels share the database, so every channel whose state has not
    * been confirmed since startup becomes `suspect`.
    */
-  databaseIsOld(): void {
+  databaseIsStale(): void {
     const uncheckedSinceStart = [...this.#uncheckedSinceStart]
       .flatMap((index) => this.#parts.channels.get(index) ?? [])
       .filter((channel) => !isSettled(channel));
@@ -180,13 +180,13 @@ export class Doubts {
       turn.afterCommit(() => this.end('peerAgrees', [channel]));
     else if (message.nextRevocationNumber <= data.localCommitmentNumber)
       turn.afterCommit(() => this.end('peerAsksToClose', [channel]));
-    else if (lifecycle === 'failed' && hasFallenBehind(data, message, localPoint))
+    else if (lifecycle === 'failed' && provesDataLoss(data, message, localPoint))
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'outdated' } });
   }
 
   /** Must be called when a turn that changed the channel is on disk. */
   changed(channel: LiveChannel): void {
-    if (this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel)) this.databaseIsOld();
+    if (this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel)) this.databaseIsStale();
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
@@ -214,10 +214,10 @@ export class Doubts {
       const commitment = this.#withheld.get(index);
       if (reason === 'peerAgrees' || reason === 'towerAgrees') this.#uncheckedSinceStart.delete(index);
       const isOver = this.#send(index, { type: reason });
-      if (isOver && commitment !== undefined) this.#parts.funding.broadcastEnding(commitment);
+      if (isOver && commitment !== undefined) this.#parts.funding.broadcastChannelTx(commitment);
       return isOver;
     });
-    if (ended.length > 0) this.#parts.endings.update();
+    if (ended.length > 0) this.#parts.onchainResolver.update();
     return ended;
   }
 
@@ -233,7 +233,7 @@ export class Doubts {
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
     // A channel that had failed or was closing accepted no update afterwards, so its commitment is the latest.
-    const open = [...channels.all()].filter(({ lifecycle }) => !isEndingOnChain(lifecycle));
+    const open = [...channels.all()].filter(({ lifecycle }) => !isResolvingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     database.transaction(() => {
       this.#store.save(EVERY_CHANNEL, 'trusted');

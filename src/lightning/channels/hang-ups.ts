@@ -9,11 +9,11 @@ import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /** Reconnecting fixes most errors, so a channel may trigger this many consecutive disconnects without delay. */
-export const FREE_HANG_UPS = 2;
+export const IMMEDIATE_DISCONNECTS = 2;
 /** The minimum connection time once the immediate disconnects are used up. It doubles with each further disconnect. */
 export const INITIAL_BACKOFF_MS = 60_000;
 /** Reconnect at least this often, since some errors, such as a rejected feerate, resolve themselves. */
-export const LONGEST_LINK_MS = 3_600_000;
+export const MAX_BACKOFF_MS = 3_600_000;
 /** The backoff is reset once the channel has worked for this long. */
 export const RECOVERY_MS = 5 * 60_000;
 
@@ -23,7 +23,7 @@ export interface DisconnectBackoffOptions {
   readonly clock: Clock;
   /** Returns whether something other than a Lightning channel needs the connection to a peer. */
   readonly isNeeded: (nodeId: NodeId) => boolean;
-  readonly hangUp: (nodeId: NodeId, reason: string) => void;
+  readonly disconnectPeer: (nodeId: NodeId, reason: string) => void;
   /** Tells a channel that it has no connection, although its peer stays connected. */
   readonly takeOffline: (channelIndex: number) => void;
 }
@@ -47,7 +47,7 @@ interface BackoffState {
  * The channel's statechart is `offline` from the moment of its request. It then ignores the peer's messages, but still
  * force closes when an HTLC reaches its deadline. The timers live here because the statechart has no clock.
  */
-export class HangUps {
+export class DisconnectBackoff {
   readonly #options: DisconnectBackoffOptions;
   readonly #states = new Map<number, BackoffState>();
 
@@ -57,19 +57,19 @@ export class HangUps {
 
   /** Disconnects the channel's peer, now or after a backoff. Call this once the requesting turn is on disk. */
   request(channel: LiveChannel, reason: string): void {
-    const { clock, hangUp, takeOffline } = this.#options;
+    const { clock, disconnectPeer, takeOffline } = this.#options;
     const { index, nodeId } = channel;
     const isShared = this.#isShared(channel);
     if (isOver(channel)) {
       // Interrupt a shared connection only after data loss, where we must reconnect to ask the peer to force close.
-      if (!isShared || channel.lifecycle === 'fallenBehind') hangUp(nodeId, reason);
+      if (!isShared || channel.lifecycle === 'fallenBehind') disconnectPeer(nodeId, reason);
       return;
     }
     const state = this.#note(channel, reason);
     if (state.cancelDisconnect !== undefined) return;
     const waitMs = isShared ? state.connectedSinceMs + minConnectionMs(state.count) - clock.now() : 0;
-    if (waitMs <= 0) return hangUp(nodeId, reason);
-    state.cancelDisconnect = clock.setTimer(waitMs, () => hangUp(nodeId, reason));
+    if (waitMs <= 0) return disconnectPeer(nodeId, reason);
+    state.cancelDisconnect = clock.setTimer(waitMs, () => disconnectPeer(nodeId, reason));
     if (channel.value.connection !== 'offline') takeOffline(index);
   }
 
@@ -112,7 +112,7 @@ export class HangUps {
     cancelTimers(state);
     state.hasAskedOnThisConnection = true;
     state.count += 1;
-    if (state.count > FREE_HANG_UPS) {
+    if (state.count > IMMEDIATE_DISCONNECTS) {
       const name = nameOf(channel);
       alarms.raise('channel_stalled', String(index), {
         message: `channel ${name} cannot carry payments, since it had an error on each of the last ${state.count} connections to its peer: ${reason}`,
@@ -145,7 +145,7 @@ export class HangUps {
 }
 
 const minConnectionMs = (count: number): number =>
-  count <= FREE_HANG_UPS ? 0 : backoff(INITIAL_BACKOFF_MS, LONGEST_LINK_MS, count - FREE_HANG_UPS - 1);
+  count <= IMMEDIATE_DISCONNECTS ? 0 : backoff(INITIAL_BACKOFF_MS, MAX_BACKOFF_MS, count - IMMEDIATE_DISCONNECTS - 1);
 
 const isOnline = ({ value }: LiveChannel): boolean => value.connection === 'online';
 

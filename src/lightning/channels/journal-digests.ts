@@ -3,13 +3,13 @@ import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
 import { PACKET_LENGTH } from '../../../protocols/onion/sphinx.ts';
-import { isStandIn, toStandIn } from '../../../protocols/onion/stand-in.ts';
+import { isPlaceholder, toPlaceholder } from '../../../protocols/onion/stand-in.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import type { JournalEntry, JournalEvent } from './journal.ts';
 
 type Replace = (packet: Uint8Array) => Uint8Array;
 
-export const placeholderFor: Replace = (packet) => toStandIn(new Uint8Array(packet));
+export const placeholderFor: Replace = (packet) => toPlaceholder(new Uint8Array(packet));
 
 /**
  * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and
@@ -37,7 +37,7 @@ function packetsIn(wire: Uint8Array): Uint8Array[] {
  */
 export function journalWire(message: Message): Uint8Array {
   const wire = encodeMessage(message);
-  packetsIn(wire).forEach(toStandIn);
+  packetsIn(wire).forEach(toPlaceholder);
   return wire;
 }
 
@@ -72,8 +72,8 @@ function removalWith(removal: HtlcRemoval, replace: Replace): HtlcRemoval {
     : { ...removal, ...attribution };
 }
 
-export function hasStandIn({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): boolean {
+export function hasPlaceholder({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): boolean {
   const packets = wire === undefined ? [] : packetsIn(wire);
   eventWith(event, (packet) => (packets.push(packet), packet));
-  return packets.some(isStandIn);
+  return packets.some(isPlaceholder);
 }

@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
-import { balancesBeside, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
+import { balancesExcludingHtlcs, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
 import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
 import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
@@ -32,7 +32,7 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
   const { fundingSpend, ending, toLocalMsat, toRemoteMsat } = data;
   if (value.lifecycle === 'abandoned') return { localMsat: toLocalMsat, remoteMsat: toRemoteMsat, pending: [] };
   if (fundingSpend === undefined) {
-    const { localMsat, remoteMsat } = balancesBeside(data, htlcs);
+    const { localMsat, remoteMsat } = balancesExcludingHtlcs(data, htlcs);
     return { localMsat, remoteMsat, pending: [...htlcs.rows()] };
   }
   const spent = onSpentFunding(data);

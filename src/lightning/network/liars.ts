@@ -2,17 +2,17 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 
-export interface LiarsOptions {
+export interface MisbehavingPeersOptions {
   readonly clock: Clock;
-  /** Called once when a peer's gossip starts to be ignored, within `lied`. */
+  /** Called once when a peer's gossip starts to be ignored, within `recordInvalid`. */
   onDistrusted(nodeId: NodeId): void;
 }
 
-interface Liar {
-  readonly lies: number;
-  readonly toldAtMs: number;
+interface Misbehavior {
+  readonly score: number;
+  readonly lastInvalidAtMs: number;
   /** The time until which the peer's gossip is ignored. */
-  readonly deafUntilMs: number;
+  readonly ignoredUntilMs: number;
   readonly isRefused: boolean;
 }
 
@@ -20,12 +20,12 @@ interface Liar {
  * The number of remembered peers. An attacker may have any number of keys, and those that it no longer uses are
  * forgotten first.
  */
-const MAX_LIARS = 10_000;
+const MAX_MISBEHAVING_PEERS = 10_000;
 /** The time after which an invalid message counts half. */
 const HALF_LIFE_MS = 60_000;
 /** The limit is reached by three invalid messages within half a minute, or by a few more over a longer time. */
-const TOO_MANY_LIES = 2.6;
-const DEAF_MS = 10 * 60_000;
+const MAX_SCORE = 2.6;
+const IGNORE_MS = 10 * 60_000;
 
 /**
  * Remembers which peers sent invalid gossip, and ignores their gossip for ten minutes.
@@ -33,25 +33,25 @@ const DEAF_MS = 10 * 60_000;
  * The memory outlasts connections. gossipsub gives a reconnecting peer a clean score, so an attacker would only have to
  * dial again.
  */
-export class Liars {
-  readonly #options: LiarsOptions;
-  readonly #liars = new BoundedMap<NodeId, Liar>(MAX_LIARS);
+export class MisbehavingPeers {
+  readonly #options: MisbehavingPeersOptions;
+  readonly #misbehavingPeers = new BoundedMap<NodeId, Misbehavior>(MAX_MISBEHAVING_PEERS);
 
-  constructor(options: LiarsOptions) {
+  constructor(options: MisbehavingPeersOptions) {
     this.#options = options;
   }
 
-  lied(nodeId: NodeId): void {
+  recordInvalid(nodeId: NodeId): void {
     const now = this.#options.clock.now();
-    const known = this.#liars.get(nodeId);
+    const known = this.#misbehavingPeers.get(nodeId);
     // If the clock was set back, the last invalid message is in the future. Its distance counts all the same.
-    const lies = (known === undefined ? 0 : known.lies * 0.5 ** (Math.abs(now - known.toldAtMs) / HALF_LIFE_MS)) + 1;
+    const score = (known === undefined ? 0 : known.score * 0.5 ** (Math.abs(now - known.lastInvalidAtMs) / HALF_LIFE_MS)) + 1;
     const wasDistrusted = this.isDistrusted(nodeId);
-    const isDistrusted = wasDistrusted || lies > TOO_MANY_LIES;
-    this.#liars.set(nodeId, {
-      lies,
-      toldAtMs: now,
-      deafUntilMs: isDistrusted ? now + DEAF_MS : 0,
+    const isDistrusted = wasDistrusted || score > MAX_SCORE;
+    this.#misbehavingPeers.set(nodeId, {
+      score,
+      lastInvalidAtMs: now,
+      ignoredUntilMs: isDistrusted ? now + IGNORE_MS : 0,
       isRefused: wasDistrusted && this.isRefused(nodeId),
     });
     if (isDistrusted && !wasDistrusted) this.#options.onDistrusted(nodeId);
@@ -59,17 +59,17 @@ export class Liars {
 
   /** Whether the peer's gossip is ignored. */
   isDistrusted(nodeId: NodeId): boolean {
-    const leftMs = (this.#liars.get(nodeId)?.deafUntilMs ?? 0) - this.#options.clock.now();
-    return leftMs > 0 && leftMs <= DEAF_MS;
+    const leftMs = (this.#misbehavingPeers.get(nodeId)?.ignoredUntilMs ?? 0) - this.#options.clock.now();
+    return leftMs > 0 && leftMs <= IGNORE_MS;
   }
 
   /** Whether the peer's connections are refused. They are only while it is distrusted. */
   isRefused(nodeId: NodeId): boolean {
-    return this.isDistrusted(nodeId) && this.#liars.get(nodeId)?.isRefused === true;
+    return this.isDistrusted(nodeId) && this.#misbehavingPeers.get(nodeId)?.isRefused === true;
   }
 
   refuse(nodeId: NodeId, isRefused: boolean): void {
-    const known = this.#liars.get(nodeId);
-    if (known !== undefined) this.#liars.set(nodeId, { ...known, isRefused });
+    const known = this.#misbehavingPeers.get(nodeId);
+    if (known !== undefined) this.#misbehavingPeers.set(nodeId, { ...known, isRefused });
   }
 }

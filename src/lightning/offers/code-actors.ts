@@ -1,7 +1,7 @@
 import type { Stepped } from '../../../machines/payment/stepping.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
-import type { PaymentsDesk } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/desk.ts';
 import type { Code, CodeStore } from './code-store.ts';
 
 /** One turn lets no more codes expire than this. The next turn takes the others. */
@@ -13,7 +13,7 @@ interface Expire {
 
 export interface CodeActorsOptions<Kind extends Code, Event, Effect> {
   readonly store: Pick<CodeStore<Kind>, 'get' | 'save' | 'overdue' | 'nextExpiryMs'>;
-  readonly desk: Pick<PaymentsDesk, 'command' | 'afterCommit'>;
+  readonly inTurnApi: Pick<InTurnPayments, 'command' | 'afterCommit'>;
   readonly clock: Clock;
   readonly step: (code: Kind, event: Event | Expire) => Stepped<Kind['state'], Partial<Kind>, Effect>;
   /** Hears of a code that is new or has changed, once that is on disk. */
@@ -29,7 +29,7 @@ export class CodeActors<Kind extends Code, Event, Effect> {
   constructor(options: CodeActorsOptions<Kind, Event, Effect>) {
     this.#options = options;
     // If the timer's turn is discarded, `reset` sets the timer again. If the node stops, the next start does.
-    this.#timers = new Tasks(options.clock, (work) => void options.desk.command(work).catch(() => {}));
+    this.#timers = new Tasks(options.clock, (work) => void options.inTurnApi.command(work).catch(() => {}));
     this.#watch();
   }
 
@@ -44,9 +44,9 @@ export class CodeActors<Kind extends Code, Event, Effect> {
   }
 
   set(code: Kind): void {
-    const { desk, publish } = this.#options;
+    const { inTurnApi, publish } = this.#options;
     this.#changed.set(code.id, code);
-    desk.afterCommit(() => {
+    inTurnApi.afterCommit(() => {
       publish(code);
       if (code.expiresAtMs !== undefined) this.#watch();
     });
@@ -84,12 +84,12 @@ export class CodeActors<Kind extends Code, Event, Effect> {
   }
 
   #watch(): void {
-    const { store, clock, desk } = this.#options;
+    const { store, clock, inTurnApi } = this.#options;
     const nextMs = store.nextExpiryMs();
     if (nextMs === undefined) return this.#timers.cancel('expiry');
     this.#timers.at('expiry', nextMs, () => {
       for (const { id } of store.overdue(clock.now(), EXPIRIES_PER_TURN)) this.#step(id, { type: 'expire' });
-      desk.afterCommit(() => this.#watch());
+      inTurnApi.afterCommit(() => this.#watch());
     });
   }
 }

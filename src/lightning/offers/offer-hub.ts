@@ -54,7 +54,7 @@ export class OfferHub {
   readonly #sent: SentInvoices;
 
   constructor(options: OfferHubOptions) {
-    const { database, desk, messenger, clock } = options;
+    const { database, inTurnApi, messenger, clock } = options;
     database.migrate('offers', offersMigrations);
     this.#options = options;
     this.#invoices = new RequestedInvoices(options);
@@ -68,13 +68,13 @@ export class OfferHub {
       );
     handle(CONTENT_TYPES.invoiceRequest, (message) => this.offers.requested(message));
     handle(CONTENT_TYPES.invoice, (message) => this.payouts.invoiced(message));
-    desk.listen({
+    inTurnApi.listen({
       received: (paymentHash, beforeMsat, nowMsat) => {
         this.offers.received(paymentHash, beforeMsat, nowMsat);
         if (beforeMsat > 0n) return;
         // A request that was paid for was no flood.
         limiter.giveBack(String(CONTENT_TYPES.invoiceRequest), 1);
-        desk.afterCommit(() => this.#sent.paid(paymentHash));
+        inTurnApi.afterCommit(() => this.#sent.paid(paymentHash));
       },
       ended: (paymentHash, problem) => this.payouts.ended(paymentHash, problem),
     });
@@ -137,8 +137,8 @@ class SentInvoices {
    * stays open then, since its payment may be on its way.
    */
   async send(request: InvoiceRequest, patience: Patience, tokenId: number | undefined): Promise<Collected> {
-    const { desk } = this.#node;
-    const { paymentHash, status, invoice = '' } = await desk.command(() => this.#invoiceFor(request, tokenId));
+    const { inTurnApi } = this.#node;
+    const { paymentHash, status, invoice = '' } = await inTurnApi.command(() => this.#invoiceFor(request, tokenId));
     if (status === 'paid') return { paymentHash, wasPaidBefore: true };
     const sent = new Request<void>(this.#node, {
       // BOLT 12, "Requirements for Invoice Requests": the invoice takes the request's paths, if it has any.
@@ -154,7 +154,7 @@ class SentInvoices {
     } catch (error) {
       if (!(error instanceof OffersError)) throw error;
       // The payer refuses this invoice if it has meanwhile paid that of an earlier call.
-      const paid = await desk.command(() => this.#paidFor(request));
+      const paid = await inTurnApi.command(() => this.#paidFor(request));
       if (paid !== undefined) return { paymentHash: paid.paymentHash, wasPaidBefore: paid.invoice !== invoice };
       const message = `${error.message}. The invoice ${hexOf(paymentHash).slice(0, 16)} is not paid so far`;
       throw new OffersError(error.code, message, { paymentHash: hexOf(paymentHash) });
@@ -199,7 +199,7 @@ export interface FetchTerms extends Patience {
  * the offer's price, unless that is in another currency. Rejects with `OfferError`, `OffersError` or `PaymentError`.
  */
 async function fetchInvoice(node: Surroundings, offer: Offer, terms: FetchTerms): Promise<Bolt12Invoice> {
-  const { signer, randomBytes, desk } = node;
+  const { signer, randomBytes, inTurnApi } = node;
   const { amountMsat, quantity, payerNote, bip353Name, timeoutSeconds, hangup } = terms;
   if (amountMsat !== undefined) checkAmount(amountMsat);
   else if (offer.offerAmount === undefined)
@@ -218,7 +218,7 @@ async function fetchInvoice(node: Surroundings, offer: Offer, terms: FetchTerms)
     checkAnswer(invoice, request, pathEnd);
     checkInvoice(invoice, contextOf(node));
     // The earlier payment would pass for the payment of this offer.
-    if (desk.payments.stateOf(invoice.invoicePaymentHash) !== undefined)
+    if (inTurnApi.payments.stateOf(invoice.invoicePaymentHash) !== undefined)
       throw new OfferError('bolt12_mismatch', 'The invoice has the payment hash of an earlier payment.');
     return invoice;
   };

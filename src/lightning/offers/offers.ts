@@ -79,7 +79,7 @@ export class Offers {
 
   /** Makes an offer. Rejects with `OffersError`, `PaymentError` or `RateError`. */
   async create(terms: OfferTerms): Promise<OwnOffer> {
-    const { desk, signer, clock, randomBytes, chainHash } = this.#node;
+    const { inTurnApi, signer, clock, randomBytes, chainHash } = this.#node;
     const { amountMsat, price, description, maxQuantity, isSingleUse = false, label, tokenId } = terms;
     if (amountMsat !== undefined) checkAmount(amountMsat);
     if ((amountMsat ?? price) !== undefined && description === undefined)
@@ -104,13 +104,13 @@ export class Offers {
     };
     const code = { id: hexOf(offerId(fields)), text: writeOffer(fields), label, tokenId, createdAtMs, expiresAtMs };
     const offer: OwnOffer = { ...code, state: 'active', isSingleUse, uses: 0, receivedMsat: 0n };
-    await desk.command(() => this.actors.set(offer));
+    await inTurnApi.command(() => this.actors.set(offer));
     return offer;
   }
 
   /** Withdraws an offer and its unpaid invoices. An offer that is over already stays as it is. */
   disable(offer: OwnOffer): Promise<OwnOffer> {
-    return this.#node.desk.command(() => {
+    return this.#node.inTurnApi.command(() => {
       this.#send(offer.id, { type: 'disable' });
       return this.actors.get(offer.id) ?? offer;
     });
@@ -135,7 +135,7 @@ export class Offers {
     // A turn cannot wait for a rate. The id covers the currency, so no stranger chooses what the sources are asked.
     const asked = offer.state === 'active' ? fiatPriceOf(request, request.invreqQuantity) : undefined;
     const price = asked && (await this.#converted(asked));
-    const answer = await this.#node.desk.begin(() => this.#answer(id, request, message.content.value.length, price));
+    const answer = await this.#node.inTurnApi.begin(() => this.#answer(id, request, message.content.value.length, price));
     if (answer !== undefined) reply(this.#node, message, answer);
   }
 

@@ -4,14 +4,14 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Messenger } from '../onion-messages/messenger.ts';
-import type { PaymentsDesk } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/desk.ts';
 import type { UnexpectedEvent } from '../payments/records.ts';
 import type { Rates } from '../rates/rates.ts';
 
 /** The parts of BOLT 12 use this of the node. */
 export interface Surroundings {
   readonly database: Database;
-  readonly desk: PaymentsDesk;
+  readonly inTurnApi: InTurnPayments;
   readonly rates: Pick<Rates, 'get'>;
   readonly messenger: Pick<Messenger, 'ask' | 'handle' | 'reply' | 'pathsToSelf'>;
   readonly signer: OfferSigner;

@@ -92,7 +92,7 @@ export class Payouts {
 
   /** Makes a payout. Rejects with `OffersError`, `PaymentError` or `TokenError`. */
   async create(terms: PayoutTerms): Promise<Payout> {
-    const { desk, signer, clock, randomBytes, chainHash } = this.#node;
+    const { inTurnApi, signer, clock, randomBytes, chainHash } = this.#node;
     const { amountMsat, description, issuer, label, tokenId, maxFeeMsat = defaultMaxFeeMsat(amountMsat) } = terms;
     checkAmount(amountMsat);
     const metadata = randomBytes(METADATA_BYTES);
@@ -106,8 +106,8 @@ export class Payouts {
     const code = { id: hexOf(requestId(request)), text: writeInvoiceRequest(request), createdAtMs, expiresAtMs };
     const untried = { state: 'open', paymentHash: undefined, tries: 0, problem: undefined } as const;
     const payout: Payout = { ...code, ...untried, label, tokenId, maxFeeMsat };
-    await desk.command(() => {
-      if (tokenId !== undefined) desk.payments.budgets.checkPayout(tokenId, amountMsat + maxFeeMsat);
+    await inTurnApi.command(() => {
+      if (tokenId !== undefined) inTurnApi.payments.budgets.checkPayout(tokenId, amountMsat + maxFeeMsat);
       this.actors.set(payout);
     });
     return payout;
@@ -115,7 +115,7 @@ export class Payouts {
 
   /** Withdraws a payout. A payment that is in flight goes on. Rejects with `OffersError` if the payout is paid. */
   cancel(payout: Payout): Promise<Payout> {
-    return this.#node.desk.command(() => {
+    return this.#node.inTurnApi.command(() => {
       if (this.actors.get(payout.id)?.state === 'paid')
         throw new OffersError('payout_paid', 'the payout is already paid, so it cannot be canceled');
       this.#send(payout.id, { type: 'cancel' });
@@ -146,7 +146,7 @@ export class Payouts {
       checkInvoice(invoice, contextOf(node));
       return true;
     });
-    if (isValid) await node.desk.begin(() => this.#take(payout.id, invoice, message));
+    if (isValid) await node.inTurnApi.begin(() => this.#take(payout.id, invoice, message));
   }
 
   #take(id: string, invoice: Bolt12Invoice, message: Received): void {
@@ -162,15 +162,15 @@ export class Payouts {
   /** Begins the payment. `payout` is as it was before this invoice came. */
   #pay(payout: Payout, invoice: Bolt12Invoice, message: Received): void {
     const { id, maxFeeMsat, tokenId } = payout;
-    const { desk } = this.#node;
+    const { inTurnApi } = this.#node;
     this.#senders.set(id, message);
     try {
       // The payee chooses the payment hash. That of another payment would tie the payout to it, or replace its record.
       // It fails like any other payment, since an answer of its own would tell a stranger what this node has paid.
-      const known = desk.payments.stateOf(invoice.invoicePaymentHash);
+      const known = inTurnApi.payments.stateOf(invoice.invoicePaymentHash);
       if (known !== undefined && !(known === 'failed' && wasTried(payout, invoice.invoicePaymentHash)))
         throw new PaymentError('payment_hash_used', 'the invoice has the payment hash of another payment');
-      desk.payments.pay({ tokenId, ...desk.plan({ invoice: writeBolt12Invoice(invoice), maxFeeMsat }) });
+      inTurnApi.payments.pay({ tokenId, ...inTurnApi.plan({ invoice: writeBolt12Invoice(invoice), maxFeeMsat }) });
     } catch (error) {
       if (!(error instanceof RunnelError) || error instanceof StorageError) throw error;
       this.#send(id, { type: 'notBegun', problem: error.message });
@@ -197,6 +197,6 @@ export class Payouts {
   }
 
   #refuse(message: Received, reason: string): void {
-    this.#node.desk.afterCommit(() => reply(this.#node, message, refusal(reason)));
+    this.#node.inTurnApi.afterCommit(() => reply(this.#node, message, refusal(reason)));
   }
 }

@@ -6,7 +6,7 @@ import type { Msat } from '../../../protocols/units.ts';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import type { OfferKey, OfferSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../common/storage/database.ts';
-import type { PaymentsDesk } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/desk.ts';
 import type { InvoiceRecord } from '../payments/records.ts';
 import type { Conversion } from '../rates/rate.ts';
 
@@ -39,7 +39,7 @@ interface Row {
 
 export interface RequestedInvoicesOptions {
   readonly database: Database;
-  readonly desk: Pick<PaymentsDesk, 'invoices'>;
+  readonly inTurnApi: Pick<InTurnPayments, 'invoices'>;
   readonly signer: OfferSigner;
 }
 
@@ -55,8 +55,8 @@ export class RequestedInvoices {
 
   /** Makes an invoice that is deleted unless it is paid. Throws `RunnelError`, and then nothing is made. */
   create(request: InvoiceRequest, { key, offerId, tokenId, ...terms }: AnswerTerms): InvoiceRecord {
-    const { desk, signer } = this.#options;
-    const made = desk.invoices.create({
+    const { inTurnApi, signer } = this.#options;
+    const made = inTurnApi.invoices.create({
       ...terms,
       ...(tokenId !== undefined && { tokenId }),
       description: request.offerDescription ?? '',
@@ -73,7 +73,7 @@ export class RequestedInvoices {
     const id = hexOf(requestId(request));
     this.#new.push({ number, payment_hash: made.paymentHash, request_id: id, offer_id: offerId ?? null });
     const [old] = this.#stored('number = ? AND offer_id IS NOT NULL', number - MAX_UNPAID_INVOICES);
-    if (old !== undefined) desk.invoices.discard(old.payment_hash);
+    if (old !== undefined) inTurnApi.invoices.discard(old.payment_hash);
     return made;
   }
 
@@ -81,7 +81,7 @@ export class RequestedInvoices {
   forRequest(request: InvoiceRequest): InvoiceRecord[] {
     const id = hexOf(requestId(request));
     const rows = [...this.#stored('request_id = ?', id), ...this.#new.filter((row) => row.request_id === id)];
-    return rows.flatMap((row) => this.#options.desk.invoices.get(row.payment_hash) ?? []);
+    return rows.flatMap((row) => this.#options.inTurnApi.invoices.get(row.payment_hash) ?? []);
   }
 
   /** Returns the id of an invoice's offer. */
@@ -96,7 +96,7 @@ export class RequestedInvoices {
     const unpaid = "payment_hash IN (SELECT payment_hash FROM invoices WHERE state IN ('open', 'collecting'))";
     const added = this.#new.filter((row) => row.offer_id === offerId);
     for (const row of [...this.#stored(`+offer_id = ? AND ${unpaid}`, offerId), ...added])
-      this.#options.desk.invoices.withdraw(row.payment_hash);
+      this.#options.inTurnApi.invoices.withdraw(row.payment_hash);
   }
 
   persist(): void {

@@ -127,7 +127,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const channel = channels.get(channelIndex);
       return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
     },
-    isUnwelcome(channelIndex, htlc, isForward, asked) {
+    mustRejectHtlc(channelIndex, htlc, isForward, asked) {
       // With a stale tip, an expired HTLC looks valid. Its sender could time it out after we paid the next node.
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);

@@ -24,14 +24,14 @@ import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type L
 import type { MaskedFailures } from './masked-failures.ts';
 import type { NextHop } from './onion-reader.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 import type { UnexpectedEvent } from './records.ts';
 import type { HtlcResponder } from './upstream.ts';
 import { renewRequest } from './withdrawn-forward.ts';
 
 export interface CircuitsOptions extends ForwardQueueOptions {
   readonly store: CircuitStore;
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
   readonly maskedFailures: MaskedFailures;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
@@ -270,7 +270,7 @@ export class Circuits {
     const { directory } = this.#options;
     if (circuit.isWithdrawn === true) renewRequest(circuit, directory);
     const { request, actor } = circuit;
-    if (request === undefined || directory.isUnwelcome(request.channelIndex, request.htlc, true)) this.#refuse(circuit);
+    if (request === undefined || directory.mustRejectHtlc(request.channelIndex, request.htlc, true)) this.#refuse(circuit);
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 

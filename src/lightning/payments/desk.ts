@@ -17,7 +17,7 @@ export interface PaymentsListener {
 }
 
 /** Lets other modules create invoices and payments atomically with changes to their own tables. */
-export interface PaymentsDesk {
+export interface InTurnPayments {
   /** Runs `work` in a turn. Resolves and rejects as `Dispatcher.inTurn` does. */
   command<T>(work: () => T): Promise<T>;
   /** Like `command`, but with low priority under load. `work` may run twice: see `mayWait`. */

@@ -97,7 +97,7 @@ export interface ChannelDirectory {
    *
    * For a forward, `asked` may be omitted, since `mayForward` is checked afterwards.
    */
-  isUnwelcome(
+  mustRejectHtlc(
     channelIndex: number,
     htlc: HtlcDetails,
     isForward: boolean,

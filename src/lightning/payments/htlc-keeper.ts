@@ -5,7 +5,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelDirectory } from './directory.ts';
 import { htlcKey } from './htlc-key.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 
 export interface InterceptTerms {
   /** The fraction of incoming HTLCs to hold, from 0 to 1. */
@@ -30,7 +30,7 @@ interface Kept {
 }
 
 export interface HtlcInterceptorOptions {
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly directory: Pick<ChannelDirectory, 'blockHeight'>;
   readonly clock: Clock;
   /** Runs `work` soon, in a separate turn. */

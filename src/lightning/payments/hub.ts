@@ -7,7 +7,7 @@ import type { RouteRequest } from '../routing/route-request.ts';
 import type { AcceptedHtlc } from './accepted-htlcs.ts';
 import type { Spender } from './budget.ts';
 import type { DayLimits } from './budgets.ts';
-import type { PaymentsDesk } from './desk.ts';
+import type { InTurnPayments } from './desk.ts';
 import { PaymentError, stillInFlight } from './errors.ts';
 import type { InterceptTerms, InterceptedHtlcs } from './htlc-keeper.ts';
 import type { AllowanceRecord } from './http-records/allowances.ts';
@@ -16,11 +16,11 @@ import type { InvoiceRequest, JitHint } from './invoice-maker.ts';
 import type { LaneCounts } from './lanes.ts';
 import { expiryMs, paymentHashOf } from './payable.ts';
 import { HtlcSwitch, type HtlcSwitchOptions } from './payment-actors.ts';
-import type { PaymentKey } from './payment-keys.ts';
+import type { IdempotencyKey } from './payment-keys.ts';
 import {
   planInvoice,
   planKeysend,
-  routeQuestion,
+  routeRequestFor,
   type FindRouteRequest,
   type KeysendRequest,
   type Payer,
@@ -45,7 +45,7 @@ interface Label {
 }
 
 interface PayOnce {
-  readonly key?: PaymentKey;
+  readonly key?: IdempotencyKey;
   /** The invoice was freshly requested. If we have paid it before, reject it instead of reporting success. */
   readonly isNew?: boolean;
 }
@@ -54,9 +54,9 @@ interface PayOnce {
  * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to
  * `HtlcSwitch`. The dispatcher also reaches those actors through this class.
  */
-export class PaymentHub extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
+export class PaymentService extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
-  readonly desk: PaymentsDesk;
+  readonly inTurnApi: InTurnPayments;
   readonly #options: PaymentServiceOptions;
   readonly #payer: Payer;
   readonly #refunds: Refunds;
@@ -86,7 +86,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       publish: (notice) => options.publish(this.complete(notice)),
       onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
     });
-    this.desk = this.#actors.desk((request) => planInvoice(request, this.#payer, this.#actors.moment()));
+    this.inTurnApi = this.#actors.inTurnApi((request) => planInvoice(request, this.#payer, this.#actors.moment()));
   }
 
   /** Must be called once the channels are loaded. */
@@ -173,7 +173,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
       if (earlier !== undefined) return earlier;
       let plan: PaymentPlan;
       try {
-        plan = this.desk.plan(request);
+        plan = this.inTurnApi.plan(request);
       } catch (error) {
         if (isNew) throw error;
         return this.#paidBefore(request.invoice, error);
@@ -188,7 +188,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Returns the payment of an idempotency key, unless there is none or it has failed. Throws `PaymentError`. */
-  paymentOfKey(key: PaymentKey): PaymentRecord | undefined {
+  paymentOfKey(key: IdempotencyKey): PaymentRecord | undefined {
     const paymentHash = this.#standingOf(key);
     return paymentHash && this.getPayment(paymentHash);
   }
@@ -285,8 +285,8 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Builds the router request for a route query, without paying. Throws `PaymentError` or `RoutingError`. */
-  routeQuestion(request: FindRouteRequest): RouteRequest {
-    return routeQuestion(request, this.#options.directory.blockHeight());
+  routeRequestFor(request: FindRouteRequest): RouteRequest {
+    return routeRequestFor(request, this.#options.directory.blockHeight());
   }
 
   /** Reads an invoice. Throws `InvoiceError`. */
@@ -382,7 +382,7 @@ export class PaymentHub extends PaymentsReader implements TurnParticipant<Paymen
   }
 
   /** Returns the payment hash for an idempotency key, if its payment is in flight or has succeeded. */
-  #standingOf(key: PaymentKey): Uint8Array | undefined {
+  #standingOf(key: IdempotencyKey): Uint8Array | undefined {
     const paymentHash = this.#actors.keys.paymentOf(key);
     const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
     return state === undefined || state === 'failed' ? undefined : paymentHash;

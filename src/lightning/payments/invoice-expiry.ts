@@ -1,7 +1,7 @@
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { InvoiceStore } from './invoice-store.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 
 /** The maximum number of invoices that one turn expires or deletes. */
 const INVOICES_PER_TURN = 100;
@@ -9,7 +9,7 @@ const INVOICES_PER_TURN = 100;
 export interface InvoiceExpiryOptions {
   readonly store: Pick<InvoiceStore, 'nextExpiryMs' | 'expired' | 'nextDeletionMs' | 'outdated'>;
   readonly clock: Clock;
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly timers: Tasks;
   readonly expire: (paymentHash: Uint8Array) => void;
   /** Deletes a temporary invoice that was not paid. */

@@ -1,4 +1,4 @@
-import { MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules.ts';
+import { MIN_BLOCKS_TO_FULFILL } from '../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -96,7 +96,7 @@ export const DEFAULT_EXPIRY_SECONDS = 3_600;
  * default, which is so close to expiry that we would force close to claim the HTLC. It also includes a margin for
  * blocks that are mined while we wait for the remaining parts of an MPP payment.
  */
-export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_TAKE + 3;
+export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_FULFILL + 3;
 
 export const DEFAULT_HOLD_BLOCKS = 144;
 

@@ -31,7 +31,7 @@ import {
   type LiveInvoice,
 } from './live-invoice.ts';
 import { invoiceChange, type MoneyListener } from './money-changes.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 import type { InvoiceRecord, PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { chainOld, isLost, lossNotice, notAccepted, preimageFor } from './settling.ts';
 import type { HtlcResponder } from './upstream.ts';
@@ -46,7 +46,7 @@ export interface FinalHtlc {
 
 export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   readonly store: InvoiceStore;
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;

@@ -8,7 +8,7 @@ import {
   type InvoiceEvent,
   type InvoicePart,
 } from '../../../machines/invoice/invoice.ts';
-import { knowsSecret, MIN_BLOCKS_TO_TAKE } from '../../../machines/invoice/rules.ts';
+import { knowsSecret, MIN_BLOCKS_TO_FULFILL } from '../../../machines/invoice/rules.ts';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { FinalPayload } from '../../../protocols/onion/payload.ts';
 import { LiveActor } from '../../common/runtime/live-actor.ts';
@@ -75,7 +75,7 @@ export function spontaneousInvoice(
       paymentSecret: undefined,
       amountMsat: undefined,
       // A keysend payer has seen no invoice, so require only our minimum CLTV delta.
-      minFinalCltvExpiryDelta: MIN_BLOCKS_TO_TAKE,
+      minFinalCltvExpiryDelta: MIN_BLOCKS_TO_FULFILL,
       isHold: false,
       expiresAtMs: undefined,
     },
@@ -103,10 +103,10 @@ export function substituteHash(
   payload: FinalPayload,
 ): Uint8Array | undefined {
   if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
-  return standInHashOf(data);
+  return substituteHashOf(data);
 }
 
-export const standInHashOf = ({ paymentSecret }: StoredInvoice['data']): Uint8Array | undefined =>
+export const substituteHashOf = ({ paymentSecret }: StoredInvoice['data']): Uint8Array | undefined =>
   paymentSecret && sha256(paymentSecret);
 
 /** Restores an invoice from its row. */

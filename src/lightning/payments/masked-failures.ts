@@ -2,11 +2,11 @@ import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { htlcKey } from './htlc-key.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 import type { HtlcResponder } from './upstream.ts';
 
 export interface MaskedFailuresOptions {
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
   readonly clock: Clock;
   readonly randomBytes: RandomBytes;

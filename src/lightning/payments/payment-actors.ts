@@ -6,7 +6,7 @@ import type { Database } from '../../common/storage/database.ts';
 import { acceptedHtlcs, type AcceptedHtlc } from './accepted-htlcs.ts';
 import type { Spenders } from './budget.ts';
 import { Circuits } from './circuits.ts';
-import type { PaymentsDesk, PaymentsListener } from './desk.ts';
+import type { InTurnPayments, PaymentsListener } from './desk.ts';
 import type { ForwardQueueOptions } from './forward-queue.ts';
 import { HtlcInterceptor } from './htlc-keeper.ts';
 import { htlcKey } from './htlc-key.ts';
@@ -22,7 +22,7 @@ import { planKeysend, type Moment } from './payment-request.ts';
 import type { PaymentSenderOptions } from './payments-options.ts';
 import type { PaymentStores } from './payments-reader.ts';
 import { PaymentSender } from './payments.ts';
-import { PresentTurn } from './present-turn.ts';
+import { CurrentTurn } from './present-turn.ts';
 import { IncomingHtlcs } from './receiver.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 import { TipStore } from './tips/tip-store.ts';
@@ -62,7 +62,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly keys: IdempotencyKeys;
   readonly interceptor: HtlcInterceptor;
   readonly #options: HtlcSwitchOptions;
-  readonly #currentTurn = new PresentTurn();
+  readonly #currentTurn = new CurrentTurn();
   readonly #upstream: HtlcResponder;
   readonly #circuits: Circuits;
   readonly #maskedFailures: MaskedFailures;
@@ -196,7 +196,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /** Returns the interface through which other modules use the actors. */
-  desk(plan: PaymentsDesk['plan']): PaymentsDesk {
+  inTurnApi(plan: InTurnPayments['plan']): InTurnPayments {
     return {
       command: (work) => this.command(work),
       begin: (work) => this.begin(work),

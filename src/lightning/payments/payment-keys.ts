@@ -19,7 +19,7 @@ export const paymentKeyMigrations: readonly Migration[] = [
 ];
 
 /** An idempotency key for a payment. Keys are scoped to a token. */
-export interface PaymentKey {
+export interface IdempotencyKey {
   readonly key: string;
   readonly tokenId: number | undefined;
   /** A hash of the request's parameters. Reusing the key with different parameters is an error. */
@@ -41,7 +41,7 @@ const OWNER = 0;
 export class IdempotencyKeys {
   readonly #database: Database;
   /** The keys of this turn, which are not on disk yet. */
-  readonly #new = new Map<string, readonly [PaymentKey, paymentHash: Uint8Array]>();
+  readonly #new = new Map<string, readonly [IdempotencyKey, paymentHash: Uint8Array]>();
 
   constructor(database: Database) {
     this.#database = database;
@@ -49,14 +49,14 @@ export class IdempotencyKeys {
   }
 
   /** Returns the hash of the key's latest payment. Throws `PaymentError` if its parameters were different. */
-  paymentOf(key: PaymentKey): Uint8Array | undefined {
+  paymentOf(key: IdempotencyKey): Uint8Array | undefined {
     const row = this.#find(key);
     if (row === undefined || equals(row.terms, key.terms)) return row?.payment_hash;
     const message = `the idempotency key ${JSON.stringify(key.key)} was used for another payee, amount, quantity or note`;
     throw new PaymentError('idempotency_key_taken', message, { paymentHash: hexOf(row.payment_hash) });
   }
 
-  set(key: PaymentKey, paymentHash: Uint8Array): void {
+  set(key: IdempotencyKey, paymentHash: Uint8Array): void {
     this.#new.set(nameOf(key), [key, paymentHash]);
   }
 
@@ -70,7 +70,7 @@ export class IdempotencyKeys {
     this.#new.clear();
   }
 
-  #find(key: PaymentKey): KeyRow | undefined {
+  #find(key: IdempotencyKey): KeyRow | undefined {
     const added = this.#new.get(nameOf(key));
     if (added !== undefined) return { terms: added[0].terms, payment_hash: added[1] };
     const sql = 'SELECT terms, payment_hash FROM payment_keys WHERE token_id = ? AND key = ?';
@@ -78,4 +78,4 @@ export class IdempotencyKeys {
   }
 }
 
-const nameOf = ({ tokenId = OWNER, key }: PaymentKey): string => `${tokenId} ${key}`;
+const nameOf = ({ tokenId = OWNER, key }: IdempotencyKey): string => `${tokenId} ${key}`;

@@ -194,7 +194,7 @@ export function planWithoutInvoice(
       // MPP needs a payment secret, which only an invoice can provide.
       maxParts: 1,
       request: {
-        ...routeQuestion(request, blockHeight),
+        ...routeRequestFor(request, blockHeight),
         finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
       },
     },
@@ -202,7 +202,7 @@ export function planWithoutInvoice(
 }
 
 /** Returns the router's request for a payee who made no invoice. Throws `PaymentError` or `RoutingError`. */
-export function routeQuestion(request: FindRouteRequest, blockHeight: number): RouteRequest {
+export function routeRequestFor(request: FindRouteRequest, blockHeight: number): RouteRequest {
   const { nodeId, amountMsat } = request;
   checkAmount(amountMsat);
   checkNodeId(nodeId);

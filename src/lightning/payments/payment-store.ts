@@ -135,7 +135,7 @@ export class PaymentStore {
   }
 
   /** Like `get`, but returns undefined for a corrupt row. */
-  getIfSound(paymentHash: Uint8Array): StoredPayment | undefined {
+  getIfReadable(paymentHash: Uint8Array): StoredPayment | undefined {
     const row = this.#rowOf(paymentHash);
     return row && this.#fromRow(row);
   }

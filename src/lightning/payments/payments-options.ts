@@ -5,7 +5,7 @@ import type { PaymentsListener } from './desk.ts';
 import type { Purchases } from './http-records/purchases.ts';
 import type { MoneyListener } from './money-changes.ts';
 import type { PaymentStore } from './payment-store.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 import type { PaymentsNotice, UnexpectedEvent } from './records.ts';
 import type { RouteSources } from './search-routes.ts';
 
@@ -14,7 +14,7 @@ export interface PaymentSenderOptions extends RouteSources {
   readonly tokens: Spenders;
   readonly purchases: Purchases;
   readonly lockedSince: BudgetsOptions['lockedSince'];
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;

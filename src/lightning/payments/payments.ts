@@ -232,7 +232,7 @@ export class PaymentSender {
 
   /** Finds the part of a payment that we already failed, for an HTLC that was fulfilled after all. */
   #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
-    const row = this.#options.store.getIfSound(paymentHash);
+    const row = this.#options.store.getIfReadable(paymentHash);
     if (row?.state !== 'failed') return undefined;
     const part = row.data.parts.find((candidate) => candidate.htlc && htlcKey(candidate.htlc) === htlcKey(htlc));
     if (part === undefined) return undefined;

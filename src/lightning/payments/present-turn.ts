@@ -4,7 +4,7 @@ import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { Turn, TurnEvent } from '../../common/runtime/turn.ts';
 
 /** The current turn. Payment, invoice and circuit actors reach channels and the rest of the node only through it. */
-export class PresentTurn {
+export class CurrentTurn {
   #turn: Turn | undefined;
 
   /** Runs `work` with `turn` as the current turn. */

@@ -5,7 +5,7 @@ import { unknownDetails } from '../../../machines/invoice/rules.ts';
 import { OnionError } from '../../../protocols/onion/errors.ts';
 import { failureCode, type FailureMessage } from '../../../protocols/onion/failures.ts';
 import { onionReplayKey } from '../../../protocols/onion/replay.ts';
-import { isStandIn } from '../../../protocols/onion/stand-in.ts';
+import { isPlaceholder } from '../../../protocols/onion/stand-in.ts';
 import type { NodeSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
@@ -20,7 +20,7 @@ import type { MaskedFailures } from './masked-failures.ts';
 import { readOnion, type Instruction, type ReadOnion } from './onion-reader.ts';
 import type { OnionReplayLog } from './onions-seen.ts';
 import { outgoingChannel } from './outgoing-channel.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 import type { HtlcResponder } from './upstream.ts';
 
 export interface IncomingHtlcsOptions {
@@ -30,7 +30,7 @@ export interface IncomingHtlcsOptions {
   readonly circuits: Circuits;
   readonly invoices: InvoiceRegistry;
   readonly interceptor: HtlcInterceptor;
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   readonly upstream: HtlcResponder;
   readonly maskedFailures: MaskedFailures;
   readonly directory: ChannelDirectory;
@@ -117,7 +117,7 @@ export class IncomingHtlcs {
 
   /** Decodes a forward's onion again. A channel that was rebuilt from its journal may have only the onion's digest. */
   #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
-    if (isStandIn(htlc.onionRoutingPacket)) return undefined;
+    if (isPlaceholder(htlc.onionRoutingPacket)) return undefined;
     const { instruction, sharedSecret, introducedOnionHash } = readOnion(htlc, this.#options.signer);
     if (instruction.type !== 'forward') return undefined;
     return { channelIndex, htlc, next: instruction.next, sharedSecret, introducedOnionHash };
@@ -162,7 +162,7 @@ export class IncomingHtlcs {
     if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
-    if (directory.isUnwelcome(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
+    if (directory.mustRejectHtlc(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
       return this.#rejectionFailure(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#rejectionFailure(instruction);

@@ -99,7 +99,7 @@ export function searchRoutes(
 export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent => ({
   type: 'giveUp',
   isChainOld: directory.isChainOld(),
-  isPeerAway: directory.byShortChannelId(shortChannelId)?.isOffline === true,
+  isPeerOffline: directory.byShortChannelId(shortChannelId)?.isOffline === true,
 });
 
 const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>

@@ -4,7 +4,7 @@ import { signFailure, wrapErrorPacket } from '../../../protocols/onion/error-pac
 import type { FailureMessage } from '../../../protocols/onion/failures.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { htlcKey } from './htlc-key.ts';
-import type { PresentTurn } from './present-turn.ts';
+import type { CurrentTurn } from './present-turn.ts';
 
 /**
  * An `update_fail_htlc` has room for an error packet of this length. Its other fields take 44 of its 65,535 bytes, and
@@ -18,12 +18,12 @@ const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
  * next node, if any.
  */
 export class HtlcResponder {
-  readonly #currentTurn: PresentTurn;
+  readonly #currentTurn: CurrentTurn;
   readonly #clock: Clock;
   /** These times are not stored. After a restart the hold time is unknown, which BOLT 4 allows. */
   readonly #receivedAtMs = new Map<string, number>();
 
-  constructor(currentTurn: PresentTurn, clock: Clock) {
+  constructor(currentTurn: CurrentTurn, clock: Clock) {
     this.#currentTurn = currentTurn;
     this.#clock = clock;
   }

@@ -8,12 +8,12 @@ import { printableText } from '../../../protocols/wire/text.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { PeerStorage } from '../backup/peer-storage.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import type { Doubts } from '../channels/doubts.ts';
-import type { HangUps } from '../channels/hang-ups.ts';
+import type { UnverifiedChannels } from '../channels/doubts.ts';
+import type { DisconnectBackoff } from '../channels/hang-ups.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { ChannelAccepter } from '../channels/opening/channel-accepter.ts';
 import type { ChannelOpener } from '../channels/opening/channel-opener.ts';
-import type { SpliceAllowance } from '../channels/splicing/splice-allowance.ts';
+import type { SpliceRateLimit } from '../channels/splicing/splice-allowance.ts';
 import type { Backlog } from './backlog.ts';
 import type { PeerLog } from './peer-log.ts';
 import type { PeerHandlers } from './peer.ts';
@@ -27,8 +27,8 @@ export interface PeerRouterOptions {
   /** Returns the features of channels that are negotiated with a connected peer. */
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
-  readonly hangUps: Pick<HangUps, 'request'>;
-  readonly allowance: Pick<SpliceAllowance, 'refusal'>;
+  readonly disconnectBackoff: Pick<DisconnectBackoff, 'request'>;
+  readonly allowance: Pick<SpliceRateLimit, 'refusal'>;
   /** Gets the BOLT 7 messages that a peer sends only to us, such as its policy for a private channel. */
   readonly onGossip: (nodeId: NodeId, bytes: Uint8Array) => void;
   readonly onStream: (nodeId: NodeId, message: StreamMessage) => void;
@@ -36,7 +36,7 @@ export interface PeerRouterOptions {
   readonly onLsps: (nodeId: NodeId, payload: Uint8Array) => void;
   readonly storage: Pick<PeerStorage, 'message' | 'mayBeLost'>;
   /** Called within the turn, before the channel gets the message. */
-  readonly onReestablish?: Doubts['heard'];
+  readonly onReestablish?: UnverifiedChannels['heard'];
   /** Called just before a channel gets the peer's `shutdown`. */
   readonly onShutdown?: (channel: LiveChannel, turn: Turn) => void;
   /** Called just before a channel gets the peer's `tx_signatures`. */
@@ -63,7 +63,7 @@ export class PeerRouter implements PeerHandlers {
 
   onPeerDown(nodeId: NodeId): void {
     const { channels, backlog } = this.#options;
-    const sendAgain = channels.linkEnded(nodeId);
+    const sendAgain = channels.connectionEnded(nodeId);
     backlog.run(nodeId, 0, (turn) => {
       sendAgain();
       this.#tellChannels(nodeId, { type: 'disconnected' }, turn);
@@ -164,9 +164,9 @@ export class PeerRouter implements PeerHandlers {
   }
 
   #warn(channel: LiveChannel, channelId: Uint8Array, reason: string): void {
-    const { send, hangUps } = this.#options;
+    const { send, disconnectBackoff } = this.#options;
     send(channel.nodeId, [encodeMessage({ type: 'warning', channelId, data: fromString(reason, 'ascii') })]);
-    hangUps.request(channel, reason);
+    disconnectBackoff.request(channel, reason);
   }
 
   /**

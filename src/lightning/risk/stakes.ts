@@ -1,5 +1,5 @@
 /** Lists the amounts at risk. Each amount is listed once, even if several peers or attacks threaten it. */
-import { isEndingOnChain } from '../../../machines/channel/lifecycle.ts';
+import { isResolvingOnChain } from '../../../machines/channel/lifecycle.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -57,7 +57,7 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     let balanceMsat = data.toLocalMsat;
     // Our own non-dust payments are not at risk, since they have no upstream deadline. In a closing channel, count all
     // HTLCs anyway, since any of them may be a forward that we already failed upstream.
-    const countsAll = isEndingOnChain(channel.lifecycle);
+    const countsAll = isResolvingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))

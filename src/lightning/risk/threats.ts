@@ -30,7 +30,7 @@ export interface Conditions {
   readonly policy: ChannelPolicy;
   /** Returns whether the wallet could not afford to enforce a channel's HTLCs in the worst case. See `enforcement`. */
   readonly isUnbacked: (channelIndex: number) => boolean;
-  /** See `Doubts.isWaiting` (default: false). */
+  /** See `UnverifiedChannels.isWaiting` (default: false). */
   readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
   /** See `canRelayCommitment` (default: true). */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;

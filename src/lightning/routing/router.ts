@@ -7,7 +7,7 @@ import { directionOf, type ChannelDirection } from './graph/channel.ts';
 import { applyGraphChange, type GraphChange } from './graph/graph-change.ts';
 import { htlcsOf } from './hop-payloads.ts';
 import { interpretOutcome, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
-import { penalized, probabilityOf, type Liquidity } from './liquidity/liquidity.ts';
+import { penalized, probabilityOf, type MissionControl } from './liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
 import type { NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';
@@ -21,7 +21,7 @@ export interface RouterOptions {
   /** This is BOLT 7's `chain_hash` of our chain. */
   readonly chainHash: Uint8Array;
   readonly graph: ChannelGraph;
-  readonly liquidity: Liquidity;
+  readonly liquidity: MissionControl;
   /** A request without its own weights uses these (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;
   /** Returns our own channels as they are at this moment. */

@@ -151,8 +151,8 @@ export class StreamAccepter {
     if (blocks > mostBlocks) refuse(`that lasts at most ${mostBlocks} blocks more`, blocks);
     if (!isNodeId(shop)) return;
     if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
-    const lifeBlocks = blocks + confirmations - 1;
-    if (lifeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, lifeBlocks);
+    const channelLifetimeBlocks = blocks + confirmations - 1;
+    if (channelLifetimeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, channelLifetimeBlocks);
   }
 
   /** Must be called within a turn. */

@@ -13,7 +13,7 @@ import type { TowerTransport } from '../network/tower-transport.ts';
 import type { TowerRecord, TowerStore } from './tower-store.ts';
 
 /** The dependencies of the watchtower clients. */
-export interface CoverOptions {
+export interface TowerClientOptions {
   readonly database: Database;
   readonly transport: TowerTransport;
   readonly signer: Pick<Signer, 'node' | 'channel'>;
@@ -43,7 +43,7 @@ export interface CoverOptions {
   readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }
 
-export interface LinkOptions extends CoverOptions {
+export interface LinkOptions extends TowerClientOptions {
   readonly tower: TowerRecord;
   readonly store: Pick<TowerStore, 'lastCheck' | 'saveCheck'>;
   /** Called when the tower's status or last check may have changed. */

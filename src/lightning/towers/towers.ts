@@ -17,7 +17,7 @@ import { towerAddressText, type TowerAddress } from '../../../protocols/watchtow
 import type { AlarmCode, Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { CoverOptions } from './cover-options.ts';
+import type { TowerClientOptions } from './cover-options.ts';
 import { LndTowerClient } from './lnd/lnd-link.ts';
 import { RevokedStates } from './lnd/revoked-states.ts';
 import { OwnTowerClient } from './own/own-link.ts';
@@ -54,13 +54,13 @@ interface Linked {
 export class Towers {
   /** Must be registered as a participant in the dispatcher's turns. */
   readonly revoked: RevokedStates;
-  readonly #options: CoverOptions;
+  readonly #options: TowerClientOptions;
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
   /** The ids of the third-party towers. Revoked states must be stored for them even before their clients start. */
   readonly #thirdPartyIds: Set<number>;
 
-  constructor(options: CoverOptions) {
+  constructor(options: TowerClientOptions) {
     this.#options = options;
     this.#store = new TowerStore(options.database);
     this.#thirdPartyIds = new Set(this.#store.all().flatMap(({ id, isOwn }) => (isOwn ? [] : id)));

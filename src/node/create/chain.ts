@@ -12,11 +12,11 @@ import { ChainFeed } from '../../lightning/chain/chain-feed.ts';
 import { ChainFollower } from '../../lightning/chain/chain-follower.ts';
 import { coldPayout } from '../../lightning/chain/cold-payouts.ts';
 import { contestedUtxos } from '../../lightning/chain/dual-fundings.ts';
-import { Endings } from '../../lightning/chain/endings.ts';
+import { OnchainResolver } from '../../lightning/chain/endings.ts';
 import { Funding, zeroConfFundingTxids } from '../../lightning/chain/funding.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
 import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
-import { TrustedFundings } from '../../lightning/chain/trusted-fundings.ts';
+import { ZeroConfWatch } from '../../lightning/chain/trusted-fundings.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
 import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
 import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
@@ -83,9 +83,9 @@ export function createChain(
     feed,
     follower,
     funding: new Funding({ wallet, chain, channels, alarms, logger, submit }),
-    trustedFundings: new TrustedFundings({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
+    zeroConfWatch: new ZeroConfWatch({ channels, chain, wallet, alarms, irrevocableDepth, submit }),
     sweeper,
-    endings: new Endings({
+    onchainResolver: new OnchainResolver({
       chain,
       clock,
       submit,

@@ -36,7 +36,7 @@ import { PeerStore } from '../../lightning/peers/peer-store.ts';
 import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
 import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { LiquidityStore } from '../../lightning/routing/liquidity/liquidity-store.ts';
-import { Liquidity } from '../../lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../lightning/routing/liquidity/liquidity.ts';
 import { Router } from '../../lightning/routing/router.ts';
 
 type Earlier = ChannelParts &
@@ -77,7 +77,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
   });
   const graph = new ChannelGraph();
-  const liquidity = new Liquidity(clock);
+  const liquidity = new MissionControl(clock);
   const router = new Router({
     self,
     chainHash,

@@ -13,7 +13,7 @@ export function createOffers(
   const { database, clock, randomBytes, signer, chainHash, events, logger } = options;
   return new OfferHub({
     database,
-    desk: payments.desk,
+    inTurnApi: payments.inTurnApi,
     rates,
     messenger,
     signer: signer.offers,

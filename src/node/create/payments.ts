@@ -8,7 +8,7 @@ import type { ChainParts, ChannelParts, CoreParts, NetworkParts, NodeOptions } f
 import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
 import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
-import { PaymentHub } from '../../lightning/payments/hub.ts';
+import { PaymentService } from '../../lightning/payments/hub.ts';
 import type { Orders } from '../../lightning/payments/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 
@@ -47,11 +47,11 @@ const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =
   status === 'open' && (isTemporary || tokenId !== undefined);
 
 /** Creates the component that sends, receives and forwards payments. */
-export function createPayments(options: NodeOptions, earlier: Earlier): PaymentHub {
+export function createPayments(options: NodeOptions, earlier: Earlier): PaymentService {
   const { nodeId, dispatcher, tokens, streams, moneyFeed, slots, orders, risk, channels, policies } = earlier;
   const { feed, alarms, wallet, router, peers, gossip, updates, announcements, waking } = earlier;
   const { database, clock, randomBytes, signer, chainName, channelPolicy, events, logger } = options;
-  const payments: PaymentHub = new PaymentHub({
+  const payments: PaymentService = new PaymentService({
     database,
     tokens,
     jit: () => slots.jit,

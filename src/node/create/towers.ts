@@ -1,13 +1,13 @@
 import type { ChainParts, ChannelParts, CoreParts, NodeOptions } from '../../api/core-parts.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
-import type { CoverOptions } from '../../lightning/towers/cover-options.ts';
+import type { TowerClientOptions } from '../../lightning/towers/cover-options.ts';
 import { Towers } from '../../lightning/towers/towers.ts';
 
 /** Creates the clients for this node's watchtowers. */
 export function createTowers(
   options: NodeOptions,
   { dispatcher, channels, alarms, wallet, feed }: ChannelParts & ChainParts & Pick<CoreParts, 'dispatcher'>,
-  onAgreed: CoverOptions['onAgreed'],
+  onAgreed: TowerClientOptions['onAgreed'],
 ): Towers {
   const { database, signer, profile, chainHash, clock, randomBytes, loadScriptVerifier, logger } = options;
   return new Towers({

@@ -18,7 +18,7 @@ import { someParts } from './some-parts.ts';
 
 function nodeOf(bench: Bench): ApiNode {
   return someParts({
-    doubts: { stateOf: () => 'trusted', end: () => [] },
+    unverifiedChannels: { stateOf: () => 'trusted', end: () => [] },
     slots: { soldChannels: { leaseWarning: () => undefined } },
     towers: { compare: () => Promise.resolve(), list: () => [] },
     nodeId: bench.nodeId,

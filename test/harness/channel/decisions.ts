@@ -10,7 +10,7 @@ import { fake } from '../fakes.ts';
 
 /** These guards ask for states, and stay as they are. Every other guard is a fact that a rule names. */
 const ASK_FOR_STATES = new Set(
-  'isPastUpdates revokedLast isMutual isClosing isFundingMissing isNormal takesUpdates isPaused isUpdateAfterStfu'.split(
+  'isPastUpdates revokedLast isMutual isClosing isFundingMissing isNormal takesUpdates isQuiescing isUpdateAfterStfu'.split(
     ' ',
   ),
 );

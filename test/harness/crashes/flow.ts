@@ -149,7 +149,7 @@ async function revive({ mesh, victim }: Pick<Scene, 'mesh' | 'victim'>, mishap: 
   }
   // After a crash the node withholds its commitment for a small HTLC while the peer is away, until its owner confirms it.
   if (!victim.node.alarms.list().some(({ code }) => code === 'state_unconfirmed')) return;
-  victim.act(({ doubts }) => void doubts.end('ownerConfirms'));
+  victim.act(({ unverifiedChannels }) => void unverifiedChannels.end('ownerConfirms'));
   await quiet(mesh);
   await revive({ mesh, victim }, mishap);
 }

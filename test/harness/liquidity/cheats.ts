@@ -33,5 +33,5 @@ export function skim({ node: { channels } }: MeshNode, moreMsat: bigint, isSecre
 /** The provider goes on as if the chain had its fundings. */
 export function withholdFundings({ node }: MeshNode): void {
   vi.spyOn(node.funding, 'broadcastFunding').mockImplementation(() => {});
-  vi.spyOn(node.trustedFundings, 'watch').mockResolvedValue();
+  vi.spyOn(node.zeroConfWatch, 'watch').mockResolvedValue();
 }

@@ -15,7 +15,7 @@ import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { ChainFeed } from '../../../src/lightning/chain/chain-feed.ts';
 import { ChannelManager } from '../../../src/lightning/channels/channel-manager.ts';
-import type { ChannelWorld } from '../../../src/lightning/channels/channel-outbox.ts';
+import type { ChannelEffectHandlers } from '../../../src/lightning/channels/channel-outbox.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
 import { defaultJournalLimits, type JournalLimits } from '../../../src/lightning/channels/journal.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
@@ -156,7 +156,7 @@ export class Bench {
       peerLog: () => silentLog,
       featuresWith: opening.featuresWith,
       send,
-      hangUps: { request: ({ nodeId }) => this.#leave(`disconnect ${nodeId}`) },
+      disconnectBackoff: { request: ({ nodeId }) => this.#leave(`disconnect ${nodeId}`) },
       allowance: { refusal: () => undefined },
       onGossip: (nodeId) => void this.left.push(`gossip of ${nodeId}`),
       onStream: (nodeId, { type }) => void this.left.push(`${type} of ${nodeId}`),
@@ -282,17 +282,17 @@ export class Bench {
     this.left.push(what);
   }
 
-  #world(): ChannelWorld {
+  #world(): ChannelEffectHandlers {
     return {
       send: (to, messages) => this.#send(to, messages),
       // After a turn that was discarded links end too: that promises nothing.
       disconnect: (nodeId) => void this.left.push(`disconnect ${nodeId}`),
-      hangUpFor: ({ nodeId }) => void this.left.push(`disconnect ${nodeId}`),
+      requestDisconnect: ({ nodeId }) => void this.left.push(`disconnect ${nodeId}`),
       broadcastFunding: (raw) => {
         this.#leave('broadcast funding');
         this.broadcasts.push(Transaction.fromBuffer(raw));
       },
-      broadcastEnding: (transaction) => {
+      broadcastChannelTx: (transaction) => {
         this.#leave('broadcast ending');
         this.broadcasts.push(transaction);
       },

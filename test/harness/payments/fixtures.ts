@@ -12,11 +12,11 @@ import { Dispatcher } from '../../../src/common/runtime/dispatcher.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { DatabaseLoans } from '../../../src/devnet/testing/simulated/databases.ts';
 import type { ChannelDirectory, OwnChannel } from '../../../src/lightning/payments/directory.ts';
-import { PaymentHub } from '../../../src/lightning/payments/hub.ts';
+import { PaymentService } from '../../../src/lightning/payments/hub.ts';
 import type { PaymentsNotice, UnexpectedEvent } from '../../../src/lightning/payments/records.ts';
 import { ChannelGraph, channelsInto } from '../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../src/lightning/routing/graph/channel.ts';
-import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { LocalChannel } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';
 import { SettableClock } from '../settable-clock.ts';
@@ -67,7 +67,7 @@ export class FakeNode {
   life = 0;
   channels!: FakeChannels;
   tokens!: TokenStore;
-  hub!: PaymentHub;
+  hub!: PaymentService;
   router!: Router;
   dispatcher!: Dispatcher;
   #nextRandom = 0;
@@ -90,7 +90,7 @@ export class FakeNode {
       self: this.nodeId,
       chainHash: CHAIN_HASH,
       graph: this.net.graph,
-      liquidity: new Liquidity(this.net.clock),
+      liquidity: new MissionControl(this.net.clock),
       localChannels: () => this.localChannels(),
     });
     this.tokens = new TokenStore({
@@ -98,7 +98,7 @@ export class FakeNode {
       clock: this.net.clock,
       randomBytes: this.#random,
     });
-    this.hub = new PaymentHub({
+    this.hub = new PaymentService({
       database: this.database,
       tokens: this.tokens,
       lockedSince: () => 0n,
@@ -272,7 +272,7 @@ export class FakeNode {
         return signChannelUpdate(fields, (hash) => secp256k1.sign(hash, this.secret)).raw;
       },
       isCrowdedOut: () => false,
-      isUnwelcome: (index) => this.channels.ends.get(index)?.isShuttingDown === true,
+      mustRejectHtlc: (index) => this.channels.ends.get(index)?.isShuttingDown === true,
       fullChannels: () => [],
       offeredHtlcs: (index) =>
         Object.values(this.channels.ends.get(index)?.offered ?? {}).map(({ details }) => details),

@@ -3,7 +3,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import { PresentTurn } from '../../../src/lightning/payments/present-turn.ts';
+import { CurrentTurn } from '../../../src/lightning/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
 import { HtlcResponder } from '../../../src/lightning/payments/upstream.ts';
 
@@ -88,10 +88,10 @@ describe('attribution data', () => {
   it('passes on the longest failure that a message holds, although its own data must fit in too', async () => {
     const { mesh, carol, dave, begin, finish } = await start();
     const paymentHash = await begin({});
-    const { removeHtlc } = PresentTurn.prototype;
-    const spy = vi.spyOn(PresentTurn.prototype, 'removeHtlc');
+    const { removeHtlc } = CurrentTurn.prototype;
+    const spy = vi.spyOn(CurrentTurn.prototype, 'removeHtlc');
     onTestFinished(() => spy.mockRestore());
-    spy.mockImplementationOnce(function (this: PresentTurn, htlc) {
+    spy.mockImplementationOnce(function (this: CurrentTurn, htlc) {
       removeHtlc.call(this, htlc, { kind: 'failed', reason: new Uint8Array(65_491) });
     });
     await mesh.outcome(dave.node.payments.cancelInvoice(paymentHash));

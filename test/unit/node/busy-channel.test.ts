@@ -8,7 +8,7 @@ import { nodeApi } from '../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
 import { MAX_BUSY_REFUSALS } from '../../../src/lightning/payments/busy-hops.ts';
 import { ForwardQueue } from '../../../src/lightning/payments/forward-queue.ts';
-import { Liquidity } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
 import { loseFrom } from '../../harness/endings/endings.ts';
 import { apiOf } from '../../harness/offers/offer-mesh.ts';
 
@@ -33,7 +33,7 @@ async function setUp({ channels = 1, pushMsat = 0n, announce = true, slots = SLO
   await mesh.mine(6);
   await mesh.runFor(20_000);
   const admission = vi.spyOn(ForwardQueue.prototype, 'admission').mockReturnValue('pass');
-  const lacked = vi.spyOn(Liquidity.prototype, 'lacked');
+  const lacked = vi.spyOn(MissionControl.prototype, 'lacked');
   const pay = (count: number, amountMsat: bigint, hold?: object): Promise<Uint8Array[]> =>
     mesh.outcome(Promise.all(Array.from({ length: count }, () => mesh.pay(alice, carol, amountMsat, hold))));
   const look = (hashes: readonly Uint8Array[]) => hashes.map((hash) => alice.node.payments.getPayment(hash));

@@ -5,7 +5,7 @@ import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
 import { ChannelStore } from '../../../src/lightning/channels/channel-store.ts';
-import type { PaymentHub } from '../../../src/lightning/payments/hub.ts';
+import type { PaymentService } from '../../../src/lightning/payments/hub.ts';
 import { Lanes, type LaneForward } from '../../../src/lightning/payments/lanes.ts';
 import { PaymentStore } from '../../../src/lightning/payments/payment-store.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
@@ -40,7 +40,7 @@ describe('the part that pays', () => {
   function paying(chainName = 'regtest') {
     void new ChannelStore(database);
     const [alarms, publish, handedOut, turn] = [fakeAlarms(), vi.fn(), vi.fn(), fakeTurn()];
-    const hub: PaymentHub = createPayments(
+    const hub: PaymentService = createPayments(
       optionsOf({ chainName, events: { publish } }),
       fake({
         nodeId,

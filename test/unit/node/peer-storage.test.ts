@@ -6,7 +6,7 @@ import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/features/all/node.ts';
-import { CopyStore } from '../../../src/lightning/backup/copy-store.ts';
+import { PeerBackupStore } from '../../../src/lightning/backup/copy-store.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 
@@ -120,7 +120,7 @@ describe('a node with its seed alone', { timeout: TIMEOUT_MS }, () => {
 describe('a node that has lost nothing', { timeout: TIMEOUT_MS }, () => {
   it('makes no copies again for a channel that a peer has opened and no block has funded', async () => {
     const { mesh, alice, bob } = await setUp();
-    const compared = vi.spyOn(CopyStore.prototype, 'digestAt');
+    const compared = vi.spyOn(PeerBackupStore.prototype, 'digestAt');
     onTestFinished(() => compared.mockRestore());
     await mesh.outcome(mesh.openChannel(bob, alice, 100_000n));
     await mesh.runFor(SENT_MS);

@@ -17,7 +17,7 @@ async function setUp() {
   await mesh.settle();
   await mesh.runFor(20_000);
   const statusOf = (hash: Uint8Array) => alice.node.payments.getPayment(hash).status;
-  return { mesh, alice, bob, statusOf, hangUps: vi.spyOn(alice.node.peers, 'disconnect') };
+  return { mesh, alice, bob, statusOf, disconnectBackoff: vi.spyOn(alice.node.peers, 'disconnect') };
 }
 
 const spliceOut = (node: MeshNode) =>
@@ -66,7 +66,7 @@ describe('payments around the pause for a splice', () => {
   });
 
   it('succeed, signed or not, if the peer falls silent after its stfu', async () => {
-    const { mesh, alice, bob, statusOf, hangUps } = await setUp();
+    const { mesh, alice, bob, statusOf, disconnectBackoff } = await setUp();
     meetCoreLightning(alice);
     bob.loses = (type) => type === 'revoke_and_ack' || type === 'commitment_signed';
     const signed = await mesh.outcome(mesh.pay(alice, bob, AMOUNT_MSAT));
@@ -75,7 +75,7 @@ describe('payments around the pause for a splice', () => {
     const channelId = channelsOf(bob)[0]!.data.channelId!;
     bob.node.peers.send(alice.nodeId, [encodeMessage({ type: 'stfu', channelId, initiator: 1 })]);
     await mesh.runFor(STALL_MS - 500);
-    expect(hangUps).not.toHaveBeenCalled();
+    expect(disconnectBackoff).not.toHaveBeenCalled();
     bob.loses = () => false;
     await mesh.runFor(STALL_MS);
     expect([signed, unsigned].map(statusOf)).toEqual(['succeeded', 'succeeded']);
@@ -86,7 +86,7 @@ describe('payments around the pause for a splice', () => {
     ['one new connection with Core Lightning', true, 1],
     ['the same connection with other peers', false, 0],
   ])('go on over %s', async (_name, isCoreLightning, numHangUps) => {
-    const { mesh, alice, bob, statusOf, hangUps } = await setUp();
+    const { mesh, alice, bob, statusOf, disconnectBackoff } = await setUp();
     if (isCoreLightning) meetCoreLightning(alice);
     const splice = spliceOut(alice);
     const payments: Promise<Uint8Array>[] = [];
@@ -97,7 +97,7 @@ describe('payments around the pause for a splice', () => {
     await mesh.runFor(2 * RECONNECTION_MS);
     expect(await splice).toMatchObject({ isBroadcast: true });
     expect(new Set((await Promise.all(payments)).map(statusOf))).toEqual(new Set(['succeeded']));
-    expect(hangUps).toHaveBeenCalledTimes(numHangUps);
+    expect(disconnectBackoff).toHaveBeenCalledTimes(numHangUps);
     expect([mesh.problems, journalFaults(mesh)]).toEqual([[], []]);
   });
 });

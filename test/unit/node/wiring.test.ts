@@ -77,8 +77,8 @@ it('a node knows its state and the chain before it meets a peer, and tells its f
     options: { database: { get: () => undefined } },
     reserve: { update: done },
     fees: { update: done },
-    dualFundings: { watch: done },
-    trustedFundings: { watch: done },
+    dualFundingWatch: { watch: done },
+    zeroConfWatch: { watch: done },
     streamFunder: { resume: done },
   });
   const node = new NodeLifecycle(parts);
@@ -133,7 +133,7 @@ describe('a stream channel that closes', () => {
   const stream = { role: 'payee', state: 'closing', voucher: 1 };
 
   it.each([
-    ['is claimed anew when its payer pays more', stream, { voucher: 2 }, ['endings.update']],
+    ['is claimed anew when its payer pays more', stream, { voucher: 2 }, ['onchainResolver.update']],
     ['is not for any other change', stream, {}, []],
     ['is not by its payer', { ...stream, role: 'payer' }, { voucher: 2 }, []],
     ['unlike one that is open', { ...stream, state: 'open' }, { voucher: 2 }, []],
@@ -199,7 +199,7 @@ describe('a peer', () => {
     const { parts, calls } = notingParts({ peerLog: () => undefined });
     const world = channelWorld(parts);
     world.disconnect('peer', 'a fault');
-    world.hangUpFor(fakeChannel(), 'a feerate');
+    world.requestDisconnect(fakeChannel(), 'a feerate');
     expect(calls).toEqual(['peers.disconnect', 'hangUps.request', 'feeEstimate.refresh']);
   });
 });
@@ -213,7 +213,7 @@ describe('a failed turn', () => {
     const { parts, calls } = notingParts({ channels: { takeReloaded: () => [1] } });
     turnHandlers(parts).onDiscarded(error);
     expect(calls).toEqual(
-      expect.arrayContaining(['dispatcher.submit', 'endings.update', 'opener.abortLost', 'accepter.forgetLost']),
+      expect.arrayContaining(['dispatcher.submit', 'onchainResolver.update', 'opener.abortLost', 'accepter.forgetLost']),
     );
     expect(calls.includes('options.onFatal')).toBe(isFatal);
   });

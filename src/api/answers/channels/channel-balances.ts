@@ -1,5 +1,5 @@
-import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
-import { isEndingOnChain } from '../../../../machines/channel/lifecycle.ts';
+import { balancesExcludingHtlcs } from '../../../../machines/channel/commitments/balances.ts';
+import { isResolvingOnChain } from '../../../../machines/channel/lifecycle.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/simple-close/closes.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
@@ -32,7 +32,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
   for (const channel of node.channels.all()) {
     if (isFundingInWallet(node, channel)) continue;
     const splicingMsat = splicingOf(node, channel);
-    if (isEndingOnChain(channel.lifecycle)) {
+    if (isResolvingOnChain(channel.lifecycle)) {
       if (isCloseInWallet(node, channel)) continue;
       const { outputs, totals, closing } = pendingOf(node, shownLive(node, channel), here).view;
       total.closingMsat += toMsat(totals.limboSat) + splicingMsat;
@@ -46,7 +46,7 @@ export function channelBalances(node: ApiNode): ChannelBalances {
       continue;
     }
     const { data, lifecycle, htlcs } = channel;
-    const { localMsat, remoteMsat, offeredMsat, receivedMsat } = balancesBeside(data, htlcs);
+    const { localMsat, remoteMsat, offeredMsat, receivedMsat } = balancesExcludingHtlcs(data, htlcs);
     total.offeredHtlcsMsat += offeredMsat;
     total.receivedHtlcsMsat += receivedMsat;
     // Until the funding transaction is signed, the wallet still counts its inputs.

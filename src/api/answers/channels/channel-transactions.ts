@@ -6,7 +6,7 @@ import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
-import { unseenChildOf, withOwnChild } from '../../../lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf, withOwnCpfp } from '../../../lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { Output } from '../../contract.ts';
@@ -50,9 +50,9 @@ export function transactionsOf(node: ApiNode, { snapshot, live }: ShownChannel):
   const feesSat = new Map<DisplayTxid, Sat>();
   const roles = new Map<DisplayTxid, ChannelRole>();
   for (const row of outputs) {
-    const { kind, spend, outpoint } = withOwnChild(row, node.wallet.history);
+    const { kind, spend, outpoint } = withOwnCpfp(row, node.wallet.history);
     const waiting = spend === undefined && outpoint !== undefined ? node.sweeper.status(outpoint)?.txid : undefined;
-    const txid = spend?.by === 'us' ? displayTxid(spend.txid) : (waiting ?? unseenChildOf(row, node.wallet.history));
+    const txid = spend?.by === 'us' ? displayTxid(spend.txid) : (waiting ?? untrackedCpfpOf(row, node.wallet.history));
     if (txid !== undefined && roles.get(txid) !== 'sweep') roles.set(txid, kind === 'anchor' ? 'fee' : 'sweep');
   }
   const close =

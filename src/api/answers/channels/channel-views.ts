@@ -3,7 +3,7 @@ import { quiescenceOf, wholeValue, type ChannelSnapshot } from '../../../../mach
 import { spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf, negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, SideParameters } from '../../../../machines/channel/data.ts';
-import { isEnding, isFunded, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { isPendingClose, isFunded, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { channelTypeOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { receivableMsat as receivableOf } from '../../../../machines/channel/splice/peer-reserve.ts';
@@ -42,7 +42,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const { snapshot, htlcs, committed, error } = shown;
   const { data, value } = snapshot;
   const state = lifecycleOf(value);
-  const pending = isEnding(state) || state === 'closed' ? pendingOf(node, shown, here).view : undefined;
+  const pending = isPendingClose(state) || state === 'closed' ? pendingOf(node, shown, here).view : undefined;
   const nodeId = hexOf(data.remoteNodeId);
   const isNormal = data.remote !== undefined && state === 'normal';
   const lacksFunding = isNormal && !isFunded(snapshot);
@@ -51,7 +51,7 @@ export function summaryOf(node: EndingParts, shown: ShownChannel, here = hereOf(
   const splice = spliceView(node, snapshot);
   const receivableMsat =
     isNormal && !lacksFunding ? receivableOf(negotiated(data), htlcs, node.options.channelPolicy) : 0n;
-  const doubt = shown.live === undefined ? 'trusted' : node.doubts.stateOf(shown.live);
+  const doubt = shown.live === undefined ? 'trusted' : node.unverifiedChannels.stateOf(shown.live);
   const reason = data.failure === undefined ? error : failureWords(data.failure);
   return {
     channelId: hexOf(channelIdOf(data)),

@@ -3,12 +3,12 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { attemptsOf, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { isSigningSplice } from '../../../lightning/channels/splicing/own-coins.ts';
-import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
-import { whyFundingStays } from '../../../lightning/channels/splicing/splice-progress.ts';
+import { minFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { whyFundingNotReplaceable } from '../../../lightning/channels/splicing/splice-progress.ts';
 import type { Output } from '../../contract.ts';
 import type { PendingChannel } from '../closing/pending-view.ts';
 import { attemptViews } from './splice-views.ts';
@@ -28,21 +28,21 @@ export function pendingDualFunding(channel: Channel): Pick<PendingChannel, 'dual
   const { dualFunding } = dualFundingView(data);
   const last = data.openingAttempts?.at(-1);
   if (dualFunding === undefined || last === undefined) return {};
-  const least = whyFundingStays(channel, last) === undefined && { leastFeeratePerKw: leastFeerateAfter(last) };
+  const least = whyFundingNotReplaceable(channel, last) === undefined && { leastFeeratePerKw: minFeerateAfter(last) };
   const txid = displayTxid((data.funding ?? last.funding).txid);
   return { dualFunding: { ...dualFunding, txid, attempts: attemptViews(data), ...least } };
 }
 
 /** Tells whether this node has no dual funding that it could broadcast, and none has confirmed. */
 export const lacksSignatures = (data: ChannelData): boolean =>
-  isOpeningTogether(data) &&
+  isDualFundingPending(data) &&
   data.confirmation === undefined &&
   attemptsOf(data).every(({ remoteSignatures }) => remoteSignatures === undefined);
 
 /** Tells whether a dual-funded channel failed before it confirmed. Our inputs are then reclaimed. */
 export const isGivenUp = ({ data, value }: Channel): boolean =>
   lifecycleOf(value) === 'failed' &&
-  isOpeningTogether(data) &&
+  isDualFundingPending(data) &&
   (data.confirmation ?? data.shortChannelId) === undefined;
 
 /** Says what a dual-funded channel waits for, if that is not just the funding confirmations. */
@@ -57,7 +57,7 @@ export function dualFundingText(channel: Channel, away: string): string | undefi
       'transaction still confirms'
     );
   }
-  if (lifecycleOf(value) !== 'confirming' || !isOpeningTogether(data) || data.confirmation !== undefined)
+  if (lifecycleOf(value) !== 'confirming' || !isDualFundingPending(data) || data.confirmation !== undefined)
     return undefined;
   if (attemptsOf(data).every(({ rival }) => rival !== undefined))
     return 'cannot open, since an input of the funding transaction was double-spent';

@@ -8,7 +8,7 @@ import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { checkRelayed } from '../../../bitcoin/wallet/relayed-feerate.ts';
 import { minPerVbyte, perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { minFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import { leadingSplice, whyNotReplaceable } from '../../../lightning/channels/splicing/splice-progress.ts';
 import { signedSplice } from '../../../lightning/channels/splicing/splice-wire.ts';
 import type { SpliceOrder, Splicer } from '../../../lightning/channels/splicing/splicer.ts';
@@ -88,7 +88,7 @@ function replacing(
   const why = whyNotReplaceable(channel, splice, peers);
   if (why !== undefined) throw refusal(why);
   const bumpedTxid = displayTxid(splice.funding.txid);
-  const leastFeeratePerKw = leastFeerateAfter(splice);
+  const leastFeeratePerKw = minFeerateAfter(splice);
   if (feeratePerKw >= leastFeeratePerKw) return { order: { kind: 'replace', feeratePerKw }, bumpedTxid };
   const message =
     `${bumpedTxid} already pays ${perVbyte(splice.feeratePerKw)}: expected a feerate of at least ` +

@@ -1,7 +1,7 @@
 import { quiescenceOf } from '../../../../machines/channel/channel.ts';
 import { channelIdOf, fundingOf, negotiated } from '../../../../machines/channel/context.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
-import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { MAX_COUNT } from '../../../../machines/interactive/rules.ts';
 import { SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
@@ -78,7 +78,7 @@ export async function spliced(
   channel: LiveChannel,
   order: SpliceOrder,
 ): Promise<Pick<SpliceOutcome, 'splice'> & { readonly warning?: string }> {
-  const name = isOpeningTogether(channel.data) ? 'replacement' : 'splice';
+  const name = isDualFundingPending(channel.data) ? 'replacement' : 'splice';
   try {
     const { splice, isBroadcast } = await splicer.splice(channel, order);
     if (isBroadcast) return { splice };
@@ -156,8 +156,8 @@ export function planIn(
 function mostInSat({ wallet, options }: ApiNode, { index }: LiveChannel, feeratePerKw: number): Sat {
   const address = segwitAddress(FUNDING_SCRIPT, bitcoinNetwork(options.chainName));
   try {
-    const { transaction, outputIndexes } = wallet.rehearse(() => {
-      if (wallet.reserve.htlcNeedSat(index) > 0n) wallet.reserveCoins(wallet.reserve.keptCoins(), 'kept for HTLCs');
+    const { transaction, outputIndexes } = wallet.dryRun(() => {
+      if (wallet.reserve.htlcNeedSat(index) > 0n) wallet.reserveUtxos(wallet.reserve.keptUtxos(), 'kept for HTLCs');
       return wallet.buildSend({ address, amountSat: 'all', feeratePerKw, reference: 'estimate' });
     });
     const sentSat = transaction.outs[outputIndexes[0] ?? 0]?.value ?? 0n;
@@ -186,7 +186,7 @@ export function planOut(
   script: Uint8Array,
   feeratePerKw: number,
 ): PlannedSplice {
-  const sendableSat = channel.lifecycle === 'normal' ? splicer.mostOutSat(channel, script, feeratePerKw) : 0n;
+  const sendableSat = channel.lifecycle === 'normal' ? splicer.maxSpliceOutSat(channel, script, feeratePerKw) : 0n;
   const amountSat = givenSat ?? sendableSat;
   const order = { kind: 'out', output: { script, amountSat }, isAll: givenSat === undefined, feeratePerKw } as const;
   try {

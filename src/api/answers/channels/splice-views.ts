@@ -11,7 +11,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';
 import { formatSat } from '../../../common/amounts.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
-import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { minFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import {
   leadingSplice,
   spliceProgress,
@@ -39,7 +39,7 @@ export function spliceView(
     confirmationsNeeded: minimumDepthFor(progress.capacitySat, node.options.channelPolicy),
     attempts: attemptViews(channel.data),
     ...(whyNotReplaceable(channel, splice, node.peers) === undefined && {
-      leastFeeratePerKw: leastFeerateAfter(splice),
+      leastFeeratePerKw: minFeerateAfter(splice),
     }),
   };
   const whose = splice.isInitiator ? 'our' : "the peer's";

@@ -3,11 +3,11 @@ import type { CloseCommand } from '../../../../machines/channel/events.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import {
   isClosingCooperatively,
-  isEndingOnChain,
+  isResolvingOnChain,
   isForceable,
   isOpen,
 } from '../../../../machines/channel/lifecycle.ts';
-import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
@@ -46,7 +46,7 @@ export function closeChannel(node: ApiNode, channel: LiveChannel, options: Close
       hint: 'wait for the lease to expire, or break it with `--break-lease`',
     });
   }
-  if (options.force === true && node.doubts.stateOf(channel) === 'suspect') {
+  if (options.force === true && node.unverifiedChannels.stateOf(channel) === 'suspect') {
     const message =
       'the stored state of this channel may be stale, and broadcasting a revoked commitment would lose all of its ' +
       'funds';
@@ -77,7 +77,7 @@ function checkPromise({ options }: ApiNode, { data }: LiveChannel, address: stri
 
 /** The closing transaction, if it is unconfirmed. */
 export function waitingTxid(node: ApiNode, channel: LiveChannel): DisplayTxid | undefined {
-  if (!isEndingOnChain(channel.lifecycle)) return undefined;
+  if (!isResolvingOnChain(channel.lifecycle)) return undefined;
   const { closing } = pendingOf(node, shownLive(node, channel)).view;
   return closing?.confirmations === 0 ? closing.txid : undefined;
 }
@@ -116,7 +116,7 @@ async function closeTogether(
       hint: "ask the peer's operator to replace the splice by RBF, or close with `--force`",
     });
   }
-  if (isOpeningTogether(channel.data)) {
+  if (isDualFundingPending(channel.data)) {
     throw new ApiError(
       'conflict',
       'channel_not_usable',
@@ -184,7 +184,7 @@ async function forceClose(node: ApiNode, channel: LiveChannel): Promise<Output<'
   const own = ownCommitment(channel);
   // A channel that has failed while it was unverified has not broadcast its commitment yet.
   const wasWithheld =
-    own !== undefined && node.doubts.end('ownerCloses', [channel]).length > 0 && lifecycle === 'failed';
+    own !== undefined && node.unverifiedChannels.end('ownerCloses', [channel]).length > 0 && lifecycle === 'failed';
   if ((!isForceable(lifecycle) && !wasWithheld && !canReplaceClose(node, channel)) || own === undefined)
     throw refusal(node, channel, true);
   await node.dispatcher.inTurn((turn) => {
@@ -201,7 +201,7 @@ async function forceClose(node: ApiNode, channel: LiveChannel): Promise<Output<'
 
 /** Says how to get a closing transaction into a block, if it is withheld or its fee is too low. */
 function moreFor(node: ApiNode, channel: LiveChannel, txid: DisplayTxid): string {
-  if (channel.lifecycle === 'failed' && node.doubts.stateOf(channel) !== 'trusted')
+  if (channel.lifecycle === 'failed' && node.unverifiedChannels.stateOf(channel) !== 'trusted')
     return alarmAdvice.state_unconfirmed;
   return canReplaceClose(node, channel)
     ? '`--force` replaces it with our commitment transaction, which can be fee-bumped'

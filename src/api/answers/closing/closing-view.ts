@@ -14,7 +14,7 @@ import type { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type DisplayTxid, type Sat } from '../../../../protocols/units.ts';
-import type { PayingChild } from '../../../bitcoin/wallet/types.ts';
+import type { CpfpTransaction } from '../../../bitcoin/wallet/types.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import type { StateValue } from '../../fields.ts';
 import { blocksUntil, heightOfDepth, transactionView, type Outlook, type PendingChannel } from './pending-view.ts';
@@ -39,8 +39,8 @@ export interface PendingSubject {
 
 /** The views of a channel need this from the node. */
 export interface Here extends Omit<Outlook, 'cheatersDelay'> {
-  /** See `withOwnChild`. Without a wallet nobody can tell who has spent a shared anchor. */
-  readonly withOwnChild?: (row: OutputRow) => OutputRow;
+  /** See `withOwnCpfp`. Without a wallet nobody can tell who has spent a shared anchor. */
+  readonly withOwnCpfp?: (row: OutputRow) => OutputRow;
   /** The amount that the transaction with this txid brought to the wallet. */
   readonly gainOf: (txid: DisplayTxid) => Sat | undefined;
   /** The fee that our confirmed transaction with this txid paid for taking outputs of channels. */
@@ -48,7 +48,7 @@ export interface Here extends Omit<Outlook, 'cheatersDelay'> {
   /** The part of that fee that falls on these outpoints. By default all of it does. */
   readonly shareOf?: (txid: DisplayTxid, feeSat: Sat, outpoints: ReadonlySet<string | undefined>) => Sat;
   /** The wallet's transaction that pays for a mutual close. The close is in the block at that height, or in none. */
-  readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => PayingChild | undefined;
+  readonly childOf: (txid: DisplayTxid, blockHeight: number | undefined) => CpfpTransaction | undefined;
   /** Whether the transaction is confirmed and pays to cold storage. */
   readonly paysCold?: (txid: DisplayTxid) => boolean;
   /** Whether the node is connected to this peer. By default it is not. */
@@ -119,7 +119,7 @@ export function closingOf(subject: PendingSubject, here: Here): Closing | undefi
 
 /** The feerate is that of both transactions together, since miners take them together. */
 function childView(
-  { txid, feeSat, weight }: PayingChild,
+  { txid, feeSat, weight }: CpfpTransaction,
   parentWeight: number,
   parentFeeSat: Sat,
 ): NonNullable<Closing['bump']> {

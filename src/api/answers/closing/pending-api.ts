@@ -15,7 +15,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
-import { withOwnChild } from '../../../lightning/channels/anchor-child.ts';
+import { withOwnCpfp } from '../../../lightning/channels/anchor-child.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';
@@ -129,11 +129,11 @@ export function hereOf(node: EndingParts): Here {
     sweepOf: (outpoint) => node.sweeper.status(outpoint),
     isPostponed: (outpoint) => node.sweeper.isPostponed(outpoint),
     punisherOf: (row) => punisherOf(row, node.wallet.history),
-    withOwnChild: (row) => withOwnChild(row, node.wallet.history),
+    withOwnCpfp: (row) => withOwnCpfp(row, node.wallet.history),
     gainOf: (txid) => nets().get(txid),
     feeOf: (txid) => fees().get(txid),
     shareOf: (txid, feeSat, outpoints) => shares()(txid, feeSat, outpoints),
-    childOf: (txid, blockHeight) => node.wallet.payingChild(txid, blockHeight),
+    childOf: (txid, blockHeight) => node.wallet.cpfpTransaction(txid, blockHeight),
     paysCold: (txid) => colds().has(txid),
     isPeerUp: (nodeId) => node.peers.isUp(nodeId),
     isWalletScript: (script) => node.wallet.owns(script),
@@ -156,7 +156,7 @@ export function subjectOf(node: EndingParts, { snapshot, htlcs, live, error }: S
     snapshot,
     htlcs,
     own: live && ownCommitment(live),
-    isInDoubt: live !== undefined && node.doubts.stateOf(live) !== 'trusted',
+    isInDoubt: live !== undefined && node.unverifiedChannels.stateOf(live) !== 'trusted',
     sinceMs: () => lastMove(node, snapshot.data.channelIndex),
     alias: aliasOf(node, hexOf(snapshot.data.remoteNodeId)),
     error,

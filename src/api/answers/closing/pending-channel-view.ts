@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { balancesBeside } from '../../../../machines/channel/commitments/balances.ts';
+import { balancesExcludingHtlcs } from '../../../../machines/channel/commitments/balances.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
 import { hasLostRace, isPendingOpen, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
@@ -139,17 +139,17 @@ function progress(closing: Closing | undefined, outputs: readonly PendingOutput[
 /** The watched outputs. While our commitment waits for a block, these are the outputs that it will have. */
 export function rowsOf(
   { snapshot: { data, value }, htlcs, own }: PendingSubject,
-  { height, withOwnChild = (row) => row }: Here,
+  { height, withOwnCpfp = (row) => row }: Here,
 ): readonly OutputRow[] {
   if (lifecycleOf(value) !== 'failed' || own === undefined || isGivenUp({ data, value }))
-    return data.outputs.map(withOwnChild);
+    return data.outputs.map(withOwnCpfp);
   return outputsOfCommitment(own, 'local', htlcs, height).map((row) => ({ ...row, state: 'unconfirmed' }));
 }
 
 /** Returns how much of our rightful money the peer may still take. */
 function contestedOf({ snapshot: { data }, htlcs }: PendingSubject, outputs: readonly PendingOutput[]): Sat {
   if (data.fundingSpend === undefined && outputs.length === 0)
-    return toSatFloor(balancesBeside(data, htlcs).offeredMsat);
+    return toSatFloor(balancesExcludingHtlcs(data, htlcs).offeredMsat);
   return sumOf(outputs.filter(({ isContested }) => isContested).map(({ amountSat }) => amountSat));
 }
 

@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
-import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { RAISE_FEE_ADVICE } from '../../../bitcoin/cold/funding-psbt.ts';
@@ -109,7 +109,7 @@ function checkBumpable(node: ApiNode, txid: DisplayTxid): void {
       throw notBumpable(
         txid,
         `spends the funding transaction ${fundingTxid}, which is itself unconfirmed`,
-        isOpeningTogether(data)
+        isDualFundingPending(data)
           ? 'that funding transaction was abandoned: `runnel pending` lists the transaction that reclaims our inputs'
           : `raise its fee first: \`runnel bumpfee ${fundingTxid}\``,
       );

@@ -3,7 +3,7 @@ import type { ChannelData, ChannelFailure } from '../../../../machines/channel/d
 import {
   hasEnded,
   hasLostRace,
-  isEnding,
+  isPendingClose,
   isOwnRevoked,
   type Lifecycle,
 } from '../../../../machines/channel/lifecycle.ts';
@@ -31,7 +31,7 @@ export function whyOf(snapshot: PendingSubject['snapshot'], { moves, revocations
 /** Tells whether the channel is closing or closed. It takes the region's whole value, as a journal's entry has it. */
 export function hasBegunToEnd(lifecycle: unknown): boolean {
   const state = stateOf(lifecycle) as Lifecycle;
-  return isEnding(state) || hasEnded(state);
+  return isPendingClose(state) || hasEnded(state);
 }
 
 /** The outermost state of the lifecycle. */

@@ -6,7 +6,7 @@ import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { BlockMovement } from '../../../bitcoin/wallet/wallet.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
 import { CHANNEL_LOST, ORDER_EXPIRED, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/hub.ts';
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
 import type { Order } from '../../../lightning/payments/orders.ts';
 import type { FeedEvent } from '../../contract/feed.ts';
@@ -16,7 +16,7 @@ import type { NodeNames } from '../reads.ts';
 import { transactionViews } from '../transactions-api.ts';
 
 type PaymentParts = NodeNames & {
-  readonly payments: Pick<PaymentHub, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
+  readonly payments: Pick<PaymentService, 'getInvoice' | 'getPayment' | 'liquidityFeeMsat'>;
 };
 
 /**
@@ -80,7 +80,7 @@ function withPaid<Data extends ReceivedAmounts>(data: Data): Data {
 }
 
 /** An expired order is soon deleted, so its entry has a copy. The invoice's text is long, and of no use any more. */
-export function expiryEntry(payments: Pick<PaymentHub, 'getInvoice'>, { orderId, paymentHash }: Order): NewEntry {
+export function expiryEntry(payments: Pick<PaymentService, 'getInvoice'>, { orderId, paymentHash }: Order): NewEntry {
   const { invoice: _text, ...view } = invoiceView(payments.getInvoice(paymentHash));
   return { type: ORDER_EXPIRED, subject: paymentHash, snapshot: encodeJson({ orderId, ...view }) };
 }

@@ -12,7 +12,7 @@ import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/bl
 import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/hub.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../contract/decode.ts';
 import { defined } from './payment-views.ts';
@@ -25,7 +25,7 @@ const NETWORKS: Readonly<Record<Currency, string>> = { bc: 'main', tb: 'test', t
 /** The parts of a node that the method uses. */
 export interface DecodeApiParts {
   readonly options: { readonly clock: Pick<Clock, 'now'> };
-  readonly payments: Pick<PaymentHub, 'decode'>;
+  readonly payments: Pick<PaymentService, 'decode'>;
 }
 
 /** The API's method that reads codes. */
@@ -58,7 +58,7 @@ function decodeBolt12(text: string, nowMs: number): DecodedBolt12 {
   }
 }
 
-function bolt11View({ isExpired, ...invoice }: ReturnType<PaymentHub['decode']>): DecodedInvoice {
+function bolt11View({ isExpired, ...invoice }: ReturnType<PaymentService['decode']>): DecodedInvoice {
   return {
     kind: 'bolt11',
     network: NETWORKS[invoice.currency],

@@ -18,7 +18,7 @@ import { noAddresses } from '../../../lightning/payments/addresses/addresses.ts'
 import { PaymentError, stillInFlight } from '../../../lightning/payments/errors.ts';
 import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
 import { paymentHashOf } from '../../../lightning/payments/payable.ts';
-import type { PaymentKey } from '../../../lightning/payments/payment-keys.ts';
+import type { IdempotencyKey } from '../../../lightning/payments/payment-keys.ts';
 import { DEFAULT_TIMEOUT_SECONDS } from '../../../lightning/payments/payment-request.ts';
 import type { PaymentRecord } from '../../../lightning/payments/records.ts';
 import { RateError } from '../../../lightning/rates/rate.ts';
@@ -56,19 +56,19 @@ export function payApi(node: ApiNode): Pick<NodeApi, 'pay' | 'estimatepayment' |
     },
     // This plans a payment as `pay` does, and stops before the first HTLC.
     async estimatepayment({ invoice: code, maxFeeMsat, ...terms }, _, hangup) {
-      const { desk } = node.payments;
+      const { inTurnApi } = node.payments;
       // Without rates, `pay` refuses an offer in another currency, since nobody would see its amount. This caller does.
       const invoice =
         kindOf(code) === 'offer' && node.rates.settings.sources.length === 0
           ? writeBolt12Invoice(await node.offers.fetchInvoice(readOffer(code), { hangup, ...terms }))
           : (await invoiceToPay(node, code, { hangup, ...terms })).invoice;
       const paymentHash = paymentHashOf(invoice);
-      const { amountMsat, payee, description, search } = await desk.command(() => {
+      const { amountMsat, payee, description, search } = await inTurnApi.command(() => {
         // This comes before the expiry, which would invite the payer to ask for another invoice and pay again.
-        const state = desk.payments.stateOf(paymentHash);
+        const state = inTurnApi.payments.stateOf(paymentHash);
         if (state === 'succeeded') throw paidBefore(invoice !== code);
         if (state !== undefined && state !== 'failed') throw stillInFlight(hexOf(paymentHash));
-        return desk.plan(defined({ invoice, amountMsat: terms.amountMsat, maxFeeMsat }));
+        return inTurnApi.plan(defined({ invoice, amountMsat: terms.amountMsat, maxFeeMsat }));
       });
       const result = node.router.findParts(search.request, search.maxParts);
       if (!result.found) throw new ApiError('refused', 'no_route', `no route: ${result.cause}`);
@@ -125,7 +125,7 @@ export function keyOf(
   key: string,
   { invoice, amountMsat, quantity = 1, payerNote }: Input<'pay'>,
   tokenId?: number,
-): PaymentKey {
+): IdempotencyKey {
   const terms = JSON.stringify([invoice, amountMsat?.toString(), quantity, payerNote]);
   return { key, tokenId, terms: sha256(fromString(terms)) };
 }

@@ -27,7 +27,7 @@ export function routesApi(node: ApiNode): Methods {
         attemptCostPpm: attemptCostPpm ?? standard.attemptCostPpm,
         timeValuePpb: timeValuePpb ?? standard.timeValuePpb,
       };
-      const request = payments.routeQuestion({
+      const request = payments.routeRequestFor({
         ...(defined(question) as FindRouteRequest),
         nodeId: findNode(node, question.nodeId),
         weights,

@@ -1,7 +1,7 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { formatMsat } from '../../../common/amounts.ts';
 import type { HashMatch, Hashed } from '../../../lightning/payments/hash-search.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/hub.ts';
 import { ApiError } from '../../errors.ts';
 import { onlyCandidate } from './candidates.ts';
 
@@ -13,7 +13,7 @@ const HASH_DIGITS = 64;
  * counts, so that no list shows more.
  */
 export function findHash(
-  payments: Pick<PaymentHub, 'searchHashes'>,
+  payments: Pick<PaymentService, 'searchHashes'>,
   kinds: Hashed | readonly [Hashed, ...Hashed[]],
   digits: string,
   tokenId?: number,

@@ -6,7 +6,7 @@ import type { StateValue } from 'xstate';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { holdsCoins } from '../../../lightning/channels/splicing/own-coins.ts';
+import { reservesUtxos } from '../../../lightning/channels/splicing/own-coins.ts';
 import type { Guidance } from '../scenarios/guided.ts';
 import type { Owner } from './owners/owner.ts';
 import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT, usableSat } from './verdict/bounds.ts';
@@ -97,7 +97,7 @@ export class Signals implements Guidance {
         if (!isInitiator) this.approach("size of a peer's splice", transaction.length / LARGE_SPLICE_BYTES);
       const peer = neighbours.find(({ nodeId }) => nodeId === channel.nodeId)?.isHonest ? 'an honest' : 'any';
       if (data.splices?.some(({ contribution }) => contribution.inputs.length > 0))
-        this.approach(`UTXOs locked in a splice with ${peer} peer`, holdsCoins(channel) ? 1 : 0.5);
+        this.approach(`UTXOs locked in a splice with ${peer} peer`, reservesUtxos(channel) ? 1 : 0.5);
       if (data.isZeroConf && data.isOpener && !isConfirmed && arrivals.size > 0)
         this.approach('blocks without its own funding transaction', (height - data.openedAtHeight) / 100);
       const areSmall = owed.every(({ amountMsat }) => toSatFloor(amountMsat) < smallHtlcSat(['anchors'], askedPerKw));

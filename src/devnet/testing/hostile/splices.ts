@@ -11,7 +11,7 @@ import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import { feeFor } from '../../../bitcoin/wallet/coin-selection.ts';
-import { leastFeerateAfter, replacementOf, weightOf } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { minFeerateAfter, replacementOf, weightOf } from '../../../lightning/channels/splicing/splice-plans.ts';
 import type { Mined } from './blocks.ts';
 import type { Action } from './moves.ts';
 import type { Neighbour } from './neighbour.ts';
@@ -133,7 +133,7 @@ export class Splices {
   replace(wantedPerKw: number): void {
     const pending = this.#peer.context.data.splices?.at(-1);
     if (!this.#peer.isUsable || pending?.isInitiator !== true) return;
-    const feeratePerKw = Math.max(wantedPerKw, leastFeerateAfter(pending));
+    const feeratePerKw = Math.max(wantedPerKw, minFeerateAfter(pending));
     const contribution = replacementOf(pending.contribution, feeratePerKw, LEAST_OUTPUT_SAT);
     this.#peer.tell({
       type: 'splice',

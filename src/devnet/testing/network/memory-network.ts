@@ -167,7 +167,7 @@ class MemoryNetwork implements Network, LinkOwner {
 
   async stop(): Promise<void> {
     if (!this.alive) return;
-    await Promise.all([...this.ends.values()].map((end) => this.#hangUp(end, 'stopped', 'the peer stopped')));
+    await Promise.all([...this.ends.values()].map((end) => this.#disconnectPeer(end, 'stopped', 'the peer stopped')));
     this.alive = false;
     this.ends.clear();
     for (const dial of this.#dials.values()) dial.reject(stopped(this.nodeId));
@@ -194,7 +194,7 @@ class MemoryNetwork implements Network, LinkOwner {
 
   async disconnect(nodeId: NodeId, reason: string): Promise<void> {
     const end = this.ends.get(nodeId);
-    if (end?.state === 'up' && this.alive) await this.#hangUp(end, reason, 'the peer disconnected');
+    if (end?.state === 'up' && this.alive) await this.#disconnectPeer(end, reason, 'the peer disconnected');
   }
 
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void {
@@ -326,7 +326,7 @@ class MemoryNetwork implements Network, LinkOwner {
     this.dialled(nodeId, new NetworkError(code, message, { nodeId }));
   }
 
-  async #hangUp(end: MemoryLinkEnd, reason: string, peersReason: string): Promise<void> {
+  async #disconnectPeer(end: MemoryLinkEnd, reason: string, peersReason: string): Promise<void> {
     if (end.state !== 'up') return end.leave(0, peersReason);
     end.leave(end.outgoing.length, peersReason, 'leaving');
     await Promise.resolve();

@@ -34,7 +34,7 @@ export async function closeAlone(mesh: TestMesh, simulation: Mesh, finalityBlock
   const startHeight = chain.height;
   while (simulation.problems.length === 0) {
     // A node that was killed leaves a close without the peer to its owner, unless much is at stake.
-    for (const each of simulation.nodes) if (each.isUp) each.node.doubts.end('ownerCloses', closesOf(each));
+    for (const each of simulation.nodes) if (each.isUp) each.node.unverifiedChannels.end('ownerCloses', closesOf(each));
     const closes = simulation.nodes.flatMap(closesOf);
     const dueHeight = Math.max(startHeight, ...closes.flatMap(lockHeights)) + finalityBlocks + SLACK_BLOCKS;
     if (closes.length === 0 || chain.height > dueHeight) break;

@@ -12,7 +12,7 @@ import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { createNode, type Node, type NodeOptions } from '../../../features/all/node.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
-import { DoubtStore } from '../../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../lightning/channels/doubt-store.ts';
 import type { SignatureChecker } from '../../../lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../lightning/network/network.ts';
 import type { ChosenPolicy } from '../../../lightning/policies/forwarding-policies.ts';
@@ -58,7 +58,7 @@ export class MeshNode extends MeshProgram<Node> {
   forwarding: Partial<ChosenPolicy> = {};
   /** The next process takes zero-conf channels from these peers. */
   zeroConfPeers: readonly NodeId[] = [];
-  /** The next process has this as `CoverOptions.minGainSat`. */
+  /** The next process has this as `TowerClientOptions.minGainSat`. */
   towerMinGainSat = 0n;
   /** The next process does not offer option_simple_close. */
   legacyClose = false;
@@ -123,7 +123,7 @@ export class MeshNode extends MeshProgram<Node> {
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
     // A simulated crash is that of the whole machine, which a daemon cannot tell from the start of a snapshot.
-    if (!this.#hasStopped && this.options.database === undefined) new DoubtStore(this.database).doubtAll('unconfirmed');
+    if (!this.#hasStopped && this.options.database === undefined) new UnverifiedStore(this.database).markAllUnverified('unconfirmed');
     this.#hasStopped = false;
     const node = this.#make(process);
     // The sockets to Nostr relays are real, and must end with the simulated process.

@@ -2,7 +2,7 @@
 import { minOf, type Sat } from '../../../../protocols/units.ts';
 import type { Node } from '../../../features/all/node.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
-import { leastFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
+import { minFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import type { SpliceOrder } from '../../../lightning/channels/splicing/splicer.ts';
 
 /** No wallet of a mesh has this script. */
@@ -22,12 +22,12 @@ export function spliceOrder(
 ): SpliceOrder {
   if (way === 'in') return { kind: 'in', amountSat, feeratePerKw };
   const script = way === 'toWallet' ? node.wallet.newAddress().script : ELSEWHERE;
-  const mostSat = node.splicer.mostOutSat(channel, script, feeratePerKw);
+  const mostSat = node.splicer.maxSpliceOutSat(channel, script, feeratePerKw);
   return { kind: 'out', output: { script, amountSat: minOf(amountSat, mostSat) }, feeratePerKw };
 }
 
 /** The replacement pays `byPerKw` more than it must. The node refuses it if no splice is pending. */
 export function replacementOrder({ data }: LiveChannel, byPerKw: number): SpliceOrder {
   const pending = data.splices?.at(-1);
-  return { kind: 'replace', feeratePerKw: (pending === undefined ? 1_000 : leastFeerateAfter(pending)) + byPerKw };
+  return { kind: 'replace', feeratePerKw: (pending === undefined ? 1_000 : minFeerateAfter(pending)) + byPerKw };
 }

@@ -2,7 +2,7 @@
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { hasForceClosed, isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { formatRulesOf } from '../../../../machines/channel/opening/channel-type.ts';
-import { isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import { hasLostState, totalOf, wasUsed } from './flow.ts';
@@ -49,7 +49,7 @@ export function standingOf(facts: ChannelFacts, payouts: readonly Payout[], isFu
       'This node has lost channel data',
       'this node does not know the balances, and waits for the peer to force close',
     ];
-  if (lifecycle === 'failed' && isOpeningTogether(data) && !isFunded)
+  if (lifecycle === 'failed' && isDualFundingPending(data) && !isFunded)
     return [
       'The opening has failed',
       'the channel failed before its funding transaction confirmed, so it never held funds',

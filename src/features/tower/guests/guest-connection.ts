@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import type { GuestReply, GuestSessionEvent } from '../../../../machines/tower/guest-session.machine.ts';
+import type { ServerReply, ServerSessionEvent } from '../../../../machines/tower/guest-session.machine.ts';
 import {
   decodeLndMessage,
   encodeLndMessage,
@@ -105,7 +105,7 @@ export class GuestConnection implements ConnectionHandlers {
     if (this.#unanswered >= MAX_PIPELINED || this.#options.writes.isFull) return answered;
   }
 
-  #write(request: Request, isFirst: boolean): GuestReply | undefined {
+  #write(request: Request, isFirst: boolean): ServerReply | undefined {
     if (this.#state === 'refused') return undefined;
     const { sessions, accounts } = this.#options;
     const { invitation, clientKey } = this.caller;
@@ -116,13 +116,13 @@ export class GuestConnection implements ConnectionHandlers {
     return reply;
   }
 
-  #eventOf(request: Request, isFirst: boolean): GuestSessionEvent {
+  #eventOf(request: Request, isFirst: boolean): ServerSessionEvent {
     if (request.type === 'state_update') return { isFirst, ...request };
     if (request.type === 'delete_session') return request;
     return { updatesLeft: this.#options.accounts.updatesLeft(this.caller.invitation.id), ...request };
   }
 
-  #answer(reply: GuestReply | undefined): void {
+  #answer(reply: ServerReply | undefined): void {
     this.#unanswered -= 1;
     if (reply !== undefined) this.#connection.send([encodeLndMessage(reply)]);
     if (reply?.code !== LND_CODES.ok || (this.#state === 'draining' && this.#unanswered === 0)) this.close();

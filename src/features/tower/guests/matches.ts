@@ -1,8 +1,8 @@
 import {
-  stepGuestMatch,
-  type GuestMatchData,
-  type GuestMatchEvent,
-  type GuestMatchState,
+  stepClientBreach,
+  type ClientBreachData,
+  type ClientBreachEvent,
+  type ClientBreachState,
   type Justice,
 } from '../../../../machines/tower/guest-match.machine.ts';
 import { completeJustice } from '../../../../machines/tower/lnd-justice.ts';
@@ -19,8 +19,8 @@ export interface Match {
   readonly id: number;
   readonly commitmentId: number;
   readonly invitationId: number;
-  readonly state: GuestMatchState;
-  readonly data: GuestMatchData;
+  readonly state: ClientBreachState;
+  readonly data: ClientBreachData;
 }
 
 type MatchRow = Omit<Match, 'data'> & { readonly data: string };
@@ -74,8 +74,8 @@ export class Matches {
   }
 
   /** Returns the chart's step. Its effects may be performed once the transaction around this call is on disk. */
-  step({ id, state, data }: Match, event: GuestMatchEvent): ReturnType<typeof stepGuestMatch> {
-    const next = stepGuestMatch(state, data, event);
+  step({ id, state, data }: Match, event: ClientBreachEvent): ReturnType<typeof stepClientBreach> {
+    const next = stepClientBreach(state, data, event);
     if (next.state === 'done' || next.state === 'dropped')
       this.#database.run('DELETE FROM guest_matches WHERE id = ?', id);
     else
@@ -94,7 +94,7 @@ export class Matches {
     this.step(match, { type: 'chainChanged', height, irrevocableHeight, spends });
   }
 
-  #add({ id: commitmentId }: SeenCommitment, invitationId: number, data: GuestMatchData): Match {
+  #add({ id: commitmentId }: SeenCommitment, invitationId: number, data: ClientBreachData): Match {
     const sql = `INSERT INTO guest_matches (commitment_id, invitation_id, state, data) VALUES (?, ?, 'found', ?)`;
     this.#database.run(sql, commitmentId, invitationId, encodeJson(data));
     return { id: lastRowId(this.#database), commitmentId, invitationId, state: 'found', data };
@@ -104,7 +104,7 @@ export class Matches {
   #open(
     candidate: Candidate,
     { transaction: breach, height }: SeenCommitment,
-  ): { readonly justice: Justice; readonly data: GuestMatchData } | undefined {
+  ): { readonly justice: Justice; readonly data: ClientBreachData } | undefined {
     try {
       const txid = breach.getHash();
       const kit = decryptKit(candidate.blob, txid);
@@ -124,4 +124,4 @@ export class Matches {
   }
 }
 
-const matchOf = (row: MatchRow): Match => ({ ...row, data: decodeJson(row.data) as GuestMatchData });
+const matchOf = (row: MatchRow): Match => ({ ...row, data: decodeJson(row.data) as ClientBreachData });

@@ -1,6 +1,6 @@
 import type { Gate } from '../../../common/runtime/gate.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
-import type { PaymentHub } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/hub.ts';
 import type { Slots } from '../../../lightning/slots.ts';
 import type { BillStatus, Cashier } from './cashier.ts';
 
@@ -8,7 +8,7 @@ import type { BillStatus, Cashier } from './cashier.ts';
 const EXPIRY_SECONDS = 7 * 86_400;
 
 interface Payee {
-  readonly payments: Pick<PaymentHub, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>;
+  readonly payments: Pick<PaymentService, 'createInvoice' | 'getInvoice' | 'cancelInvoice'>;
   readonly slots: Pick<Slots, 'inbound'>;
   readonly gate: Gate;
 }

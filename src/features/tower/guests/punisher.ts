@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { spendOfCheaters, type GuestMatchData } from '../../../../machines/tower/guest-match.machine.ts';
+import { spendOfCheaters, type ClientBreachData } from '../../../../machines/tower/guest-match.machine.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { BlockRef } from '../../../bitcoin/chain/chain.ts';
 import { Broadcaster, type Offer } from '../../../bitcoin/sweep/broadcaster.ts';
@@ -121,12 +121,12 @@ export class Punisher {
 
 /** The feerate is the one that the sweeper would pay, capped by the client's most expensive transaction. */
 function feerateFor(
-  { height: sinceHeight, deadline, justices }: GuestMatchData,
+  { height: sinceHeight, deadline, justices }: ClientBreachData,
   estimates: FeeEstimates,
   height: number,
 ): number {
-  const most = justices.at(-1)?.feeratePerKw ?? 0;
-  return wantedFeerate(estimates, { height, deadline, sinceHeight }, { most, inHaste: most });
+  const max = justices.at(-1)?.feeratePerKw ?? 0;
+  return wantedFeerate(estimates, { height, deadline, sinceHeight }, { max, maxForUrgency: max });
 }
 
 function breachOf({ invitationId, state, data }: Match): GuestBreach {

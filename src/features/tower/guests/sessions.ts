@@ -1,10 +1,10 @@
 import {
   NO_SESSION,
-  stepGuestSession,
-  type GuestReply,
-  type GuestSessionData,
-  type GuestSessionEvent,
-  type GuestSessionState,
+  stepServerSession,
+  type ServerReply,
+  type ServerSessionData,
+  type ServerSessionEvent,
+  type ServerSessionState,
 } from '../../../../machines/tower/guest-session.machine.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { BlobEraser } from './blob-eraser.ts';
@@ -17,9 +17,9 @@ export interface Usage {
   readonly storedUpdates: number;
 }
 
-interface SessionRow extends GuestSessionData {
+interface SessionRow extends ServerSessionData {
   readonly id: number;
-  readonly state: GuestSessionState;
+  readonly state: ServerSessionState;
 }
 
 const SESSION = `
@@ -58,10 +58,10 @@ export class Sessions {
   }
 
   /** Returns the reply, which may leave once the transaction around this call is on disk. */
-  step(invitationId: number, clientKey: Uint8Array, event: GuestSessionEvent): GuestReply | undefined {
+  step(invitationId: number, clientKey: Uint8Array, event: ServerSessionEvent): ServerReply | undefined {
     const row = this.#database.get<SessionRow>(SESSION, invitationId, clientKey);
     const before = row ?? NO_SESSION;
-    const { state, data, effects } = stepGuestSession(row?.state ?? 'unknown', before, event);
+    const { state, data, effects } = stepServerSession(row?.state ?? 'unknown', before, event);
     if (state === 'deleted' || state === 'lapsed') {
       this.#database.run('DELETE FROM guest_sessions WHERE id = ?', row?.id);
       this.#eraser.wake();

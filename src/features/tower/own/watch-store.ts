@@ -1,6 +1,6 @@
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { WatchedChannelData, WatchedChannelState } from '../../../../machines/tower/watched-channel.machine.ts';
-import type { WatchedEnding } from '../../../../machines/tower/watched-ending.ts';
+import type { WatchedSpend } from '../../../../machines/tower/watched-ending.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Txid } from '../../../../protocols/units.ts';
@@ -185,7 +185,7 @@ export class WatchStore {
     );
   }
 
-  saveEnding(id: number, state: WatchedChannelState, ending: WatchedEnding | undefined): void {
+  saveEnding(id: number, state: WatchedChannelState, ending: WatchedSpend | undefined): void {
     const sql = 'UPDATE watched_channels SET state = ?, ending = ? WHERE id = ?';
     this.#database.run(sql, state, ending && encodeJson(ending), id);
   }
@@ -205,6 +205,6 @@ const channelOf = (row: ChannelRow): WatchedChannel => ({
     funding: fundingOf(row),
     terms: decode(watchTerms, row.terms),
     revocations: { count: row.revocations, secrets: row.secrets },
-    ending: row.ending === null ? undefined : (decodeJson(row.ending) as WatchedEnding),
+    ending: row.ending === null ? undefined : (decodeJson(row.ending) as WatchedSpend),
   },
 });

@@ -3,7 +3,7 @@
  * Until then, it shows our inputs as reserved and does not know the change output.
  */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { attemptWithTxid, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { attemptWithTxid, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import type { Contribution } from '../../../../machines/channel/splice/splice-data.ts';
 import { totalSat } from '../../../../machines/interactive/construction.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
@@ -16,7 +16,7 @@ type Coins = Pick<Wallet, 'listUnspent'>;
 
 /** Returns our contribution to an unconfirmed dual-funded open. */
 export function unconfirmedPart(data: ChannelData): Contribution | undefined {
-  if (!isOpeningTogether(data) || data.confirmation !== undefined || data.funding === undefined) return undefined;
+  if (!isDualFundingPending(data) || data.confirmation !== undefined || data.funding === undefined) return undefined;
   return attemptWithTxid(data, data.funding.txid)?.contribution;
 }
 

@@ -68,7 +68,7 @@ export interface ChannelOpenerOptions {
 }
 
 /** This reason is sent to the batch's other peers, so it does not say which peer failed. */
-export const GIVEN_UP = 'another channel in the same funding batch could not be opened';
+export const BATCH_ABORTED = 'another channel in the same funding batch could not be opened';
 
 /** The callbacks and options of the caller that requested an open. */
 export interface OpenCaller {
@@ -226,7 +226,7 @@ export class ChannelOpener {
       feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
-      isScriptPromised: closeTo !== undefined,
+      hasUpfrontShutdownScript: closeTo !== undefined,
     });
   }
 
@@ -259,7 +259,7 @@ export class ChannelOpener {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    // In `awaitingOwner`, `OutsideFundings` takes over the batch.
+    // In `awaitingOwner`, `PsbtOpens` takes over the batch.
     if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
     if (value !== 'failed') batch.resolve(batch.channels);
@@ -288,7 +288,7 @@ export class ChannelOpener {
         return;
       case 'giveUp':
         for (const channelIndex of effect.channels)
-          dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason: GIVEN_UP } });
+          dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason: BATCH_ABORTED } });
         return;
       case 'unexpected':
         logger.error({ event: effect.event }, 'a batch open received an unexpected event');
@@ -314,7 +314,7 @@ function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<num
     const failure = failures.get(index);
     return { peer: nodeId, reason: failure === undefined ? '' : failureWords(failure) };
   });
-  const causes = outcomes.filter(({ reason }) => reason !== GIVEN_UP);
+  const causes = outcomes.filter(({ reason }) => reason !== BATCH_ABORTED);
   const [first] = causes;
   if (channels.length === 1) return new OpenError('open_failed', first?.reason ?? '', { peer: first?.peer });
   // A wallet error gives all channels the same reason, so print it once.

@@ -20,7 +20,7 @@ import type { PeerLog } from '../../peers/peer-log.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { ChannelStore } from '../channel-store.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import { dustLimitOf, holdsCoins, refused, spliceReference, selectUtxos, withParents } from '../splicing/own-coins.ts';
+import { dustLimitOf, reservesUtxos, refused, spliceReference, selectUtxos, withParents } from '../splicing/own-coins.ts';
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
 import { ContributionStore } from './contribution-store.ts';
 
@@ -84,7 +84,7 @@ export class Contributions {
     if (last?.contribution.inputs.length === 0) return NO_PART;
     const fault = termsFault(check, view) ?? (await this.#feerateFault(check, view));
     if (last !== undefined) {
-      if (fault !== undefined || !holdsCoins(channel))
+      if (fault !== undefined || !reservesUtxos(channel))
         throw refused(fault ?? 'the funding transaction can no longer confirm');
       return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
     }

@@ -28,7 +28,7 @@ export const spliceReference = (channelIndex: number): string => `splice-${chann
 export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
   matchesState('signing', value.funding ?? 'single');
 
-export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
+export const hasReleasedUtxos = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
   matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
 
 /**
@@ -36,9 +36,9 @@ export const isWithoutCoins = ({ value }: Pick<LiveChannel, 'value'>): boolean =
  * the wallet. For a dual-funded open, it lasts as long as the transaction can confirm. The wallet records that
  * transaction only once confirmed, since the peer can double-spend or replace it, invalidating any spend of our change.
  */
-export function holdsCoins(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
+export function reservesUtxos(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
   const { openingAttempts: attempts } = channel.data;
-  if (attempts === undefined) return isSigningSplice(channel) && !isWithoutCoins(channel);
+  if (attempts === undefined) return isSigningSplice(channel) && !hasReleasedUtxos(channel);
   return !channel.isEnded && (attempts.length === 0 || attempts.some(({ rival }) => rival?.isDeep !== true));
 }
 
@@ -67,7 +67,7 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
     reference: spliceReference(channel.index),
   });
   const name = channel.data.openingAttempts === undefined ? 'splice' : 'dual-funded open';
-  const inputs = wallet.coinsSpentBy(transaction).flatMap((coin, place) => {
+  const inputs = wallet.utxosSpentBy(transaction).flatMap((coin, place) => {
     const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
     if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
     // The peer may require confirmed inputs (BOLT 2, "The splice_ack Message"). Replacing an unconfirmed parent would

@@ -1,5 +1,5 @@
 import { matchesState } from 'xstate';
-import { attemptName, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { attemptName, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import type { Message } from '../../../../protocols/wire/messages.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
@@ -30,7 +30,7 @@ const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSi
  * Rate-limits splice negotiation messages, with which a peer could fill the journal at no cost. The limit lives outside
  * the statechart, which has no clock.
  */
-export class SpliceAllowance {
+export class SpliceRateLimit {
   readonly #bytes: RateLimiter;
 
   constructor(clock: Clock) {
@@ -45,7 +45,7 @@ export class SpliceAllowance {
   ): string | undefined {
     if (!COUNTED.has(type)) return undefined;
     const { index, nodeId, value, data } = channel;
-    const factor = isOpeningTogether(data) && !data.isOpener ? OPENING_FACTOR : 1;
+    const factor = isDualFundingPending(data) && !data.isOpener ? OPENING_FACTOR : 1;
     // The key includes the peer, since the index of a failed open may be reused for another peer.
     if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, MIN_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))

@@ -5,10 +5,10 @@ import {
   attemptName,
   attemptsOf,
   attemptWithTxid,
-  isOpeningTogether,
+  isDualFundingPending,
 } from '../../../../machines/channel/splice/attempts.ts';
 import {
-  coinFault,
+  peerInputFault,
   dueCheck,
   PLAUSIBLE_TARGET_BLOCKS,
   termsFault,
@@ -79,7 +79,7 @@ export class SpliceChecker {
       const present = channels.get(channelIndex);
       if (present?.data.spliceConstruction !== construction) return;
       const isTerms = check.coin === undefined;
-      const isOpening = isOpeningTogether(present.data);
+      const isOpening = isDualFundingPending(present.data);
       const exposure = isTerms && !isOpening ? risk.spliceFault(present) : undefined;
       const result = typeof outcome === 'string' ? outcome : (exposure ?? outcome);
       // Before interactive transaction construction has begun, the peer expects `error` rather than `tx_abort`.
@@ -97,12 +97,12 @@ export class SpliceChecker {
   async #approve(channel: LiveChannel, check: SpliceCheck): Promise<ExternalChannelEvent> {
     const approval = { type: 'spliceApproved', ...check } as const;
     const { coin } = check;
-    const isOpening = isOpeningTogether(channel.data);
+    const isOpening = isDualFundingPending(channel.data);
     if (isOpening && coin === undefined)
       return { ...approval, part: await this.#options.ownParts.partOf(channel, check, await this.#chainView()) };
     const fault =
       (isOpening ? this.#mergerFault(channel, coin) : this.#peerFault(channel)) ??
-      (coin === undefined ? termsFault(check, await this.#chainView()) : await this.#coinFault(channel, coin));
+      (coin === undefined ? termsFault(check, await this.#chainView()) : await this.#peerInputFault(channel, coin));
     if (fault !== undefined) throw refused(fault);
     return approval;
   }
@@ -120,7 +120,7 @@ export class SpliceChecker {
   #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
     if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
     const isOurs = [...this.#options.channels.all()]
-      .flatMap(({ data }) => (isOpeningTogether(data) ? [data.spliceRequest, ...attemptsOf(data)] : []))
+      .flatMap(({ data }) => (isDualFundingPending(data) ? [data.spliceRequest, ...attemptsOf(data)] : []))
       .some((part) => part?.contribution.inputs.some((each) => isSameOutpoint(each, coin)));
     return isOurs
       ? 'expected no UTXO of this node among your inputs: make one transaction for each channel'
@@ -136,7 +136,7 @@ export class SpliceChecker {
     };
   }
 
-  async #coinFault(channel: LiveChannel, coin: Funding): Promise<Fault> {
+  async #peerInputFault(channel: LiveChannel, coin: Funding): Promise<Fault> {
     const { chain } = this.#options;
     // A light node has no UTXO set to check against.
     if (chain.light !== undefined) return undefined;
@@ -146,6 +146,6 @@ export class SpliceChecker {
     // In an RBF attempt, the backend reports the UTXO as spent by the previous attempt in its mempool.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
-    return coinFault(`${txid}:${outputIndex}`, output);
+    return peerInputFault(`${txid}:${outputIndex}`, output);
   }
 }

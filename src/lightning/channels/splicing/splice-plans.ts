@@ -2,7 +2,7 @@
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
-import { leastReplacementFeerate } from '../../../../machines/channel/splice/rules.ts';
+import { minRbfFeerate } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, OwnInput, Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';
 import { COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } from '../../../../machines/interactive/weights.ts';
@@ -54,15 +54,15 @@ export const spliceIn = (
  * The minimum feerate of an RBF attempt. It must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools
  * (BIP 125, rule 4).
  */
-export const leastFeerateAfter = ({ feeratePerKw }: Splice): number =>
-  Math.max(leastReplacementFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
+export const minFeerateAfter = ({ feeratePerKw }: Splice): number =>
+  Math.max(minRbfFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
 
 /**
  * Returns whether the peer looks like LDK 0.2, which fails the channel when it receives `tx_init_rbf`. No feature bit
  * indicates this. We recognize LDK because it rotates its funding key, unlike Core Lightning, and lacks dual funding,
  * unlike eclair. Returns false if we have not received the peer's `init` since startup.
  */
-export const mayLackReplacements = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
+export const mayLackRbf = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
   data.remote !== undefined &&
   peerFeatures.length > 0 &&
   !equals(pending.remoteFundingPubkey, data.remote.fundingPubkey) &&

@@ -2,14 +2,14 @@ import { matchesState } from 'xstate';
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { attemptsOf, isOpeningDecided, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, isOpeningDecided, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
 import type { PeerManager } from '../../peers/peer-manager.ts';
-import { mayLackReplacements } from './splice-plans.ts';
+import { mayLackRbf } from './splice-plans.ts';
 
 export interface SpliceProgress {
   readonly state: 'signing' | 'unconfirmed' | 'confirming' | 'locking';
@@ -60,19 +60,19 @@ export function whyNotReplaceable(
 ): string | undefined {
   const { data, value } = channel;
   const splices = attemptsOf(data);
-  if (isOpeningTogether(data)) return whyFundingStays(channel, splice);
+  if (isDualFundingPending(data)) return whyFundingNotReplaceable(channel, splice);
   if (splice.confirmation !== undefined) return `it is already confirmed in block ${splice.confirmation.blockHeight}`;
   if (!splice.isInitiator) return 'the peer initiated it, so only the peer can raise its fee';
   if (lifecycleOf(value) !== 'normal') return 'the channel is being closed';
   if (stateOf(channel, splice) === 'signing') return 'its last attempt is not signed yet';
   if (data.isZeroConf === true) return 'BOLT 2 forbids RBF in a zero-conf channel';
-  if (mayLackReplacements(data, splice, peers.features(hexOf(data.remoteNodeId))))
+  if (mayLackRbf(data, splice, peers.features(hexOf(data.remoteNodeId))))
     return 'the peer seems to run LDK, whose version 0.2 responds to an RBF attempt with an error that closes the channel';
   if (splices.some((each) => each.isLockedLocally || each.isLockedRemotely)) return 'one side has locked it';
   return splices.length > MAX_REPLACEMENTS ? `it has reached the limit of ${MAX_REPLACEMENTS} RBF attempts` : undefined;
 }
 
-export function whyFundingStays(channel: Channel, attempt: Splice): string | undefined {
+export function whyFundingNotReplaceable(channel: Channel, attempt: Splice): string | undefined {
   const { data, value } = channel;
   if (data.confirmation !== undefined) return `it is already confirmed in block ${data.confirmation.blockHeight}`;
   if (attempt.contribution.inputs.length === 0)

@@ -2,7 +2,7 @@ import { equals } from 'uint8arrays/equals';
 import type { ChannelStateValue } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { attemptName, attemptsOf, isOpeningTogether } from '../../../../machines/channel/splice/attempts.ts';
+import { attemptName, attemptsOf, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, Splice } from '../../../../machines/channel/splice/splice-data.ts';
@@ -27,9 +27,9 @@ import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import {
   dustLimitOf,
-  holdsCoins,
+  reservesUtxos,
   isSigningSplice,
-  isWithoutCoins,
+  hasReleasedUtxos,
   refused,
   SpliceError,
   spliceReference,
@@ -38,7 +38,7 @@ import {
 } from './own-coins.ts';
 import {
   FUNDING_WEIGHT,
-  leastFeerateAfter,
+  minFeerateAfter,
   openingWeight,
   replacementOf,
   replacementOfAll,
@@ -87,7 +87,7 @@ export const SIGNING_MINUTES = 30;
 const UNDER_WAY = 'the funding transaction is being negotiated: try again in a minute';
 
 /** Returns whether all our inputs to the latest splice attempt are still confirmed, unspent and unreserved. */
-export function areCoinsFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
+export function areUtxosFree({ data }: LiveChannel, wallet: Pick<Wallet, 'listUnspent'>): boolean {
   const free = wallet.listUnspent().filter(({ reserved, confirmations }) => !reserved && confirmations > 0);
   return utxosOf(data).every(({ txid, outputIndex }) =>
     free.some((coin) => coin.txid === txid && coin.outputIndex === outputIndex),
@@ -117,12 +117,12 @@ export class Splicer {
 
   /** Returns what the splice would do, and changes nothing. Throws `SpliceError` or `WalletError`. */
   preview(channel: LiveChannel, order: SpliceOrder): SplicePlan {
-    const contribution = this.#options.wallet.rehearse(() => this.#plan(channel, order));
+    const contribution = this.#options.wallet.dryRun(() => this.#plan(channel, order));
     return { contribution, feeSat: feeOf(contribution) };
   }
 
   /** Returns the maximum amount that a splice can pay to the script now, after its fee. */
-  mostOutSat({ data, htlcs }: LiveChannel, script: Uint8Array, feeratePerKw: number): Sat {
+  maxSpliceOutSat({ data, htlcs }: LiveChannel, script: Uint8Array, feeratePerKw: number): Sat {
     const freeSat = withdrawableSat({ data, htlcs, environment: this.#options });
     return maxOf(freeSat + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat, 0n);
   }
@@ -159,21 +159,21 @@ export class Splicer {
   signed(channel: LiveChannel, turn: Turn): void {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
-    if (!isWithoutCoins(channel) || !areCoinsFree(channel, wallet)) return;
+    if (!hasReleasedUtxos(channel) || !areUtxosFree(channel, wallet)) return;
     // If the fee reserve needs these UTXOs for pending HTLCs, do not sign yet. The peer retransmits `tx_signatures` on
     // every reconnect, so the splice can complete later.
     if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
-    wallet.reserveCoins(utxosOf(channel.data), spliceReference(channelIndex));
+    wallet.reserveUtxos(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
     // Release the UTXOs again if the channel ignored `tx_signatures` because it came before `commitment_signed`.
     turn.afterCommit(() => {
-      if (isWithoutCoins(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
+      if (hasReleasedUtxos(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
     });
   }
 
   /** Must be called when an attempt has ended before this node signed it. */
   failed({ index, data }: LiveChannel, reason: string): void {
-    const name = isOpeningTogether(data) ? 'RBF attempt' : 'splice';
+    const name = isDualFundingPending(data) ? 'RBF attempt' : 'splice';
     this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the ${name} failed: ${reason}`));
   }
 
@@ -202,7 +202,7 @@ export class Splicer {
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
     // An RBF attempt needs no timer, since the previous attempt already spends the same UTXOs.
-    if (data.splices?.length !== 1 || utxosOf(data).length === 0 || !holdsCoins(channel)) {
+    if (data.splices?.length !== 1 || utxosOf(data).length === 0 || !reservesUtxos(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);
     } else if (cancel === undefined) {
@@ -212,14 +212,14 @@ export class Splicer {
   }
 
   #release(channel: LiveChannel): void {
-    if (!holdsCoins(channel)) this.#options.wallet.release(spliceReference(channel.index));
+    if (!reservesUtxos(channel)) this.#options.wallet.release(spliceReference(channel.index));
   }
 
   #plan(channel: LiveChannel, order: SpliceOrder): Contribution {
     const { feeratePerKw } = order;
     checkFeerate(feeratePerKw);
     if (this.#calls.has(channel.index))
-      throw refused(isOpeningTogether(channel.data) ? UNDER_WAY : 'another splice of this channel is being negotiated');
+      throw refused(isDualFundingPending(channel.data) ? UNDER_WAY : 'another splice of this channel is being negotiated');
     requireReady(channel);
     const pending = attemptsOf(channel.data).at(-1);
     if (order.kind !== 'replace') requireOpen(channel);
@@ -248,7 +248,7 @@ export class Splicer {
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
     if (contribution.outputs.some(isPending))
       throw refused('a pending splice of another channel pays the same amount to that address: change one of the two');
-    const exposure = isOpeningTogether(data) ? undefined : this.#options.risk.spliceFault(channel);
+    const exposure = isDualFundingPending(data) ? undefined : this.#options.risk.spliceFault(channel);
     if (exposure !== undefined) throw refused(exposure);
     const fault = requestFault({ data, htlcs, environment: this.#options }, { contribution, feeratePerKw });
     if (fault !== undefined) throw refused(fault);
@@ -264,7 +264,7 @@ function requireOpen({ lifecycle }: LiveChannel): void {
 
 function requireReady(channel: LiveChannel): void {
   const { value, data, isPaused } = channel;
-  if (!isOpeningTogether(data)) requireOpen(channel);
+  if (!isDualFundingPending(data)) requireOpen(channel);
   else if (value.funding !== 'pending') throw refused(UNDER_WAY);
   if (value.connection !== 'online') throw refused(`the channel is ${value.connection}`);
   if (isPaused || value.funding === 'aborting') throw refused('the channel is quiescent, for a minute at most');
@@ -289,13 +289,13 @@ function replacing(
   if (pending === undefined) throw refused('no splice of this channel is pending');
   const why = whyNotReplaceable(channel, pending, peers);
   if (why !== undefined) throw refused(`the ${attemptName(channel.data)} cannot be replaced, since ${why}`);
-  const leastFeeratePerKw = leastFeerateAfter(pending);
+  const leastFeeratePerKw = minFeerateAfter(pending);
   if (feeratePerKw < leastFeeratePerKw) {
     const reason = `expected a feerate of at least ${minPerVbyte(leastFeeratePerKw)}, got ${perVbyte(feeratePerKw)}`;
     throw new SpliceError('splice_refused', reason, { leastFeeratePerKw });
   }
   const { contribution } = pending;
-  if (isOpeningTogether(channel.data))
+  if (isDualFundingPending(channel.data))
     return replacementOf(contribution, feeratePerKw, dustLimitOf(channel), openingWeight(true));
   if (contribution.isAll !== true) return replacementOf(contribution, feeratePerKw, dustLimitOf(channel));
   const maxSat = withdrawableSat({ data: channel.data, htlcs: channel.htlcs, environment: { policy } });

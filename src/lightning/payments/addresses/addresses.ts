@@ -3,7 +3,7 @@ import type { Msat } from '../../../../protocols/units.ts';
 import { AddressError } from './errors.ts';
 
 /** The payer's choices for a payment to a Lightning address. */
-export interface Wish {
+export interface AddressRequest {
   /** If omitted, the lookup fails and reports the accepted amounts, so that nobody pays a price without seeing it. */
   readonly amountMsat?: Msat | undefined;
   readonly payerNote?: string | undefined;
@@ -21,7 +21,7 @@ export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name
 /** Resolves a Lightning address or an LNURL to an offer or an invoice. */
 export interface Addresses {
   /** `code` must have been normalized by `codeIn`. Rejects with `AddressError`. */
-  resolve(code: string, wish: Wish): Promise<Resolved>;
+  resolve(code: string, wish: AddressRequest): Promise<Resolved>;
 }
 
 /** Rejects every lookup. Used when no DNS resolver is configured. */

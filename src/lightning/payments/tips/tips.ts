@@ -11,7 +11,7 @@ import { defaultMaxFeeMsat } from '../fee-limit.ts';
 import { checkAmount } from '../invoice-maker.ts';
 import type { KeysendRequest, PaymentPlan } from '../payment-request.ts';
 import type { PaymentStore } from '../payment-store.ts';
-import type { PresentTurn } from '../present-turn.ts';
+import type { CurrentTurn } from '../present-turn.ts';
 import type { UnexpectedEvent } from '../records.ts';
 import type { PaymentRouter } from '../search-routes.ts';
 import { podcastRecord, type TipSubject } from './podcast-record.ts';
@@ -31,7 +31,7 @@ export interface TipsOptions {
   readonly payments: Pick<PaymentStore, 'get'>;
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
-  readonly currentTurn: PresentTurn;
+  readonly currentTurn: CurrentTurn;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
   readonly plan: (request: KeysendRequest) => PaymentPlan;

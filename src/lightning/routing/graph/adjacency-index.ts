@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../../protocols/units.ts';
-import { noBounds, type Liquidity, type LiquidityBounds, type LiquidityListener } from '../liquidity/liquidity.ts';
+import { noBounds, type MissionControl, type LiquidityBounds, type LiquidityListener } from '../liquidity/liquidity.ts';
 import { SearchWorkspace } from '../search/search-workspace.ts';
 import { AdjacencyLists, CAPACITY, CLTV, EDGE, FEE_BASE, FEE_PPM, LEAST, MOST, OTHER } from './adjacency-lists.ts';
 import type { ChannelGraph } from './channel-graph.ts';
@@ -14,7 +14,7 @@ import { grown } from './typed-arrays.ts';
  */
 export class AdjacencyIndex implements GraphListener, LiquidityListener {
   readonly graph: ChannelGraph;
-  readonly liquidity: Liquidity;
+  readonly liquidity: MissionControl;
   readonly workspace = new SearchWorkspace();
   readonly outOf = new AdjacencyLists();
   readonly into = new AdjacencyLists();
@@ -26,7 +26,7 @@ export class AdjacencyIndex implements GraphListener, LiquidityListener {
   readonly #freeKnown: number[] = [];
   readonly #changedNodes = new Set<number>();
 
-  constructor(graph: ChannelGraph, liquidity: Liquidity) {
+  constructor(graph: ChannelGraph, liquidity: MissionControl) {
     this.graph = graph;
     this.liquidity = liquidity;
     for (let node = 0; node < graph.nodeSlots; node++) this.#changedNodes.add(node);

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../protocols/units.ts';
 import { HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
-import { penalized, type Estimate, type Liquidity } from '../liquidity/liquidity.ts';
+import { penalized, type Estimate, type MissionControl } from '../liquidity/liquidity.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
 import type { SearchWorkspace } from '../search/search-workspace.ts';
@@ -44,7 +44,7 @@ export class SearchGraph {
   readonly #extraNodes = new Map<NodeId, number>();
   readonly #extraNodeIds: NodeId[] = [];
   readonly #extras: ExtraEdges;
-  readonly #liquidity: Liquidity;
+  readonly #liquidity: MissionControl;
   readonly #excluded: ExcludedChannels;
   /** By edge: the amount that parts in flight hold in it. */
   readonly #reserved = new Map<number, number>();

@@ -1,7 +1,7 @@
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { ChannelGraph } from '../graph/channel-graph.ts';
 import type { ChannelDirection } from '../graph/channel.ts';
-import type { FailureDetails, Liquidity } from './liquidity.ts';
+import type { FailureDetails, MissionControl } from './liquidity.ts';
 
 /**
  * An attempt taught this about one direction of a channel, or about a node. Findings are plain data that payments
@@ -33,7 +33,7 @@ export interface Finding {
 /** Learning from an attempt reads the graph and changes the liquidity estimates. */
 export interface LearningContext {
   readonly graph: ChannelGraph;
-  readonly liquidity: Liquidity;
+  readonly liquidity: MissionControl;
   readonly chainHash: Uint8Array;
 }
 
@@ -50,7 +50,7 @@ export interface RouteEdge extends ChannelDirection {
 /** Changes the liquidity estimates and records each change, so that users see exactly what was learned. */
 export class FindingRecorder {
   readonly findings: Finding[] = [];
-  readonly #liquidity: Liquidity;
+  readonly #liquidity: MissionControl;
   readonly #graph: ChannelGraph;
 
   constructor({ liquidity, graph }: LearningContext) {

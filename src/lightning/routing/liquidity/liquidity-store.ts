@@ -3,7 +3,7 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { u64, type Database, type Migration, type StorageError } from '../../../common/storage/database.ts';
 import { WriteBehind } from '../../../common/storage/write-behind.ts';
 import type { ChannelDirection } from '../graph/channel.ts';
-import type { Failure, Liquidity, LiquidityBounds, LiquidityListener } from './liquidity.ts';
+import type { Failure, MissionControl, LiquidityBounds, LiquidityListener } from './liquidity.ts';
 
 /** Times are Unix milliseconds. A bound that is not known is NULL. */
 export const liquidityMigrations: readonly Migration[] = [
@@ -72,7 +72,7 @@ export class LiquidityStore implements LiquidityListener {
   }
 
   /** Loads what earlier runs learned, and saves what is learned from now on. */
-  attach(liquidity: Liquidity): void {
+  attach(liquidity: MissionControl): void {
     for (const row of this.#database.all<DirectionRow>(
       'SELECT * FROM liquidity ORDER BY max(lower_at, upper_at, coalesce(failed_at, 0))',
     )) {

@@ -85,7 +85,7 @@ const UNKNOWN_CAPACITY_MSAT = 2 ** 24 * 1_000;
  * The estimates only give each channel a probability. What one payment must not try again, that payment itself excludes
  * (`RetryAdvice`). So a short failure never cuts a part of the network off from later payments.
  */
-export class Liquidity {
+export class MissionControl {
   readonly #clock: Clock;
   readonly #options: LiquidityOptions;
   readonly #bounds = new Map<bigint, LiquidityBounds>();

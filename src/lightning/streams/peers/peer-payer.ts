@@ -1,4 +1,4 @@
-import { lifeBlocks, spendableMsat } from '../../../../machines/stream/terms.ts';
+import { channelLifetimeBlocks, spendableMsat } from '../../../../machines/stream/terms.ts';
 import { toSatCeil, type Msat, type NodeId, type Sat } from '../../../../protocols/units.ts';
 import type { MessageOf } from '../../../../protocols/wire/messages.ts';
 import { STREAM_STATUS } from '../../../../protocols/wire/streams.ts';
@@ -61,7 +61,7 @@ export class PeerPayer {
       const expected = `expected at least ${formatSat(minCapacitySatoshis)} for a stream channel to ${nodeId}`;
       throw new StreamError('stream_terms', `${expected}, got ${formatSat(request.capacitySat)}`);
     }
-    const blocks = lifeBlocks(leastBlocks, mostBlocks);
+    const blocks = channelLifetimeBlocks(leastBlocks, mostBlocks);
     return this.#options.funder.fund({ ...request, payee: nodeId, payeeKey, payeeSalt, blocks });
   }
 

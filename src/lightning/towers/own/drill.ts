@@ -9,12 +9,12 @@ import { STANDARD_FLAGS } from '../../../bitcoin/script/flags.ts';
 import { feerateOf, MAX_FEERATE_PER_KW } from '../../../bitcoin/sweep/fee-policy.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { CoverOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../cover-options.ts';
 
 /** Two backends may be this many blocks apart while a new block spreads. */
 export const LAG_BLOCKS = 2;
 
-type DrillOptions = Pick<CoverOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
+type DrillOptions = Pick<TowerClientOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
 
 /** Builds a dummy revoked commitment to test the tower, with a random commitment number below `revocations`. */
 export function drillCommitment(

@@ -8,15 +8,15 @@ import {
   type OwnMessageOf,
 } from '../../../../protocols/watchtower/own-messages.ts';
 import { WireError } from '../../../../protocols/wire/errors.ts';
-import type { CoverOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../cover-options.ts';
 
 /** We authenticate with the node key, so that the tower still recognizes us after a restore from seed. */
-export const nodeKeyOf = ({ signer: { node } }: Pick<CoverOptions, 'signer'>): StaticKey => ({
+export const nodeKeyOf = ({ signer: { node } }: Pick<TowerClientOptions, 'signer'>): StaticKey => ({
   publicKey: node.nodeId,
   ecdh: (publicKey) => node.ecdh(publicKey),
 });
 
-export const helloOf = ({ chainHash, alias }: Pick<CoverOptions, 'chainHash' | 'alias'>): OwnMessage => ({
+export const helloOf = ({ chainHash, alias }: Pick<TowerClientOptions, 'chainHash' | 'alias'>): OwnMessage => ({
   type: 'hello',
   chainHash,
   alias: fromString(alias),

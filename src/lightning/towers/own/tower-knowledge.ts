@@ -4,7 +4,7 @@ import { basepointsOf } from '../../../../machines/channel/ending/spending.ts';
 import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
 import { obscuringFactor } from '../../../../machines/commitment/commitment-number.ts';
 import { isSameOutpoint } from '../../../../machines/interactive/construction.ts';
-import { fundingsToCover } from '../../../../machines/tower/covered-fundings.ts';
+import { fundingOutputsToCover } from '../../../../machines/tower/covered-fundings.ts';
 import { newSecrets } from '../../../../machines/tower/revocations.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import {
@@ -14,9 +14,9 @@ import {
   type OwnMessage,
 } from '../../../../protocols/watchtower/own-messages.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { CoverOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../cover-options.ts';
 
-type KnowledgeOptions = Pick<CoverOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
+type KnowledgeOptions = Pick<TowerClientOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
 
 /** The revocation counts that the tower has for one funding output. */
 type Progress = Pick<ChannelStanding, 'funding' | 'revocations' | 'ownRevocations'>;
@@ -127,7 +127,7 @@ export class TowerKnowledge {
 
   /** Returns the funding outputs that the tower should watch. Once the channel closes on chain, the set is fixed. */
   #fundingOutputsOf({ index, data }: LiveChannel): Funding[] {
-    if (isWatchable(data)) return fundingsToCover(data, this.#options.blockHeight());
+    if (isWatchable(data)) return fundingOutputsToCover(data, this.#options.blockHeight());
     return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
   }
 

@@ -1,4 +1,4 @@
-import { lifeBlocks } from '../../../../machines/stream/terms.ts';
+import { channelLifetimeBlocks } from '../../../../machines/stream/terms.ts';
 import type { StreamRequest } from '../../../../protocols/http402/stream-method.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import type { FundInput } from '../node.ts';
@@ -9,5 +9,5 @@ export function fundingFor(
   { payeeKey, payeeSalt, leastBlocks, mostBlocks }: StreamRequest,
   capacitySat: Sat,
 ): FundInput {
-  return { payee, payeeKey, payeeSalt, blocks: lifeBlocks(leastBlocks, mostBlocks), capacitySat };
+  return { payee, payeeKey, payeeSalt, blocks: channelLifetimeBlocks(leastBlocks, mostBlocks), capacitySat };
 }

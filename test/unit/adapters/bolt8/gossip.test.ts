@@ -5,7 +5,7 @@ import type { BytePipe } from '../../../../src/adapters/tcp/byte-pipe.ts';
 import { FrameCodec } from '../../../../src/adapters/tcp/framing.ts';
 import { PeerLink } from '../../../../src/adapters/tcp/peer-link.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { Liars } from '../../../../src/lightning/network/liars.ts';
+import { MisbehavingPeers } from '../../../../src/lightning/network/liars.ts';
 import { defaultNetworkLimits } from '../../../../src/lightning/network/limits.ts';
 import {
   announcement,
@@ -50,7 +50,7 @@ beforeEach(() => {
     chainHash: CHAIN_HASH,
     clock,
     limits: defaultNetworkLimits,
-    liars: new Liars({ clock, onDistrusted: () => {} }),
+    misbehavingPeers: new MisbehavingPeers({ clock, onDistrusted: () => {} }),
     handlers: {
       isKept: () => false,
       async *onSyncRequest() {

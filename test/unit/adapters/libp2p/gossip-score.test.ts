@@ -11,7 +11,7 @@ async function lastScore(count: number, address: string): Promise<number> {
     announce: [],
     topic: 'gossip',
     limits: defaultNetworkLimits,
-    liars: { isDistrusted: () => false, isRefused: () => false },
+    misbehavingPeers: { isDistrusted: () => false, isRefused: () => false },
     isKept: () => false,
   });
   const { score } = node.services.pubsub as unknown as { readonly score: PeerScore };

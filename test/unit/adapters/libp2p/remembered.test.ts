@@ -9,7 +9,7 @@ import { defaultNetworkLimits } from '../../../../src/lightning/network/limits.t
 import type { GossipVerdict } from '../../../../src/lightning/network/network.ts';
 
 const topic = 'gossip';
-const liars = { isDistrusted: () => false, isRefused: () => false, lied: () => {} };
+const misbehavingPeers = { isDistrusted: () => false, isRefused: () => false, recordInvalid: () => {} };
 
 const newNode = () =>
   createNode({
@@ -18,7 +18,7 @@ const newNode = () =>
     announce: [],
     topic,
     limits: { ...defaultNetworkLimits, maxKnownPeers: 5 },
-    liars,
+    misbehavingPeers,
     isKept: () => false,
   });
 
@@ -46,7 +46,7 @@ it('gossipsub remembers a limited number of messages, and strangers leave room f
     pubsub,
     topic,
     limits: { ...defaultNetworkLimits, maxGossipQueue: 4 },
-    liars,
+    misbehavingPeers,
     isKept: (nodeId) => nodeId === kept,
     onGossip: (_message, from) => new Promise<GossipVerdict>(() => heard.push(from)),
   }).start();

@@ -18,7 +18,7 @@ import {
 import { isPublicAddress } from '../../../../src/adapters/lightning-address/public-address.ts';
 import { Dialer } from '../../../../src/adapters/tcp/dialer.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
-import type { Wish } from '../../../../src/lightning/payments/addresses/addresses.ts';
+import type { AddressRequest } from '../../../../src/lightning/payments/addresses/addresses.ts';
 import type { AddressError } from '../../../../src/lightning/payments/addresses/errors.ts';
 import { answerTo, startResolver, startWeb } from '../../../harness/addresses/servers.ts';
 import { txt, unsigned, wireName, recordName } from '../../../harness/addresses/signed-zones.ts';
@@ -83,7 +83,7 @@ const resolverWith = (options: Partial<AddressResolverOptions> = {}): AddressRes
 /** Returns the amount of the invoice, or the error as text. */
 function outcome(
   code = 'bob@shop.test',
-  wish: Wish = { amountMsat: 2_000n },
+  wish: AddressRequest = { amountMsat: 2_000n },
   options: Partial<AddressResolverOptions> = {},
 ) {
   return resolverWith(options)
@@ -133,7 +133,7 @@ describe('an invoice comes', () => {
   });
 });
 
-it.each<[Wish, string]>([
+it.each<[AddressRequest, string]>([
   [{}, 'accepts 1 sat to 9 sat: specify the amount'],
   [{ amountMsat: 999n }, 'accepts 1 sat to 9 sat'],
   [{ amountMsat: 9_001n }, 'accepts 1 sat to 9 sat'],

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { CommitFile, commitPathOf, readCommitFile } from '../../../../src/adapters/sqlite/commit-file.ts';
 import { openNodeDatabase, takeDatabase } from '../../../../src/adapters/sqlite/node-database.ts';
-import { rehearse, type Database } from '../../../../src/common/storage/database.ts';
+import { dryRun, type Database } from '../../../../src/common/storage/database.ts';
 import { lastCommitOf } from '../../../../src/common/storage/last-commit.ts';
-import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
 import { codeOf, count, databaseCompliance, schema } from '../../../compliance/database.ts';
 
 let path: string;
@@ -39,7 +39,7 @@ it('syncs each commit, and numbers only those that change something', () => {
   add(database, 1);
   database.transaction(() => count(database));
   database.run('DELETE FROM items WHERE id = 2');
-  rehearse(database, () => add(database, 2));
+  dryRun(database, () => add(database, 2));
   expect([readCommitFile(path)?.number, lastCommitOf(database)?.number]).toEqual([before + 1, before + 1]);
   expect(database.get('PRAGMA synchronous')).toEqual({ synchronous: 2 });
 });
@@ -80,7 +80,7 @@ it('neither refuses nor doubts a database whose first start could not write `las
   expect(() => takeDatabase(database, 'id', () => {})).toThrow(/last-commit/);
   database.close();
   rmSync(obstacle, { recursive: true });
-  expect(new DoubtStore(open()).all().size).toBe(0);
+  expect(new UnverifiedStore(open()).all().size).toBe(0);
 });
 
 it('takes a gap among the migrations for damage, and not for a newer version', () => {

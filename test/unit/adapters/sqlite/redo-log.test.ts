@@ -14,7 +14,7 @@ import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
-import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
 
 function unpacked(): { folder: string; path: string } {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-redo-'));
@@ -40,7 +40,7 @@ it('replays the log, removes it, and has the channels confirmed by their peers',
   onTestFinished(() => database.close());
   expect(whole).toBe(without + 1);
   expect([numInvoices(database), existsSync(`${path}-redo`)]).toEqual([whole, false]);
-  expect([...new DoubtStore(database).all().values()]).toEqual(['unconfirmed']);
+  expect([...new UnverifiedStore(database).all().values()]).toEqual(['unconfirmed']);
   const signer = createSigner(seedFromMnemonic(readSeedFile(folder)), 'regtest');
   expect(checkChannels(new ChannelStore(database), signer)).toEqual([]);
 });

@@ -18,7 +18,7 @@ import { adoptCopy, undoHalfAdoption } from '../../../../src/adapters/sqlite/rep
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { forgetDamage, needsWholeCheck, noteDamage } from '../../../../src/adapters/sqlite/start-check.ts';
 import { TableThreads } from '../../../../src/adapters/sqlite/table-threads.ts';
-import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
 import { fake } from '../../../harness/chain/fakes.ts';
 
 /** Makes a folder with these files, and returns the path of `db` in it. */
@@ -146,13 +146,13 @@ describe("a node's database", () => {
   it('is trusted, unverified or refused by how its last commit compares with the noted one', () => {
     const path = stopped();
     const noted = readCommitFile(path)!;
-    const doubtAll = vi.spyOn(DoubtStore.prototype, 'doubtAll').mockReturnValue();
-    onTestFinished(() => doubtAll.mockRestore());
+    const markAllUnverified = vi.spyOn(UnverifiedStore.prototype, 'doubtAll').mockReturnValue();
+    onTestFinished(() => markAllUnverified.mockRestore());
     function verdictOn(change: object) {
       writeCommitFile(path, { ...noted, ...change });
-      doubtAll.mockClear();
+      markAllUnverified.mockClear();
       openNodeDatabase(path, 1_024).database.close();
-      return doubtAll.mock.lastCall?.[0];
+      return markAllUnverified.mock.lastCall?.[0];
     }
     expect([{}, { number: noted.number - 1 }, { databaseId: 'other' }].map(verdictOn)).toEqual([
       undefined,

@@ -1,11 +1,11 @@
 import { opcodes, Psbt, Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import {
-  leastWeight,
+  minSignedWeight,
   readUnsigned,
   signedTransaction,
   transactionIn,
-  withFundings,
+  withFundingOutputs,
 } from '../../../../src/bitcoin/cold/funding-psbt.ts';
 import { filled, type Fake } from '../../../harness/fakes.ts';
 
@@ -67,9 +67,9 @@ describe("an outside wallet's PSBT", () => {
     ['P2WSH', P2WSH, { witnessScript: CHECKSIG }, [filled(1, 71), CHECKSIG]],
   ])('weighs with an input of %s what the signed funding transaction does', (_, script, input, witness) => {
     const draft = readUnsigned(draftOf(script, input));
-    const { transaction } = withFundings(draft, new Map([[0, P2WSH]]));
+    const { transaction } = withFundingOutputs(draft, new Map([[0, P2WSH]]));
     transaction.setWitness(0, witness);
-    expect(leastWeight(draft, [0])).toBe(transaction.weight());
+    expect(minSignedWeight(draft, [0])).toBe(transaction.weight());
   });
 
   it.each([
@@ -83,7 +83,7 @@ describe("an outside wallet's PSBT", () => {
     ['a tapscript with CSV', 5, true, P2TR, leaf(CSV)],
     ['a tapscript without CSV', 5, false, P2TR, leaf(CHECKSIG)],
   ])('with %s keeps the sequence %i as a relative lock: %s', (_, sequence, isKept, script, input) => {
-    const { transaction } = withFundings(readUnsigned(draftOf(script, input, { sequence })), new Map());
+    const { transaction } = withFundingOutputs(readUnsigned(draftOf(script, input, { sequence })), new Map());
     expect(transaction.ins[0]?.sequence).toBe(isKept ? sequence : 0xffff_fffe);
   });
 

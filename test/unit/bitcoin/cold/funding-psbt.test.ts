@@ -1,11 +1,11 @@
 import { Transaction, type Psbt } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import {
-  leastWeight,
+  minSignedWeight,
   placesIn,
   readUnsigned,
   signedTransaction,
-  withFundings,
+  withFundingOutputs,
   type UnsignedPsbt,
 } from '../../../../src/bitcoin/cold/funding-psbt.ts';
 import { psbtBytes, psbtText } from '../../../../src/common/input/psbt-text.ts';
@@ -97,7 +97,7 @@ describe('a PSBT of version 2 (BIP 370)', () => {
 
   it('gives the same funding as version 0, and completes it when it is signed', () => {
     const [funding, usual] = [version2(draft), draft.toBuffer()].map((bytes) =>
-      withFundings(readUnsigned(bytes), new Map([[1, FUNDING]])),
+      withFundingOutputs(readUnsigned(bytes), new Map([[1, FUNDING]])),
     ) as [UnsignedPsbt, UnsignedPsbt];
     expect([funding.transaction.toHex(), funding.feeSat]).toEqual([usual.transaction.toHex(), usual.feeSat]);
     const text = Buffer.from(funding.bytes).toString('base64');
@@ -161,12 +161,12 @@ describe('a draft', () => {
 
   describe('with a coin of a multisig wallet', () => {
     const multisig = readUnsigned(draftOf(coinAt(MULTISIG_SCRIPT), payments).toBuffer());
-    const funding = withFundings(multisig, new Map([[3, FUNDING]]));
+    const funding = withFundingOutputs(multisig, new Map([[3, FUNDING]]));
     const signedBy = (numKeys: number): Transaction =>
       signedTransaction(funding, cosigned(Buffer.from(funding.bytes).toString('base64'), numKeys).toBuffer());
 
     it('is weighed with all the signatures that it needs', () => {
-      expect([0, 1, 2]).toContain(signedBy(2).weight() - leastWeight(multisig, [3]));
+      expect([0, 1, 2]).toContain(signedBy(2).weight() - minSignedWeight(multisig, [3]));
     });
 
     it('is completed by enough signatures, or by more', () => {
@@ -185,7 +185,7 @@ describe('a draft', () => {
   });
 
   it('becomes a funding that signals no replacement, and is completed from any signed form', () => {
-    const funding = withFundings(unsigned, new Map([[3, FUNDING]]));
+    const funding = withFundingOutputs(unsigned, new Map([[3, FUNDING]]));
     const { ins, outs } = funding.transaction;
     expect(outs.map(({ script }) => Uint8Array.from(script))).toEqual(
       [OUTSIDE_SCRIPT, HOT, HOT, FUNDING].map((each) => Uint8Array.from(each)),

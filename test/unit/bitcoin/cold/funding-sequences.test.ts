@@ -1,6 +1,6 @@
 import { opcodes, payments, script as bitcoinScript, type Psbt } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { readUnsigned, withFundings } from '../../../../src/bitcoin/cold/funding-psbt.ts';
+import { readUnsigned, withFundingOutputs } from '../../../../src/bitcoin/cold/funding-psbt.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';
 import { draftOf, MULTISIG_SCRIPT, OUTSIDE_SCRIPT } from '../../../harness/cold/cold-wallet.ts';
 import { madeUp } from '../../../harness/dishonest/splicing.ts';
@@ -17,7 +17,7 @@ function sequenceOf(script: Uint8Array, sequence: number, more: Psbt['data']['in
   draft.setInputSequence(0, sequence);
   Object.assign(draft.data.inputs[0]!, more);
   const scripts = new Map([[1, Uint8Array.of(0, 32, ...new Uint8Array(32))]]);
-  return withFundings(readUnsigned(draft.toBuffer()), scripts).transaction.ins[0]!.sequence;
+  return withFundingOutputs(readUnsigned(draft.toBuffer()), scripts).transaction.ins[0]!.sequence;
 }
 
 describe('the funding that is made of a draft', () => {

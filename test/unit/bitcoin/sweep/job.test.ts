@@ -96,11 +96,11 @@ describe('the budget of a CPFP transaction', () => {
 
   it('is a feerate for the whole package, and only the HTLCs pay against a rival on a shared anchor', () => {
     const job = cpfp({ feeSat: 0n, ownSat: 32_080n, valueAtStakeSat: 6_416n });
-    expect(budgetFeerates(job)).toEqual({ most: 10_000, inHaste: 2_000 });
-    expect(budgetFeerates({ ...job, presentPaddingSat: 1_604n }).inHaste).toBe(3_000);
+    expect(budgetFeerates(job)).toEqual({ max: 10_000, maxForUrgency: 2_000 });
+    expect(budgetFeerates({ ...job, presentPaddingSat: 1_604n }).maxForUrgency).toBe(3_000);
     const keyed = { ...job, claims: [claimOf(1, { ...job.claims[0]!.claim, witness: { kind: 'anchor' } })] };
     expect([highestBid(job, { isOutbid: false }), highestBid(job, { isOutbid: true })]).toEqual([10_000, 2_000]);
-    expect(highestBid(keyed, { isOutbid: true })).toBe(budgetFeerates(keyed).most);
+    expect(highestBid(keyed, { isOutbid: true })).toBe(budgetFeerates(keyed).max);
   });
 });
 

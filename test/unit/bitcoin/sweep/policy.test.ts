@@ -24,7 +24,7 @@ const anyEstimates: fc.Arbitrary<FeeEstimates> = fc
   .tuple(fc.nat(400_000), fc.nat(400_000), fc.nat(400_000), fc.nat(400_000), fc.nat(400_000))
   .map(([a, b, c, d, e]) => ({ 2: a, 6: b, 12: c, 36: d, 144: e }));
 
-const both = (feerate: number) => ({ most: feerate, inHaste: feerate });
+const both = (feerate: number) => ({ max: feerate, maxForUrgency: feerate });
 
 describe('the fee policy', () => {
   it('takes the estimate for the longest target that is not too long', () => {
@@ -84,8 +84,8 @@ describe('the fee policy', () => {
   });
 
   it('pays the estimate out of all that is ours, and for haste no more than what hangs on it allows', () => {
-    const at = (height: number, inHaste: number) =>
-      wantedFeerate(estimates, { height, sinceHeight: 900, deadline: 1_000 }, { most: 50_000, inHaste });
+    const at = (height: number, maxForUrgency: number) =>
+      wantedFeerate(estimates, { height, sinceHeight: 900, deadline: 1_000 }, { max: 50_000, maxForUrgency });
     expect([900, 990, 999].map((height) => at(height, 0))).toEqual([2_000, 6_000, 9_000]);
     expect(at(999, 20_000)).toBe(20_000);
     expect(at(999, 80_000)).toBe(50_000);

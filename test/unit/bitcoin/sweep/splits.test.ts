@@ -30,7 +30,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     make: (_details: object, _replaced: unknown, build: () => object) => made[made.push(build()) - 1],
   };
   const wallet = {
-    coinSat: (utxo: { txid: string }) => find(utxo).amountSat,
+    utxoSat: (utxo: { txid: string }) => find(utxo).amountSat,
     ownChange: () =>
       all.filter(({ id }) => !sweeps.some(({ transaction }) => transaction.ins.some(({ hash }) => hash[0] === id))),
     balance: () => ({ confirmedSat }),

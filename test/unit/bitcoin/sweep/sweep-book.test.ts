@@ -30,7 +30,7 @@ function bookWith(...sweeps: Sweep[]) {
     expects: (txid: string) => expected.has(txid),
     isBuiltOn: vi.fn(() => false),
     conflictHeight: vi.fn((): number | undefined => undefined),
-    coinSat: vi.fn(() => 10_000n),
+    utxoSat: vi.fn(() => 10_000n),
     listUnspent: vi.fn(() => [utxoOf(11), utxoOf(12)]),
     reserve: {
       neededSat: vi.fn(() => 0n),
@@ -61,7 +61,7 @@ describe('a sweep', () => {
   it('takes the place of the one that it replaces, on disk and in the wallet', () => {
     const { book, restarted, expected } = bookWith(sweep);
     const next = sweepOf([1], [11]);
-    expect(book.rehearse(sweep, () => ({ ...next, feeSat: BigInt(expected.size) })).feeSat).toBe(0n);
+    expect(book.dryRun(sweep, () => ({ ...next, feeSat: BigInt(expected.size) })).feeSat).toBe(0n);
     book.make(next, sweep, () => next);
     for (const each of [book, restarted()])
       expect([each.active().length, each.takerOf(keyOf(1))?.txid, each.takerOf(keyOf(2))]).toEqual([
@@ -85,7 +85,7 @@ describe('a sweep', () => {
     [
       'is dropped when one of its UTXOs is gone',
       [1, 2],
-      ({ wallet }: ReturnType<typeof bookWith>) => wallet.coinSat.mockReturnValueOnce(0n),
+      ({ wallet }: ReturnType<typeof bookWith>) => wallet.utxoSat.mockReturnValueOnce(0n),
       'gone',
     ],
   ])('%s', (_name, claims, change, state) => {

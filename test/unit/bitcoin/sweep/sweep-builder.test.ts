@@ -42,7 +42,7 @@ describe('a sweep whose fee the wallet pays', () => {
     const requests: Fake[] = [];
     const wallet = {
       signInputs: vi.fn(),
-      coinSat: () => 50_000n,
+      utxoSat: () => 50_000n,
       reserve: {
         enforcement: () => ({ shares: new Map([[99, { neededSat }]]) }),
         availableSat: () => 50_000n,

@@ -28,7 +28,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
   const node = someParts({
     wallet: rig.wallet,
     height: 0,
-    doubts: { stateOf: () => 'trusted' },
+    unverifiedChannels: { stateOf: () => 'trusted' },
     channels: { all: () => [].values(), get: () => undefined, isFrozen: () => false },
     channelStore: { indexes: () => [], load: () => undefined, journal: () => [], journalHead: () => undefined },
     gossip: { store: { alias: () => undefined } },

@@ -33,7 +33,7 @@ describe('a withdrawal on which a deadline depends', () => {
     const { wallet, send } = sending();
     const { txid } = send(10_000n);
     const bump = (budgetSat?: bigint) =>
-      wallet.rehearse(() => wallet.bumpTransaction(txid, 2_000, urgently(budgetSat)));
+      wallet.dryRun(() => wallet.bumpTransaction(txid, 2_000, urgently(budgetSat)));
     const { feeSat } = bump();
     expect(bump(feeSat).feeSat).toBe(feeSat);
     expect(() => bump(feeSat - 1n)).toThrow(BudgetExceededError);
@@ -69,12 +69,12 @@ describe('an RBF attempt', () => {
     const [change, other] = [true, false].map((isChange) =>
       wallet.listUnspent().filter((each) => (each.txid === txid) === isChange),
     );
-    wallet.reserveCoins(other!, 'other');
-    expect([wallet.isBuiltOn(txid), wallet.rehearse(() => wallet.bumpTransaction(txid, 2_000)).kind]).toEqual([
+    wallet.reserveUtxos(other!, 'other');
+    expect([wallet.isBuiltOn(txid), wallet.dryRun(() => wallet.bumpTransaction(txid, 2_000)).kind]).toEqual([
       false,
       'replacement',
     ]);
-    wallet.reserveCoins(change!, 'funding');
+    wallet.reserveUtxos(change!, 'funding');
     expect(wallet.isBuiltOn(txid)).toBe(true);
     expect(failure(() => wallet.bumpTransaction(txid, 2_000)).message).toContain('is being spent');
   });

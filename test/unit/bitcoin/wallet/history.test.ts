@@ -29,7 +29,7 @@ describe("a wallet's history", () => {
       { blockHeight: 2, blockTimeMs: 20_000, receivedSat: 3_000n, spentSat: 9_000n, feeSat: 1_000n },
       { blockHeight: 1, spentSat: 0n },
     ]);
-    expect([0, 1, 2].map((height) => history.coinsSatAt(height))).toEqual([0n, 9_000n, 3_000n]);
+    expect([0, 1, 2].map((height) => history.balanceSatAt(height))).toEqual([0n, 9_000n, 3_000n]);
     expect([1, 3].map((height) => history.blockTimeMs(height))).toEqual([10_000, undefined]);
   });
 

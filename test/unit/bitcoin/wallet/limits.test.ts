@@ -15,7 +15,7 @@ import { selectMerge } from '../../../../src/bitcoin/wallet/consolidation.ts';
 import {
   feeReserveWarning,
   maxFeeInputs,
-  reserveCoins,
+  reserveUtxos,
   worthForFees,
 } from '../../../../src/bitcoin/wallet/fee-reserve.ts';
 import { selectFunds } from '../../../../src/bitcoin/wallet/funds.ts';
@@ -170,7 +170,7 @@ describe('the fee reserve', () => {
     ['one all the same for a zero-conf channel', 10_000n, 900_000n, [10_000n, 10_000n], 1, [50_000n]],
     ['nothing without channels', 0n, 900_000n, [], 1, []],
   ])('gets from change %s', (_name, reserveSat, changeSat, left, minCount, expected) => {
-    expect(reserveCoins(reserveSat, changeSat, utxosOf(...left), minCount)).toEqual(expected);
+    expect(reserveUtxos(reserveSat, changeSat, utxosOf(...left), minCount)).toEqual(expected);
   });
 });
 

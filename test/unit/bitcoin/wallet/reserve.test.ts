@@ -156,7 +156,7 @@ describe('a funding that a child may have to pay for', () => {
   it('has change although one coin fits its amount', () => {
     const { wallet } = rigOf(1, 100_000n, 50_000n);
     const request = { outputs: [{ script: channelScript, amountSat: 99_400n }], feeratePerKw: 1_000, reference: 'a' };
-    expect(wallet.rehearse(() => wallet.fundTransaction(request)).changeSat).toBe(0n);
+    expect(wallet.dryRun(() => wallet.fundTransaction(request)).changeSat).toBe(0n);
     const { transaction, changeSat, feeSat } = wallet.fundTransaction({ ...request, needsChange: true });
     expect(changeSat).toBeGreaterThan(0n);
     expect(transaction.outs.reduce((sum, { value }) => sum + value, feeSat)).toBe(150_000n);

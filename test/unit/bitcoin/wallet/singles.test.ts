@@ -74,7 +74,7 @@ describe('the single UTXO of a zero-fee channel', () => {
     const { wallet, large } = walletWith(100_000n);
     const request = { inputs: [], outputs: [], lockTime: 0, feeratePerKw: 1_000, keep: [large], extraFeeSat: 20_000n };
     const { utxos } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
-    expect(utxos.map((utxo) => wallet.coinSat(utxo))).toEqual([100_000n, 20_000n]);
+    expect(utxos.map((utxo) => wallet.utxoSat(utxo))).toEqual([100_000n, 20_000n]);
   });
 
   it('pays no subsidy for an empty channel', () => {
@@ -98,7 +98,7 @@ describe('the single UTXO of a zero-fee channel', () => {
     const outputs = [{ script: wallet.payoutScript(), amountSat: 400n }];
     const request = { inputs: [], outputs, lockTime: 0, feeratePerKw: 1_000, keep: [], extraFeeSat };
     const { utxos, transaction, feeSat } = wallet.addFunds({ ...request, singlesSat: [SINGLE_SAT] });
-    expect(utxos.map((utxo) => wallet.coinSat(utxo)).sort((a, b) => Number(b - a))).toEqual(spentSat);
+    expect(utxos.map((utxo) => wallet.utxoSat(utxo)).sort((a, b) => Number(b - a))).toEqual(spentSat);
     expect(transaction.outs[1]!.value + 400n + feeSat).toBe(spentSat.reduce((a, b) => a + b));
   });
 

@@ -35,7 +35,7 @@ function spenderOf(confirmed: Fake[], reserveSat = 0n) {
       reserve: {
         neededSat: () => reserveSat,
         worthSat: sumOf,
-        keptCoins: () => confirmed.slice(0, 1),
+        keptUtxos: () => confirmed.slice(0, 1),
         singlesSat: () => [],
         leftSat: ({ utxos, changeSat }: Fake) => sumOf(without(utxos)) + changeSat,
         explained: (error: Error) => error,

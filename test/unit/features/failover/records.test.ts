@@ -13,7 +13,7 @@ import { imageOf } from '../../../../src/adapters/sqlite/database-image.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { TableThreads } from '../../../../src/adapters/sqlite/table-threads.ts';
 import { systemClock } from '../../../../src/common/runtime/clock.ts';
-import { lastRowId, rehearse, type Database } from '../../../../src/common/storage/database.ts';
+import { lastRowId, dryRun, type Database } from '../../../../src/common/storage/database.ts';
 import { decodeStatements, encodeStatements } from '../../../../src/common/storage/statements.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
@@ -74,7 +74,7 @@ describe("a leader's database", () => {
     database.migrate('test', [{ name: 'tables', sql: SCHEMA }]);
     database.run('INSERT INTO a (id, text) VALUES (?, ?)', 77, 'first');
     expect(lastRowId(database)).toBe(77);
-    rehearse(database, () => database.run('DELETE FROM a'));
+    dryRun(database, () => database.run('DELETE FROM a'));
     database.transaction(() => database.get('SELECT 1'));
     database.transaction(() => {
       // The trigger's row stays, although the statement fails.

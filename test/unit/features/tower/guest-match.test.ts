@@ -2,14 +2,14 @@ import { describe, expect, it } from 'vitest';
 import {
   MAX_JUSTICES,
   MAX_OFFER_BLOCKS,
-  stepGuestMatch,
-  type GuestMatchData,
+  stepClientBreach,
+  type ClientBreachData,
   type Justice,
 } from '../../../../machines/tower/guest-match.machine.ts';
 
 const txid = new Uint8Array(32);
 const justice = (feeratePerKw: number, outputIndexes = [0]): Justice => ({ feeratePerKw, raw: txid, outputIndexes });
-const found: GuestMatchData = {
+const found: ClientBreachData = {
   txid,
   height: 100,
   outputIndex: 0,
@@ -19,8 +19,8 @@ const found: GuestMatchData = {
   spends: [],
 };
 
-const offered = (data: GuestMatchData, feeratePerKw: number): number[] =>
-  stepGuestMatch('offered', data, { type: 'feerateKnown', feeratePerKw }).effects.map(
+const offered = (data: ClientBreachData, feeratePerKw: number): number[] =>
+  stepClientBreach('offered', data, { type: 'feerateKnown', feeratePerKw }).effects.map(
     (each) => each.justice.feeratePerKw,
   );
 
@@ -40,13 +40,13 @@ describe("a guest's match", () => {
   it('keeps each feerate once, and at most 16', () => {
     let data = found;
     for (let count = 0; count < 4 * MAX_JUSTICES; count++)
-      ({ data } = stepGuestMatch('found', data, { type: 'blobOpened', justice: justice(1_000 + (count >> 1)) }));
+      ({ data } = stepClientBreach('found', data, { type: 'blobOpened', justice: justice(1_000 + (count >> 1)) }));
     expect(data.justices.map(({ feeratePerKw }) => feeratePerKw - 1_000)).toEqual([...Array(MAX_JUSTICES).keys()]);
   });
 
   it('is dropped when no block has spent the output for 4,032 blocks', () => {
     const stateAt = (height: number) =>
-      stepGuestMatch('offered', found, { type: 'chainChanged', height, irrevocableHeight: height - 99, spends: [] })
+      stepClientBreach('offered', found, { type: 'chainChanged', height, irrevocableHeight: height - 99, spends: [] })
         .state;
     expect([stateAt(99 + MAX_OFFER_BLOCKS), stateAt(100 + MAX_OFFER_BLOCKS)]).toEqual(['offered', 'dropped']);
   });

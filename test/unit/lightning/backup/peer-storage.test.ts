@@ -6,7 +6,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { decodePeerBackup, encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
-import { CopyStore } from '../../../../src/lightning/backup/copy-store.ts';
+import { PeerBackupStore } from '../../../../src/lightning/backup/copy-store.ts';
 import { PeerBackupSender } from '../../../../src/lightning/backup/peer-copies.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
 import { fake, fakeLogger, filled, type Fake } from '../../../harness/fakes.ts';
@@ -22,7 +22,7 @@ const backupAt = (createdAtMs: number, port = 1) => ({
 function setUp() {
   const database = openDatabase({ path: ':memory:' });
   onTestFinished(() => database.close());
-  const [clock, store, onDatabaseOld] = [new VirtualClock(), new CopyStore(database), vi.fn()];
+  const [clock, store, onDatabaseOld] = [new VirtualClock(), new PeerBackupStore(database), vi.fn()];
   const world = { content: backupAt(1_000), isNeeded: false, isWanted: true, isUp: true, stores: true };
   const sent: Fake[] = [];
   const peers = fake({

@@ -8,8 +8,8 @@ import { encodeBackup } from '../../../../src/lightning/backup/backup-codec.ts';
 import { Backups } from '../../../../src/lightning/backup/backups.ts';
 import { birthdayOf, firstHeightOfSeed } from '../../../../src/lightning/backup/birthday.ts';
 import { encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
-import { CopyRestorer } from '../../../../src/lightning/backup/copy-restorer.ts';
-import { CopyStore } from '../../../../src/lightning/backup/copy-store.ts';
+import { PeerBackupRestorer } from '../../../../src/lightning/backup/copy-restorer.ts';
+import { PeerBackupStore } from '../../../../src/lightning/backup/copy-store.ts';
 import { backupChannel, contentOf, FakeBackupFile, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
 import {
   fake,
@@ -240,7 +240,7 @@ describe('the restore from peer storage', () => {
       return stop;
     };
     const feed = { height, tip: { hash: `block ${height}` }, tellChannels: vi.fn() };
-    const [store, onRestored] = [new CopyStore(database), vi.fn()];
+    const [store, onRestored] = [new PeerBackupStore(database), vi.fn()];
     const options = {
       ...parts,
       backups: new Backups(parts),
@@ -250,7 +250,7 @@ describe('the restore from peer storage', () => {
       chain: { follow },
       startChain: { blockAt },
     };
-    const restorer = new CopyRestorer(options);
+    const restorer = new PeerBackupRestorer(options);
     const take = async (from = peer, backup = content) => {
       const isNeeded = restorer.take(from, backup, encodePeerBackup(backup, owner, from, nonce));
       await settled();
@@ -330,7 +330,7 @@ describe('the restore from peer storage', () => {
     restorer.stop();
     expect(scans[0].stop).toHaveBeenCalled();
     scans[0].fail(new Error('stopped'));
-    new CopyRestorer(options).start();
+    new PeerBackupRestorer(options).start();
     await settled();
     expect([alarms.raised, scans.length]).toEqual([{}, 2]);
   });

@@ -4,7 +4,7 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { contestedUtxos, DualFundings } from '../../../../src/lightning/chain/dual-fundings.ts';
+import { contestedUtxos, DualFundingWatch } from '../../../../src/lightning/chain/dual-fundings.ts';
 import { outbiddingBudgetSat, reclaimFees } from '../../../../src/lightning/chain/reclaiming.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
@@ -45,9 +45,9 @@ function watching(channel: LiveChannel, light?: object) {
   const world = { height: 0, mempool: [shared], acceptedSat: 0n, unspent: [SMALL, LARGE], feeratePerKw: 1_000 };
   const wallet = {
     release: vi.fn(),
-    reserveCoins: vi.fn(),
+    reserveUtxos: vi.fn(),
     listUnspent: () => world.unspent.map(named),
-    coinSat: () => LARGE.amountSat,
+    utxoSat: () => LARGE.amountSat,
     buildSplit({ feeratePerKw, minFeeSat }: { feeratePerKw: number; minFeeSat: (weight: number) => bigint }) {
       const feeSat = BigInt(Math.max((328 * feeratePerKw) / 1_000, Number(minFeeSat(328))));
       return {
@@ -78,7 +78,7 @@ function watching(channel: LiveChannel, light?: object) {
   const clock = new VirtualClock();
   const { logger, lines } = notedLog();
   const { submit, types } = notedEvents();
-  const fundings = new DualFundings(
+  const fundings = new DualFundingWatch(
     fake({
       channels: channelsOf([channel]),
       wallet,
@@ -199,7 +199,7 @@ describe('a signed dual funding', () => {
       recorded.push(shared);
       world.unspent = [];
       wallet.isBuiltOn.mockReturnValue(isBuiltOn);
-      expect([await after(144), wallet.reserveCoins.mock.calls]).toEqual([feesSat, reserved]);
+      expect([await after(144), wallet.reserveUtxos.mock.calls]).toEqual([feesSat, reserved]);
     },
   );
 

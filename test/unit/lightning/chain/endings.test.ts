@@ -6,7 +6,7 @@ import { ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import type { SweepRequest } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { withResolvers } from '../../../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { Endings } from '../../../../src/lightning/chain/endings.ts';
+import { OnchainResolver } from '../../../../src/lightning/chain/endings.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
   bytes,
@@ -68,7 +68,7 @@ function endingsOf(all: LiveChannel[], overrides: object = {}, light?: object) {
       takesBalance: vi.fn(() => false),
     },
   };
-  const endings = new Endings(
+  const onchainResolver = new OnchainResolver(
     fake({
       ...parts,
       clock,
@@ -87,39 +87,39 @@ function endingsOf(all: LiveChannel[], overrides: object = {}, light?: object) {
     }),
   );
   async function look() {
-    endings.update();
+    onchainResolver.update();
     for (const run of scheduled.splice(0)) run();
     await drained();
     return requests.at(-1)!;
   }
-  return { ...parts, endings, look, requests, scheduled, world, clock, alarms, codes, lines, events };
+  return { ...parts, onchainResolver, look, requests, scheduled, world, clock, alarms, codes, lines, events };
 }
 
 describe('the claims of closed channels', () => {
   it('are derived once for all channels that a turn has changed, and only if one resolves on chain', () => {
-    const { endings, scheduled } = endingsOf([]);
-    endings.changed(fakeChannel());
+    const { onchainResolver, scheduled } = endingsOf([]);
+    onchainResolver.changed(fakeChannel());
     expect(scheduled).toHaveLength(0);
-    for (const _ of [1, 2]) endings.changed(closing());
+    for (const _ of [1, 2]) onchainResolver.changed(closing());
     expect(scheduled).toHaveLength(1);
   });
 
   it.each([
-    ['stops', ({ endings }: ReturnType<typeof endingsOf>) => endings.stop()],
+    ['stops', ({ onchainResolver }: ReturnType<typeof endingsOf>) => onchainResolver.stop()],
     ['has blocks to read', ({ world }: ReturnType<typeof endingsOf>) => void (world.isCurrent = false)],
   ])('are not derived while the node %s, also if that begins during a look at the mempool', async (_name, change) => {
     const node = endingsOf([waiting()]);
     const looked = node.look();
     change(node);
     await looked;
-    node.endings.update();
+    node.onchainResolver.update();
     expect([node.requests, node.scheduled]).toEqual([[], []]);
   });
 
   it('cause no look at the mempool once the node has stopped', () => {
-    const { endings, scheduled, chain } = endingsOf([waiting()]);
-    endings.update();
-    endings.stop();
+    const { onchainResolver, scheduled, chain } = endingsOf([waiting()]);
+    onchainResolver.update();
+    onchainResolver.stop();
     scheduled[0]!();
     expect(chain.mempoolSpends).not.toHaveBeenCalled();
   });
@@ -199,8 +199,8 @@ describe('the claims of closed channels', () => {
       { ...UNCONFIRMED, isOpener: true },
       { index: 2, htlcs: htlcsOf(['offered', 1_000_000n]) },
     );
-    const { endings, look } = endingsOf([waiting(), funded]);
-    endings.start(
+    const { onchainResolver, look } = endingsOf([waiting(), funded]);
+    onchainResolver.start(
       () => 600,
       () => true,
     );
@@ -282,10 +282,10 @@ describe('the alarms of a channel', () => {
     ['a commitment that the backend could not relay', fakeChannel(), noRelay, 'cannot_broadcast'],
     ['one that waits and cannot be relayed', waiting(), noRelay, 'cannot_broadcast'],
   ])('report %s, until the channel ends', async (_name, channel, overrides, code) => {
-    const { look, endings, codes } = endingsOf([channel], overrides);
+    const { look, onchainResolver, codes } = endingsOf([channel], overrides);
     await look();
     expect(codes()).toEqual([code]);
-    endings.changed(Object.assign(channel, { isEnded: true }));
+    onchainResolver.changed(Object.assign(channel, { isEnded: true }));
     expect(codes()).toEqual([]);
   });
 
@@ -300,8 +300,8 @@ describe('the alarms of a channel', () => {
     ],
     ['a locked close beside a commitment', closedBy('local', signed(112)), {}],
   ])('are silent about %s', (_name, channel, overrides) => {
-    const { endings, codes } = endingsOf([channel], overrides);
-    endings.changed(channel);
+    const { onchainResolver, codes } = endingsOf([channel], overrides);
+    onchainResolver.changed(channel);
     expect(codes()).toEqual([]);
   });
 
@@ -309,13 +309,13 @@ describe('the alarms of a channel', () => {
     [false, 'still claims its HTLCs'],
     [true, 'ignores blocks'],
   ])('say what a frozen channel does, until it ends (%s)', (isHalted, words) => {
-    const { endings, channels, alarms, codes } = endingsOf([]);
+    const { onchainResolver, channels, alarms, codes } = endingsOf([]);
     channels.faultOf.mockReturnValue({ isHalted, reason: 'a fault' });
-    endings.changed(fakeChannel());
+    onchainResolver.changed(fakeChannel());
     expect(alarms.list()).toMatchObject([
       { code: 'channel_frozen', message: expect.stringMatching(`^channel 100x1x0: .*${words}`) },
     ]);
-    endings.changed(fakeChannel({}, { lifecycle: 'closed' }));
+    onchainResolver.changed(fakeChannel({}, { lifecycle: 'closed' }));
     expect(codes()).toEqual([]);
   });
 });

@@ -44,14 +44,14 @@ function fundingOf(all: LiveChannel[] = [], fate?: string) {
   const wallet = {
     recordTransaction: (transaction: Transaction) => recorded.push(transaction),
     unconfirmedTransactions: () => recorded,
-    coinsSpentBy: () => [undefined, {}],
+    utxosSpentBy: () => [undefined, {}],
     reservations: () => [...reserved],
     release: (reference: string) => reserved.delete(reference),
     fundTransaction: vi.fn((_request: object) => ({
       transaction: transactionOf([outpoint(6), outpoint(7)]),
       outputIndexes: [2, 0],
     })),
-    rehearse: (work: () => unknown) => work(),
+    dryRun: (work: () => unknown) => work(),
     ownChange: vi.fn(() => [{ txid: displayTxid(bytes(7)) }]),
   };
   const { alarms, codes } = notedAlarms();
@@ -166,7 +166,7 @@ describe('a closing transaction', () => {
   it('is offered with each block, together with its CPFP transaction, until one of its inputs is spent', async () => {
     const { funding, recorded, block } = fundingOf();
     const child = transactionOf([outputOf(replacement)]);
-    funding.broadcastEnding(replacement);
+    funding.broadcastChannelTx(replacement);
     recorded.push(child);
     expect(await block(signed)).toEqual([idsOf(replacement, child)]);
     recorded.pop();
@@ -175,7 +175,7 @@ describe('a closing transaction', () => {
 
   it('is left to the sweeper if it is a zero-fee commitment', () => {
     const { funding, offered } = fundingOf();
-    funding.broadcastEnding(Object.assign(close.clone(), { version: 3 }));
+    funding.broadcastChannelTx(Object.assign(close.clone(), { version: 3 }));
     expect(offered).toEqual([]);
   });
 
@@ -188,7 +188,7 @@ describe('a closing transaction', () => {
     async (refusal, count, alarmed) => {
       const { funding, world, block, overdue, lines } = fundingOf();
       world.refusal = refusal;
-      funding.broadcastEnding(close);
+      funding.broadcastChannelTx(close);
       expect(await overdue()).toEqual(alarmed);
       let offers = 0;
       for (let each = 0; each < 150; each++) offers += (await block()).length;
@@ -198,7 +198,7 @@ describe('a closing transaction', () => {
 
   it('raises no alarm once the chain refuses it for another reason than its fee', async () => {
     const { funding, world, block, overdue } = fundingOf();
-    funding.broadcastEnding(close);
+    funding.broadcastChannelTx(close);
     world.refusal = 'txn-mempool-conflict';
     await block();
     expect(await overdue()).toEqual([]);
@@ -207,7 +207,7 @@ describe('a closing transaction', () => {
   it('raises none if the chain has never answered', async () => {
     const { funding, chain, overdue } = fundingOf();
     chain.broadcast.mockRejectedValue(new ChainUnavailableError('no answer'));
-    funding.broadcastEnding(close);
+    funding.broadcastChannelTx(close);
     expect(await overdue()).toEqual([]);
   });
 
@@ -217,9 +217,9 @@ describe('a closing transaction', () => {
   ])('takes the place of an earlier one only if the chain takes it (%s)', async (refusal, expected) => {
     const { funding, world, block } = fundingOf();
     const [earlier, later] = refusal === undefined ? [close, replacement] : [replacement, close];
-    for (const each of [signed, earlier]) funding.broadcastEnding(each);
+    for (const each of [signed, earlier]) funding.broadcastChannelTx(each);
     world.refusal = refusal;
-    funding.broadcastEnding(later);
+    funding.broadcastChannelTx(later);
     expect((await block()).flat()).toEqual(idsOf(...expected));
   });
 
@@ -227,7 +227,7 @@ describe('a closing transaction', () => {
     const { funding, chain, block } = fundingOf();
     const slow = withResolvers<void>();
     chain.broadcast.mockReturnValueOnce(slow.promise);
-    for (const each of [replacement, close]) funding.broadcastEnding(each);
+    for (const each of [replacement, close]) funding.broadcastChannelTx(each);
     await drained();
     slow.resolve();
     expect(await block()).toEqual([idsOf(close)]);
@@ -236,7 +236,7 @@ describe('a closing transaction', () => {
   it('has waited since the last height, also if many blocks then come in a row', async () => {
     const { funding, block, codes } = fundingOf();
     funding.watch(100);
-    funding.broadcastEnding(close);
+    funding.broadcastChannelTx(close);
     await block();
     funding.watch(136);
     expect(codes()).toEqual(['unconfirmed']);
@@ -263,7 +263,7 @@ describe('a splice or a dual funding', () => {
   it('leaves the alarm for a splice, and for what spends it, to the channel', async () => {
     const { funding, overdue } = fundingOf();
     funding.broadcastSplice(replacement, fake({ isInitiator: false }));
-    funding.broadcastEnding(transactionOf([outpoint(9), outputOf(replacement)]));
+    funding.broadcastChannelTx(transactionOf([outpoint(9), outputOf(replacement)]));
     expect(await overdue()).toEqual([]);
   });
 
@@ -289,7 +289,7 @@ describe('a light node', () => {
     ['only the peer has named', UNCONFIRMED, 0],
   ])('follows a close by whether its funding output exists: one that %s', async (_name, data, count) => {
     const { funding, overdue, light } = fundingOf([fakeChannel(data)], 'relayed');
-    funding.broadcastEnding(replacement);
+    funding.broadcastChannelTx(replacement);
     expect([(await overdue()).length, light!.fateOf.mock.calls.length]).toEqual([count, count]);
   });
 
@@ -298,7 +298,7 @@ describe('a light node', () => {
     ['unknown', 2],
   ])('forgets an earlier close only once the later one is relayed (%s)', async (fate, count) => {
     const { funding, block, codes } = fundingOf([fakeChannel()], fate);
-    for (const each of [close, replacement]) funding.broadcastEnding(each);
+    for (const each of [close, replacement]) funding.broadcastChannelTx(each);
     expect([(await block()).length, codes()]).toEqual([count, []]);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { hasFunding, losesBalance, TrustedFundings } from '../../../../src/lightning/chain/trusted-fundings.ts';
+import { hasFunding, losesBalance, ZeroConfWatch } from '../../../../src/lightning/chain/trusted-fundings.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import {
   channelsOf,
@@ -25,7 +25,7 @@ function watching(
   const { submit, types } = notedEvents();
   const chain = { light, unspentOutput: vi.fn(async () => output) };
   const wallet = { conflictHeight: () => conflictHeight };
-  const fundings = new TrustedFundings(
+  const fundings = new ZeroConfWatch(
     fake({ channels: channelsOf([channel]), chain, wallet, alarms, irrevocableDepth: 100, submit }),
   );
   return { fundings, chain, alarms, codes, types };

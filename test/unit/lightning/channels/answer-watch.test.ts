@@ -3,7 +3,7 @@ import type { PromptAnswer } from '../../../../machines/channel/events.ts';
 import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { AnswerWatch } from '../../../../src/lightning/channels/answer-watch.ts';
+import { ResponseTimeouts } from '../../../../src/lightning/channels/answer-watch.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal, type Party } from '../../../harness/channel/pair.ts';
 
 const MINUTE_MS = 60_000;
@@ -13,7 +13,7 @@ describe('a peer that owes a message', () => {
   class Watched {
     readonly clock = new VirtualClock(0);
     readonly overdue: [PromptAnswer, number][] = [];
-    readonly #watch = new AnswerWatch({
+    readonly #watch = new ResponseTimeouts({
       clock: this.clock,
       overdue: (_index, message) => {
         this.overdue.push([message, this.clock.now() / MINUTE_MS]);
@@ -32,7 +32,7 @@ describe('a peer that owes a message', () => {
       this.#watch.changed({
         index: 0,
         isEnded: false,
-        value: value as Parameters<AnswerWatch['changed']>[0]['value'],
+        value: value as Parameters<ResponseTimeouts['changed']>[0]['value'],
         data: context.data,
         htlcs: context.htlcs,
       });

@@ -217,7 +217,7 @@ describe('after a discarded turn', () => {
       'its connection ended in that turn',
       true,
       (manager: ChannelManager) => {
-        manager.linkEnded(manager.get(0)!.nodeId)();
+        manager.connectionEnded(manager.get(0)!.nodeId)();
         manager.reset(true);
       },
     ],
@@ -387,7 +387,7 @@ describe('the outbox', () => {
 
   it('drops messages until the channels have heard of the last disconnection', () => {
     const { world, outbox, say, end } = outboxOf();
-    const [first, second] = [outbox.linkEnded('peer'), outbox.linkEnded('peer')];
+    const [first, second] = [outbox.connectionEnded('peer'), outbox.connectionEnded('peer')];
     say(1);
     expect(outbox.wasDisconnectedInTurn('peer')).toBe(false);
     first();

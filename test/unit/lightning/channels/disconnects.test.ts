@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { HangUps } from '../../../../src/lightning/channels/hang-ups.ts';
+import { DisconnectBackoff } from '../../../../src/lightning/channels/hang-ups.ts';
 import { QuiescenceWatch } from '../../../../src/lightning/channels/quiescence-watch.ts';
 import { ResumptionWatch } from '../../../../src/lightning/channels/resumption-watch.ts';
 import { fake, fakeAlarms, fakeChannel, fakeChannels, type Fake } from '../../../harness/fakes.ts';
@@ -10,25 +10,25 @@ describe('a channel that asks to disconnect', () => {
   const working = { localCommitment: 'current', remoteCommitment: 'current' };
 
   function setUp({ others = [fakeChannel(2)], isNeeded = false }: Fake = {}) {
-    const [clock, alarms, hangUp, takeOffline] = [new VirtualClock(1_000), fakeAlarms(), vi.fn(), vi.fn()];
+    const [clock, alarms, disconnectPeer, takeOffline] = [new VirtualClock(1_000), fakeAlarms(), vi.fn(), vi.fn()];
     const channel = fakeChannel(1, { value: working, data: { localCommitmentNumber: 1 } });
     const channels = fakeChannels([channel, ...others]);
-    const hangUps = new HangUps({ channels, alarms, clock, isNeeded: () => isNeeded, hangUp, takeOffline });
+    const disconnectBackoff = new DisconnectBackoff({ channels, alarms, clock, isNeeded: () => isNeeded, disconnectPeer, takeOffline });
     /** Lets a new connection meet the fault after `afterMs`, and returns how long that connection lasts. */
     const lasts = (afterMs = 0) => {
       const sinceMs = clock.now();
-      hangUps.peerChanged('peer');
-      hangUp.mockClear();
+      disconnectBackoff.peerChanged('peer');
+      disconnectPeer.mockClear();
       clock.advance(afterMs);
-      hangUps.request(channel, 'a fault');
-      hangUps.request(channel, 'the same fault');
-      if (hangUp.mock.calls.length === 0) clock.runNext();
-      expect(hangUp).toHaveBeenCalledWith('peer', 'a fault');
+      disconnectBackoff.request(channel, 'a fault');
+      disconnectBackoff.request(channel, 'the same fault');
+      if (disconnectPeer.mock.calls.length === 0) clock.runNext();
+      expect(disconnectPeer).toHaveBeenCalledWith('peer', 'a fault');
       return clock.now() - sinceMs;
     };
     const isStalled = () => 'channel_stalled 1' in alarms.raised;
     const stall = () => [lasts(), lasts(), lasts()];
-    return { clock, channel, hangUps, hangUp, takeOffline, lasts, stall, isStalled };
+    return { clock, channel, disconnectBackoff, disconnectPeer, takeOffline, lasts, stall, isStalled };
   }
 
   it('ends two connections at once, and keeps later ones for a minute, doubling up to an hour', () => {
@@ -54,13 +54,13 @@ describe('a channel that asks to disconnect', () => {
   });
 
   it("stops waiting when its own peer's connection ends", () => {
-    const { stall, hangUps, channel, clock } = setUp();
+    const { stall, disconnectBackoff, channel, clock } = setUp();
     stall();
-    hangUps.peerChanged('peer');
-    hangUps.request(channel, 'a fault');
-    hangUps.peerChanged('other');
+    disconnectBackoff.peerChanged('peer');
+    disconnectBackoff.request(channel, 'a fault');
+    disconnectBackoff.peerChanged('other');
     expect(clock.pending).toBe(1);
-    hangUps.peerChanged('peer');
+    disconnectBackoff.peerChanged('peer');
     expect(clock.pending).toBe(0);
   });
 
@@ -71,17 +71,17 @@ describe('a channel that asks to disconnect', () => {
     [{ value: { connection: 'refusing' } }, [fakeChannel(2)], 0],
     [{ value: { connection: 'refusing' }, lifecycle: 'fallenBehind' }, [fakeChannel(2)], 1],
   ])('and is over ends a shared connection only after data loss: %o', (over, others, times) => {
-    const { hangUps, hangUp } = setUp({ others });
-    hangUps.request(fakeChannel(1, over), 'a fault');
-    expect(hangUp).toHaveBeenCalledTimes(times);
+    const { disconnectBackoff, disconnectPeer } = setUp({ others });
+    disconnectBackoff.request(fakeChannel(1, over), 'a fault');
+    expect(disconnectPeer).toHaveBeenCalledTimes(times);
   });
 
   it('starts afresh once it has worked for five minutes', () => {
-    const { stall, hangUps, channel, clock, isStalled } = setUp();
+    const { stall, disconnectBackoff, channel, clock, isStalled } = setUp();
     stall();
-    hangUps.changed(channel);
+    disconnectBackoff.changed(channel);
     clock.advance(299_999);
-    hangUps.changed(channel);
+    disconnectBackoff.changed(channel);
     expect([isStalled(), clock.pending]).toEqual([true, 1]);
     clock.advance(1);
     expect(isStalled()).toBe(false);
@@ -89,25 +89,25 @@ describe('a channel that asks to disconnect', () => {
   });
 
   it('does not count the time offline or before another fault as working', () => {
-    const { stall, hangUps, channel, clock, isStalled } = setUp({ others: [] });
+    const { stall, disconnectBackoff, channel, clock, isStalled } = setUp({ others: [] });
     stall();
-    hangUps.changed(channel);
+    disconnectBackoff.changed(channel);
     channel.value.connection = 'offline';
     clock.advance(300_000);
-    hangUps.changed(channel);
+    disconnectBackoff.changed(channel);
     expect([isStalled(), clock.pending]).toEqual([true, 0]);
     channel.value.connection = 'online';
-    hangUps.peerChanged('peer');
-    hangUps.changed(channel);
-    hangUps.request(channel, 'a fault');
+    disconnectBackoff.peerChanged('peer');
+    disconnectBackoff.changed(channel);
+    disconnectBackoff.request(channel, 'a fault');
     expect(clock.pending).toBe(0);
   });
 
   it('does not work while it is quiescent, or waits for the same commitment_signed', () => {
-    const { stall, hangUps, channel, clock, isStalled } = setUp();
+    const { stall, disconnectBackoff, channel, clock, isStalled } = setUp();
     stall();
     channel.isPaused = true;
-    hangUps.changed(channel);
+    disconnectBackoff.changed(channel);
     channel.value.localCommitment = 'outdated';
     clock.advance(300_000);
     channel.isPaused = false;
@@ -119,10 +119,10 @@ describe('a channel that asks to disconnect', () => {
   });
 
   it('loses its alarm and its timers when it closes', () => {
-    const { stall, hangUps, channel, clock, isStalled } = setUp();
+    const { stall, disconnectBackoff, channel, clock, isStalled } = setUp();
     stall();
-    hangUps.changed(channel);
-    hangUps.changed({ ...channel, isEnded: true });
+    disconnectBackoff.changed(channel);
+    disconnectBackoff.changed({ ...channel, isEnded: true });
     expect([isStalled(), clock.pending]).toEqual([false, 0]);
   });
 });

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { digestOf, isStandIn, toStandIn } from '../../../../protocols/onion/stand-in.ts';
+import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/stand-in.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
@@ -27,11 +27,11 @@ async function holding() {
 
 it('a stand-in has the length and the digest of its packet, and stands in for itself', () => {
   const packet = Uint8Array.from({ length: 292 }, (_, at) => at);
-  const placeholder = toStandIn(packet.slice());
+  const placeholder = toPlaceholder(packet.slice());
   expect([placeholder.length, digestOf(placeholder)]).toEqual([292, sha256(packet)]);
-  expect(toStandIn(placeholder.slice())).toEqual(placeholder);
-  expect([placeholder, packet, new Uint8Array(292)].map(isStandIn)).toEqual([true, false, false]);
-  expect(toStandIn(packet.slice(0, 50))).toEqual(packet.slice(0, 50));
+  expect(toPlaceholder(placeholder.slice())).toEqual(placeholder);
+  expect([placeholder, packet, new Uint8Array(292)].map(isPlaceholder)).toEqual([true, false, false]);
+  expect(toPlaceholder(packet.slice(0, 50))).toEqual(packet.slice(0, 50));
 });
 
 it('both journals have the digest of an onion, and show it as that', async () => {
@@ -71,7 +71,7 @@ it("a repair does not take a peer's packet that looks like the stand-in of an on
   const { bob, onion } = await holding();
   const { channelStore, options } = bob.node;
   const sound = channelStore.load(0);
-  const attribution = toStandIn(onion.slice()).slice(0, 920);
+  const attribution = toPlaceholder(onion.slice()).slice(0, 920);
   options.database.run("INSERT INTO htlc_attributions VALUES (0, 'offered', 9, ?)", attribution);
   options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
   expect(checkChannels(channelStore, options.signer)).toEqual([0]);

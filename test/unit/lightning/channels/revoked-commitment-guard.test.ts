@@ -3,7 +3,7 @@ import { afterEach, expect, it } from 'vitest';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
-import { ChannelOutbox, type ChannelWorld } from '../../../../src/lightning/channels/channel-outbox.ts';
+import { ChannelOutbox, type ChannelEffectHandlers } from '../../../../src/lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { benches, benchWith } from '../../../harness/node/bench.ts';
 import { preimage, Remote } from '../../../harness/node/remote.ts';
@@ -22,7 +22,7 @@ function broadcastOf({ data, htlcs, keys }: LiveChannel) {
 /** Returns how many transactions leave for the effect, or the code of the refusal. */
 function perform(channel: LiveChannel, effect: ReturnType<typeof broadcastOf>): number | string {
   let broadcasts = 0;
-  const outbox = new ChannelOutbox({ broadcastEnding: () => void broadcasts++ } as unknown as ChannelWorld);
+  const outbox = new ChannelOutbox({ broadcastChannelTx: () => void broadcasts++ } as unknown as ChannelEffectHandlers);
   try {
     outbox.put(channel, effect, undefined, { dispatch: () => {}, afterCommit: (action) => action() });
   } catch (error) {

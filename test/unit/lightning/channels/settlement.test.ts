@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
-import { unseenChildOf, withOwnChild } from '../../../../src/lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf, withOwnCpfp } from '../../../../src/lightning/channels/anchor-child.ts';
 import { ownFeeOf } from '../../../../src/lightning/channels/own-fee.ts';
 import { confirmedCommitment, settlementOf, takingOf } from '../../../../src/lightning/channels/settlement.ts';
 import { fake, fakeChannel, filled, htlcRow, type Fake } from '../../../harness/fakes.ts';
@@ -153,7 +153,7 @@ describe('a spent output', () => {
 
   it('is known from the wallet if it is an anchor whose CPFP transaction the channel has not seen', () => {
     const cases = [{}, { kind: 'htlc' }, { spend: {} }, { outpoint: undefined }];
-    expect(cases.map((each) => unseenChildOf({ ...anchor, ...each }, history))).toEqual([
+    expect(cases.map((each) => untrackedCpfpOf({ ...anchor, ...each }, history))).toEqual([
       displayTxid(filled(9)),
       undefined,
       undefined,
@@ -168,9 +168,9 @@ describe('a spent output', () => {
       spend: { txid: filled(txid), by: 'peer' },
       ...more,
     });
-    expect(withOwnChild(spent(9), history)).toMatchObject({ state: 'claimed', spend: { by: 'us' } });
+    expect(withOwnCpfp(spent(9), history)).toMatchObject({ state: 'claimed', spend: { by: 'us' } });
     for (const row of [spent(8), spent(9, { witnessScript: filled(1) }), anchor])
-      expect(withOwnChild(row, history)).toEqual(row);
+      expect(withOwnCpfp(row, history)).toEqual(row);
   });
 });
 

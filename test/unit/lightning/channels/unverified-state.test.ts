@@ -4,8 +4,8 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
-import { Doubts } from '../../../../src/lightning/channels/doubts.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedChannels } from '../../../../src/lightning/channels/doubts.ts';
 import {
   fake,
   fakeAlarms,
@@ -42,27 +42,27 @@ function commitmentOf(index: number, outputIndex = 0, locktime = 0x2000_0001) {
 async function started(stored: Record<number, Fake>, list: Fake[], { repaired, repairedIndexes = [] }: Fake = {}) {
   const database = openDatabase({ path: ':memory:' });
   onTestFinished(() => database.close());
-  const store = new DoubtStore(database);
+  const store = new UnverifiedStore(database);
   for (const [index, doubt] of Object.entries(stored)) store.save(Number(index), doubt);
   const [clock, alarms, turn] = [new VirtualClock(), fakeAlarms(), fakeTurn()];
-  const [recover, broadcastEnding, update] = [vi.fn(), vi.fn(), vi.fn()];
-  const doubts = new Doubts(
+  const [recover, broadcastChannelTx, update] = [vi.fn(), vi.fn(), vi.fn()];
+  const unverifiedChannels = new UnverifiedChannels(
     fake({ database, randomBytes: () => [35, 7], repaired }),
     fake({
       tasks: new Tasks(clock),
       channels: { ...fakeChannels(list), nextIndex: 10, recover },
       dispatcher: { inTurn: async (work: Fake) => work(turn) },
-      funding: { broadcastEnding },
-      endings: { update },
+      funding: { broadcastChannelTx },
+      onchainResolver: { update },
       alarms,
       repairedIndexes,
     }),
   );
-  const stateBefore = doubts.stateOf({ index: 1 });
-  await doubts.start();
+  const stateBefore = unverifiedChannels.stateOf({ index: 1 });
+  await unverifiedChannels.start();
   const onDisk = () => Object.fromEntries(store.all());
   const alarmed = () => Object.keys(alarms.raised).map((key) => Number(key.split(' ')[1]));
-  return { doubts, store, clock, alarms, turn, recover, broadcastEnding, update, stateBefore, onDisk, alarmed };
+  return { unverifiedChannels, store, clock, alarms, turn, recover, broadcastChannelTx, update, stateBefore, onDisk, alarmed };
 }
 
 describe('a start after an unclean stop', () => {
@@ -71,12 +71,12 @@ describe('a start after an unclean stop', () => {
     ['unconfirmed', 'unconfirmed', 10 + 1_000 + 0x307],
     ['suspect', 'suspect', 10 + 100_000 + 0x2307],
   ])('marks each open channel as %s, and skips a random number of indexes', async (doubt, shown, nextIndex) => {
-    const { doubts, recover, onDisk, stateBefore } = await started({ [-1]: doubt }, [
+    const { unverifiedChannels, recover, onDisk, stateBefore } = await started({ [-1]: doubt }, [
       channelOf(1),
       channelOf(2, { lifecycle: 'failed' }),
     ]);
     expect(onDisk()).toEqual({ 1: doubt });
-    expect([stateBefore, doubts.stateOf({ index: 1 }), doubts.stateOf({ index: 2 })]).toEqual([
+    expect([stateBefore, unverifiedChannels.stateOf({ index: 1 }), unverifiedChannels.stateOf({ index: 2 })]).toEqual([
       shown,
       shown,
       'trusted',
@@ -86,8 +86,8 @@ describe('a start after an unclean stop', () => {
 
   it('keeps the stronger of two doubts, and takes an unknown one for the strongest', async () => {
     const { store, onDisk } = await started({ 1: 'of a later version' }, [channelOf(1)]);
-    store.doubtAll('unconfirmed');
-    store.doubtAll('crashed');
+    store.markAllUnverified('unconfirmed');
+    store.markAllUnverified('crashed');
     expect(onDisk()).toEqual({ [-1]: 'unconfirmed', 1: 'suspect' });
   });
 
@@ -117,9 +117,9 @@ describe('a start after an unclean stop', () => {
       holding(5, 900_000n),
     ];
     const stored = { 1: 'unconfirmed', 2: 'unconfirmed', 3: 'unconfirmed', 4: 'unconfirmed', 5: 'crashed' };
-    const { doubts, clock, alarmed, alarms } = await started(stored, list);
+    const { unverifiedChannels, clock, alarmed, alarms } = await started(stored, list);
     clock.advance(29_999);
-    doubts.watch(500);
+    unverifiedChannels.watch(500);
     expect(alarmed()).toEqual([]);
     clock.advance(1);
     expect(alarmed()).toEqual([1]);
@@ -127,15 +127,15 @@ describe('a start after an unclean stop', () => {
       /not confirmed its state.*HTLCs of 99\u202f999 sat need a force close at block 7\d\d/,
     );
     list[3].value.connection = 'offline';
-    doubts.watch(501);
+    unverifiedChannels.watch(501);
     expect(alarmed()).toEqual([1, 4]);
   });
 
   it('gives peers two blocks to object after a crash of the process alone', async () => {
-    const { doubts, onDisk } = await started({ 1: 'crashed', 2: 'unconfirmed' }, [channelOf(1), channelOf(2)]);
-    for (const height of [500, 501]) doubts.watch(height);
+    const { unverifiedChannels, onDisk } = await started({ 1: 'crashed', 2: 'unconfirmed' }, [channelOf(1), channelOf(2)]);
+    for (const height of [500, 501]) unverifiedChannels.watch(height);
     expect(onDisk()).toEqual({ 1: 'crashed', 2: 'unconfirmed' });
-    doubts.watch(502);
+    unverifiedChannels.watch(502);
     expect(onDisk()).toEqual({ 2: 'unconfirmed' });
   });
 
@@ -171,8 +171,8 @@ describe('a channel with unverified state', () => {
       channelOf(1, { rivalTxids, data: { splices: [other(7)], formerFundings: [other(8)] } }),
       channelOf(2),
     ];
-    const { doubts, alarmed } = await started({ 1: 'unconfirmed' }, list);
-    expect([doubts.withholds(transaction), alarmed()]).toEqual([isWithheld, isWithheld ? [1] : []]);
+    const { unverifiedChannels, alarmed } = await started({ 1: 'unconfirmed' }, list);
+    expect([unverifiedChannels.withholds(transaction), alarmed()]).toEqual([isWithheld, isWithheld ? [1] : []]);
   });
 
   const tenth = [htlcRow('offered', 0, 100_000_000n)];
@@ -188,34 +188,34 @@ describe('a channel with unverified state', () => {
       true,
     ],
   ])('decides about its force close when %s', async (_, doubt, channel, isWithheld) => {
-    const { doubts, onDisk } = await started({ 1: doubt }, [channelOf(1, channel)]);
-    expect([doubts.withholds(commitmentOf(1)), 1 in onDisk()]).toEqual([isWithheld, isWithheld]);
+    const { unverifiedChannels, onDisk } = await started({ 1: doubt }, [channelOf(1, channel)]);
+    expect([unverifiedChannels.withholds(commitmentOf(1)), 1 in onDisk()]).toEqual([isWithheld, isWithheld]);
   });
 
   it('broadcasts the withheld commitment once a reason suffices, and only once', async () => {
     const list = [channelOf(1), channelOf(2)];
-    const { doubts, broadcastEnding, update, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
-    doubts.withholds(commitmentOf(1));
-    expect(doubts.end('ownerCloses')).toEqual([]);
-    expect([broadcastEnding.mock.calls, update.mock.calls]).toEqual([[], []]);
-    expect(doubts.end('ownerConfirms')).toEqual(list);
-    expect(doubts.end('ownerConfirms', list)).toEqual([]);
-    expect([broadcastEnding.mock.calls, update.mock.calls]).toEqual([[[commitmentOf(1)]], [[]]]);
-    expect([alarmed(), onDisk(), doubts.has(list[0])]).toEqual([[], {}, false]);
+    const { unverifiedChannels, broadcastChannelTx, update, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
+    unverifiedChannels.withholds(commitmentOf(1));
+    expect(unverifiedChannels.end('ownerCloses')).toEqual([]);
+    expect([broadcastChannelTx.mock.calls, update.mock.calls]).toEqual([[], []]);
+    expect(unverifiedChannels.end('ownerConfirms')).toEqual(list);
+    expect(unverifiedChannels.end('ownerConfirms', list)).toEqual([]);
+    expect([broadcastChannelTx.mock.calls, update.mock.calls]).toEqual([[[commitmentOf(1)]], [[]]]);
+    expect([alarmed(), onDisk(), unverifiedChannels.has(list[0])]).toEqual([[], {}, false]);
   });
 
   it('drops the withheld commitment when the funding output is spent, and stays unverified until it has closed', async () => {
     const list = [channelOf(1), channelOf(2)];
-    const { doubts, broadcastEnding, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
-    doubts.withholds(commitmentOf(1));
-    doubts.changed(list[0]);
+    const { unverifiedChannels, broadcastChannelTx, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
+    unverifiedChannels.withholds(commitmentOf(1));
+    unverifiedChannels.changed(list[0]);
     expect(alarmed()).toEqual([1, 2]);
     list[0].data.fundingSpend = {};
     list[1].isEnded = true;
-    for (const channel of list) doubts.changed(channel);
+    for (const channel of list) unverifiedChannels.changed(channel);
     expect([alarmed(), onDisk()]).toEqual([[], { 1: 'suspect' }]);
-    doubts.end('ownerConfirms');
-    expect(broadcastEnding).not.toHaveBeenCalled();
+    unverifiedChannels.end('ownerConfirms');
+    expect(broadcastChannelTx).not.toHaveBeenCalled();
   });
 
   it('lets its HTLCs wait while it is offline or failed, and unspent', async () => {
@@ -226,15 +226,15 @@ describe('a channel with unverified state', () => {
       channelOf(4, { data: { fundingSpend: {} } }),
       channelOf(5),
     ];
-    const { doubts } = await started({ 1: 'suspect', 2: 'suspect', 3: 'suspect', 4: 'suspect' }, list);
-    expect([1, 2, 3, 4, 5].filter((index) => doubts.isWaiting(index))).toEqual([1, 3]);
+    const { unverifiedChannels } = await started({ 1: 'suspect', 2: 'suspect', 3: 'suspect', 4: 'suspect' }, list);
+    expect([1, 2, 3, 4, 5].filter((index) => unverifiedChannels.isWaiting(index))).toEqual([1, 3]);
   });
 
   it('is verified by a tower that agrees, and by no tower that has learnt the state since', async () => {
     const list = [channelOf(1), channelOf(2)];
-    const { doubts, onDisk } = await started({ 1: 'unconfirmed', 2: 'unconfirmed' }, list);
-    doubts.compared([list[0]]);
-    doubts.compared([list[1]]);
+    const { unverifiedChannels, onDisk } = await started({ 1: 'unconfirmed', 2: 'unconfirmed' }, list);
+    unverifiedChannels.compared([list[0]]);
+    unverifiedChannels.compared([list[1]]);
     expect(onDisk()).toEqual({ 2: 'awaitingPeer' });
   });
 
@@ -253,11 +253,11 @@ describe('a channel with unverified state', () => {
     ['claims data loss without proof', 'unconfirmed', 'failed', reestablish(3, 3, filled(2)), true, []],
   ])('hears a channel_reestablish that %s', async (_, doubt, lifecycle, message, stays, events) => {
     const channel = channelOf(1, { lifecycle });
-    const { doubts, turn } = await started({ 1: doubt }, [channel]);
-    doubts.heard(channel, message, turn);
-    expect(doubts.has(channel)).toBe(true);
+    const { unverifiedChannels, turn } = await started({ 1: doubt }, [channel]);
+    unverifiedChannels.heard(channel, message, turn);
+    expect(unverifiedChannels.has(channel)).toBe(true);
     turn.commit();
-    expect([doubts.has(channel), turn.events.map(({ event }: Fake) => event.type)]).toEqual([stays, events]);
+    expect([unverifiedChannels.has(channel), turn.events.map(({ event }: Fake) => event.type)]).toEqual([stays, events]);
   });
 
   it('arises from proof of an old database, unless its peer or a tower has agreed since the start', async () => {
@@ -267,17 +267,17 @@ describe('a channel with unverified state', () => {
       channelOf(8, { lifecycle: 'failed' }),
       channelOf(9, { data: { fundingSpend: {} } }),
     );
-    const { doubts, turn, onDisk, alarmed } = await started({ 8: 'unconfirmed' }, list);
-    doubts.heard(list[1], reestablish(3, 2), turn);
-    doubts.heard(list[5], reestablish(0, 2), turn);
+    const { unverifiedChannels, turn, onDisk, alarmed } = await started({ 8: 'unconfirmed' }, list);
+    unverifiedChannels.heard(list[1], reestablish(3, 2), turn);
+    unverifiedChannels.heard(list[5], reestablish(0, 2), turn);
     turn.commit();
-    doubts.compared([list[2]]);
+    unverifiedChannels.compared([list[2]]);
     list[3].isEnded = true;
     list[4].data.fundingSpend = {};
-    doubts.databaseIsOld();
+    unverifiedChannels.databaseIsStale();
     expect([onDisk(), alarmed()]).toEqual([{ 1: 'suspect', 5: 'suspect', 6: 'suspect', 8: 'suspect' }, [1, 6, 8]]);
-    doubts.end('ownerConfirms');
-    doubts.databaseIsOld();
+    unverifiedChannels.end('ownerConfirms');
+    unverifiedChannels.databaseIsStale();
     expect(onDisk()).toEqual({});
   });
 
@@ -297,8 +297,8 @@ describe('a channel with unverified state', () => {
     ['a force close of our own', { closing: 'local' }, { ending: { commitmentNumber: 3 } }, false],
   ])('arises from data loss in another channel only if that is certain: %s', async (_, lifecycle, data, isSuspect) => {
     const list = [channelOf(1), channelOf(2)];
-    const { doubts } = await started({}, list);
-    doubts.changed(channelOf(2, { value: { lifecycle }, data }));
-    expect(doubts.stateOf(list[0])).toBe(isSuspect ? 'suspect' : 'trusted');
+    const { unverifiedChannels } = await started({}, list);
+    unverifiedChannels.changed(channelOf(2, { value: { lifecycle }, data }));
+    expect(unverifiedChannels.stateOf(list[0])).toBe(isSuspect ? 'suspect' : 'trusted');
   });
 });

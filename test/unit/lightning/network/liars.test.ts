@@ -1,35 +1,35 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Liars } from '../../../../src/lightning/network/liars.ts';
+import { MisbehavingPeers } from '../../../../src/lightning/network/liars.ts';
 import { SettableClock } from '../../../harness/settable-clock.ts';
 
 const SECOND = 1_000;
 const MINUTE = 60 * SECOND;
 
 let clock: SettableClock;
-let liars: Liars;
+let misbehavingPeers: MisbehavingPeers;
 let told: string[];
 
 beforeEach(() => {
   clock = new SettableClock(1e12);
   told = [];
-  liars = new Liars({ clock, onDistrusted: (nodeId) => told.push(nodeId) });
+  misbehavingPeers = new MisbehavingPeers({ clock, onDistrusted: (nodeId) => told.push(nodeId) });
 });
 
 function lie(times: number, nodeId = 'mallory'): void {
-  for (let i = 0; i < times; i++) liars.lied(nodeId);
+  for (let i = 0; i < times; i++) misbehavingPeers.recordInvalid(nodeId);
 }
 
 describe('a peer that sends false gossip', () => {
   it('is not heard for ten minutes after the third lie, which is told once', () => {
     lie(2);
-    expect(liars.isDistrusted('mallory')).toBe(false);
+    expect(misbehavingPeers.isDistrusted('mallory')).toBe(false);
     lie(3);
     expect(told).toEqual(['mallory']);
     clock.advance(10 * MINUTE - 1);
-    expect(liars.isDistrusted('mallory')).toBe(true);
-    expect(liars.isDistrusted('alice')).toBe(false);
+    expect(misbehavingPeers.isDistrusted('mallory')).toBe(true);
+    expect(misbehavingPeers.isDistrusted('alice')).toBe(false);
     clock.advance(1);
-    expect(liars.isDistrusted('mallory')).toBe(false);
+    expect(misbehavingPeers.isDistrusted('mallory')).toBe(false);
   });
 
   it('stays distrusted for longer if it goes on', () => {
@@ -37,7 +37,7 @@ describe('a peer that sends false gossip', () => {
     clock.advance(9 * MINUTE);
     lie(1);
     clock.advance(9 * MINUTE);
-    expect(liars.isDistrusted('mallory')).toBe(true);
+    expect(misbehavingPeers.isDistrusted('mallory')).toBe(true);
     expect(told).toEqual(['mallory']);
   });
 
@@ -54,24 +54,24 @@ describe('a peer that sends false gossip', () => {
     lie(3);
     lie(1, 'alice');
     clock.aheadMs = 0;
-    expect(liars.isDistrusted('mallory')).toBe(false);
+    expect(misbehavingPeers.isDistrusted('mallory')).toBe(false);
     lie(1, 'alice');
-    expect(liars.isDistrusted('alice')).toBe(false);
+    expect(misbehavingPeers.isDistrusted('alice')).toBe(false);
   });
 
   it('is refused only where that is asked for, and no longer than it is distrusted', () => {
     lie(3);
-    expect(liars.isRefused('mallory')).toBe(false);
-    liars.refuse('mallory', true);
+    expect(misbehavingPeers.isRefused('mallory')).toBe(false);
+    misbehavingPeers.refuse('mallory', true);
     lie(1);
-    expect(liars.isRefused('mallory')).toBe(true);
+    expect(misbehavingPeers.isRefused('mallory')).toBe(true);
     clock.advance(10 * MINUTE);
-    expect(liars.isRefused('mallory')).toBe(false);
+    expect(misbehavingPeers.isRefused('mallory')).toBe(false);
     // Distrusted anew, it is for whoever asked to say it again.
     lie(3);
     expect(told).toEqual(['mallory', 'mallory']);
-    expect(liars.isRefused('mallory')).toBe(false);
-    liars.refuse('alice', true);
-    expect(liars.isRefused('alice')).toBe(false);
+    expect(misbehavingPeers.isRefused('mallory')).toBe(false);
+    misbehavingPeers.refuse('alice', true);
+    expect(misbehavingPeers.isRefused('alice')).toBe(false);
   });
 });

@@ -140,7 +140,7 @@ describe('the issuer of an offer', () => {
   it('warns its owner once a minute of requests for which it can make no invoice', async () => {
     const offer = await made();
     const warn = vi.spyOn(shop.node.options.logger, 'warn').mockImplementation(() => {});
-    const create = vi.spyOn(shop.node.payments.desk.invoices, 'create').mockImplementation(() => {
+    const create = vi.spyOn(shop.node.payments.inTurnApi.invoices, 'create').mockImplementation(() => {
       throw new PaymentError('no_blinded_path', 'no path');
     });
     const answers = [await answerTo(shop.nodeId, requestFor(offer)), await answerTo(shop.nodeId, requestFor(offer))];

@@ -15,7 +15,7 @@ import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { blindedTails, MAX_BLINDED_PATHS, type PathReader } from '../../../../src/lightning/payments/blinded-tails.ts';
 import type { OwnChannel } from '../../../../src/lightning/payments/directory.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
-import { Liquidity } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
 import { Router } from '../../../../src/lightning/routing/router.ts';
 import { connect, localChannel, nodeNamed } from '../../../harness/graph/graph.ts';
 
@@ -40,7 +40,7 @@ const reader: PathReader = {
     self: payer.nodeId,
     chainHash: new Uint8Array(32),
     graph,
-    liquidity: new Liquidity(new VirtualClock(0)),
+    liquidity: new MissionControl(new VirtualClock(0)),
     localChannels: () => [localChannel(7n, '', { peer: peer.nodeId })],
   }),
 };

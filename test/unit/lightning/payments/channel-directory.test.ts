@@ -154,10 +154,10 @@ describe('a channel, as payments see it,', () => {
     ['it is unconfirmed', unconfirmed, {}, true],
     ['it has too much dust', {}, { maxDustHtlcExposureMsat: 299_999n }, true],
     ['too much money is at risk', {}, { mayAccept: false }, true],
-  ])('refuses a received HTLC or not, when %s', (_, channel, world, isUnwelcome) => {
+  ])('refuses a received HTLC or not, when %s', (_, channel, world, mustRejectHtlc) => {
     expect(
-      setUp([channelOf(1, { rows: [received], ...channel })], world).directory.isUnwelcome(1, received.details, false),
-    ).toBe(isUnwelcome);
+      setUp([channelOf(1, { rows: [received], ...channel })], world).directory.mustRejectHtlc(1, received.details, false),
+    ).toBe(mustRejectHtlc);
   });
 
   it('that is gone has no room and has lost its HTLCs, and a closing one lets none wait', () => {

@@ -31,7 +31,7 @@ function setUp(slots = 483) {
     isDisabled: false,
     isUsable: true,
   }));
-  const world = fake({ paused: [], awaited: [], barred: [], offered: [], isUnwelcome: false });
+  const world = fake({ paused: [], awaited: [], barred: [], offered: [], mustRejectHtlc: false });
   const [done, notices]: [string[], Fake[]] = [[], []];
   const store = fakeRows(({ data }) => htlcKey(data.incoming));
   store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
@@ -69,7 +69,7 @@ function setUp(slots = 483) {
         hasRouteBlinding: () => true,
         isPaused: (index) => world.paused.includes(index),
         mayForward: (index) => !world.barred.includes(index),
-        isUnwelcome: (_index, _htlc, isForward) => isForward && world.isUnwelcome,
+        mustRejectHtlc: (_index, _htlc, isForward) => isForward && world.mustRejectHtlc,
         slots: () => slots,
         freeMsat: () => 10n ** 9n,
         channelUpdate: () => filled(0, 0),
@@ -295,7 +295,7 @@ describe('a forward that has to wait', () => {
 
   it('waits for 30 seconds at most, and is checked again then', () => {
     const [usual, unwelcome] = [waiting('paused'), waiting('paused')];
-    unwelcome.world.isUnwelcome = true;
+    unwelcome.world.mustRejectHtlc = true;
     usual.clock.advance(29_999);
     expect(usual.commit()).toEqual([]);
     usual.clock.advance(1);

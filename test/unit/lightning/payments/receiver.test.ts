@@ -59,7 +59,7 @@ function setUp(given: Fake = {}) {
       directory: {
         blockHeight: () => 500,
         isCrowdedOut: () => world.isCrowdedOut,
-        isUnwelcome: (_index, _htlc, isForward) => world.unwelcome === (isForward ? 'forward' : 'payment'),
+        mustRejectHtlc: (_index, _htlc, isForward) => world.unwelcome === (isForward ? 'forward' : 'payment'),
         byShortChannelId: () => (world.hasChannel ? {} : undefined),
         channelUpdate: () => filled(0, 0),
       },

@@ -6,7 +6,7 @@ import { Circuits } from '../../../../src/lightning/payments/circuits.ts';
 import { PaymentError } from '../../../../src/lightning/payments/errors.ts';
 import { ForwardQueue } from '../../../../src/lightning/payments/forward-queue.ts';
 import { HtlcInterceptor } from '../../../../src/lightning/payments/htlc-keeper.ts';
-import { PaymentHub } from '../../../../src/lightning/payments/hub.ts';
+import { PaymentService } from '../../../../src/lightning/payments/hub.ts';
 import { InvoiceStore } from '../../../../src/lightning/payments/invoice-store.ts';
 import { InvoiceRegistry } from '../../../../src/lightning/payments/invoices.ts';
 import { Labels } from '../../../../src/lightning/payments/labels.ts';
@@ -24,7 +24,7 @@ import { FakeNet } from '../../../harness/payments/fixtures.ts';
 import { after } from '../../../harness/payments/nets.ts';
 
 let net: FakeNet;
-let hub: PaymentHub;
+let hub: PaymentService;
 
 beforeEach(async () => {
   net = new FakeNet();
@@ -112,7 +112,7 @@ describe('a request to pay', () => {
     }
     expect(outcomes).toEqual(['invoice_expired', 'invoice_expired', 'payment_in_flight', 'done']);
     expect(await codeOf(hub.pay({ invoice, isNew: true }))).toBe('invoice_expired');
-    vi.spyOn(hub.desk, 'plan').mockImplementation(() => {
+    vi.spyOn(hub.inTurnApi, 'plan').mockImplementation(() => {
       throw new PaymentError('invoice_wrong_network', 'another network');
     });
     expect(await codeOf(hub.pay({ invoice }))).toBe('invoice_wrong_network');
@@ -157,7 +157,7 @@ describe('a refusal', () => {
     paymentsIn(undefined).mockImplementation(() => {
       throw new PaymentError('payment_in_flight', 'refused');
     });
-    vi.spyOn(hub.desk, 'plan').mockReturnValue(fake({ paymentHash: filled(1), search: { request: { circular } } }));
+    vi.spyOn(hub.inTurnApi, 'plan').mockReturnValue(fake({ paymentHash: filled(1), search: { request: { circular } } }));
     const withdraw = vi.spyOn(InvoiceRegistry.prototype, 'withdraw').mockImplementation(() => {});
     expect([await codeOf(hub.pay({ invoice: '' })), withdraw.mock.calls.length]).toEqual([
       'payment_in_flight',
@@ -192,7 +192,7 @@ describe('an invoice', () => {
     const bob = net.node('bob').hub;
     expect([paid.paymentHash, bob.liquidityFeeMsat(paid.paymentHash)]).toEqual([sha256(filled(1)), 0n]);
     expect(bob.getInvoice(paid.paymentHash)).not.toHaveProperty('liquidityFeeMsat');
-    vi.spyOn(PaymentHub.prototype, 'liquidityFeeMsat').mockReturnValue(7n);
+    vi.spyOn(PaymentService.prototype, 'liquidityFeeMsat').mockReturnValue(7n);
     const fees = [bob.getInvoice(paid.paymentHash), hub.getInvoice(paymentHash)].map((each) => each.liquidityFeeMsat);
     expect(fees).toEqual([7n, undefined]);
   });

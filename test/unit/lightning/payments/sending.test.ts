@@ -42,7 +42,7 @@ function setUp() {
     archived: false,
   });
   const store = fakeRows(({ data }) => hexOf(data.paymentHash));
-  store.get = store.getIfSound = (hash: Uint8Array) => store.rows.get(hexOf(hash));
+  store.get = store.getIfReadable = (hash: Uint8Array) => store.rows.get(hexOf(hash));
   Object.assign(store, {
     inFlight: () => store.inStates('routing', 'queued', 'sending', 'waiting', 'failing'),
     delete: vi.fn(),

@@ -218,7 +218,7 @@ describe('the stored payments', () => {
       for (const number of [1, 2]) payments.save(paymentOf(number), undefined);
       database.run("UPDATE payment_searches SET search = '{' WHERE payment_hash = ?", hashOf(1));
       expect(thrownBy(() => payments.get(hashOf(1)))?.code).toBe('storage_damaged');
-      expect([payments.getIfSound(hashOf(1)), payments.get(hashOf(3))]).toEqual([undefined, undefined]);
+      expect([payments.getIfReadable(hashOf(1)), payments.get(hashOf(3))]).toEqual([undefined, undefined]);
       expect([payments.damagedInFlight(), payments.inFlight().map(({ data }) => numberOf(data))]).toEqual([
         [hashOf(1)],
         [2],

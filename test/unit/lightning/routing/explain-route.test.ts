@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
-import { Liquidity } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
 import { explainRoute } from '../../../../src/lightning/routing/router.ts';
 import { findPath } from '../../../../src/lightning/routing/search/find-path.ts';
 import { DEFAULT_WEIGHTS } from '../../../../src/lightning/routing/weights.ts';
@@ -13,7 +13,7 @@ describe('why a route was chosen', () => {
     const graph = new ChannelGraph();
     connect(graph, 2n, 'bob', 'carol', policy({ feeBaseMsat: 1_000, feeProportionalMillionths: 100 }));
     connect(graph, 3n, 'carol', 'dave', policy({ feeBaseMsat: 2_000, cltvExpiryDelta: 144 }));
-    const liquidity = new Liquidity(new VirtualClock(1e12));
+    const liquidity = new MissionControl(new VirtualClock(1e12));
     liquidity.carried({ shortChannelId: 2n, direction: 0 }, 300_000_000n);
     liquidity.lacked({ shortChannelId: 3n, direction: 0 }, 400_000_000n);
     liquidity.nodeFailed(nodeNamed('carol'), { certainty: 0.5 });

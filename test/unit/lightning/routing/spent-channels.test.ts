@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { Liquidity } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { RouteRequest } from '../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../src/lightning/routing/router.ts';
 import { connect, localChannel, nodeNamed, policy } from '../../../harness/graph/graph.ts';
@@ -24,7 +24,7 @@ function setUp() {
     self: nodeNamed('alice'),
     chainHash: new Uint8Array(32),
     graph,
-    liquidity: new Liquidity(new VirtualClock(1e12)),
+    liquidity: new MissionControl(new VirtualClock(1e12)),
     localChannels: () => [localChannel(1n, 'bob')],
   });
   connect(graph, SPENT, 'bob', 'carol', policy({ feeBaseMsat: 0 }));

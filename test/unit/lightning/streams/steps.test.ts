@@ -3,7 +3,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { returnScript, scriptHashOutput, streamScript } from '../../../../machines/stream/script.ts';
 import { stepStreamPayee } from '../../../../machines/stream/stream-payee.ts';
-import { lifeBlocks } from '../../../../machines/stream/terms.ts';
+import { channelLifetimeBlocks } from '../../../../machines/stream/terms.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { budgetSat } from '../../../../src/bitcoin/sweep/fee-policy.ts';
@@ -560,6 +560,6 @@ describe('the script', () => {
   });
 
   it("lasts 4 % less than the payee's maximum, and no less than its minimum", () => {
-    expect([lifeBlocks(432, 2_101), lifeBlocks(100, 101)]).toEqual([2_016, 100]);
+    expect([channelLifetimeBlocks(432, 2_101), channelLifetimeBlocks(100, 101)]).toEqual([2_016, 100]);
   });
 });

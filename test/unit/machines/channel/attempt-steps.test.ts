@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { endingGuards } from '../../../../machines/channel/ending/rules.ts';
-import { endingActions } from '../../../../machines/channel/ending/steps.ts';
+import { resolutionGuards } from '../../../../machines/channel/ending/rules.ts';
+import { resolutionActions } from '../../../../machines/channel/ending/steps.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { areSameTerms, closeIn } from '../../../../machines/channel/simple-close/rules.ts';
 import { abortingActions } from '../../../../machines/channel/splice/aborting.ts';
@@ -356,7 +356,7 @@ describe('a force close', () => {
     ['force_close', { fundingSpend: {} }, false],
     ['force_close', { localSignatures: undefined }, false],
   ])("replaces only an unconfirmed cooperative close, at the owner's wish: %s (%#)", (code, data, replaces) => {
-    expect(ask(endingGuards.replacesMutualClose, data, { type: 'fail', failure: { code } })).toBe(replaces);
+    expect(ask(resolutionGuards.replacesMutualClose, data, { type: 'fail', failure: { code } })).toBe(replaces);
   });
 
   it('waits for a confirmed splice to be taken up, and for a dual funding to confirm', () => {
@@ -368,7 +368,7 @@ describe('a force close', () => {
       spliced({ confirmation: {} }),
       { localSignatures: undefined },
     ];
-    expect(cases.map((data) => run(endingActions.broadcastCommitment, data).effects.length)).toEqual([
+    expect(cases.map((data) => run(resolutionActions.broadcastCommitment, data).effects.length)).toEqual([
       1, 1, 1, 0, 0, 0,
     ]);
   });

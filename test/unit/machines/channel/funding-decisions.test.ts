@@ -3,7 +3,7 @@ import { decisions } from '../../../harness/channel/decisions.ts';
 
 const RESPONDER = 'quiescence.paused.responder';
 const INITIATOR = 'quiescence.paused.initiator';
-const DUAL = 'isOpeningTogether lifecycle.confirming';
+const DUAL = 'isDualFundingPending lifecycle.confirming';
 const REFUSED = 'stay: warnOfViolation dropOrFail';
 const UNSIGNED = 'signing.awaitingCommitment signing.awaitingSignatures';
 
@@ -17,7 +17,7 @@ describe('a channel without an attempt under way (BOLT 2, "Channel Splicing")', 
     ['declines a splice by tx_abort', 'single', 'splice_init', `${RESPONDER} declinesSplice`, 'aborting: sendAbort'],
     ['refuses a proposal that breaks a rule', 'single pending', 'splice_init tx_init_rbf', `${RESPONDER} breaksRule`, REFUSED],
     ['checks an RBF attempt of a dual funding until the channel is ready', 'pending', 'tx_init_rbf', `${DUAL} !declinesSplice`, 'negotiating.checking: forgetEcho noteProposal'],
-    ['declines one afterwards', 'pending', 'tx_init_rbf', 'isOpeningTogether', 'aborting: sendAbort'],
+    ['declines one afterwards', 'pending', 'tx_init_rbf', 'isDualFundingPending', 'aborting: sendAbort'],
     ['ends quiescence for a tx_abort', 'single pending', 'tx_abort', `${INITIATOR} !lifecycle.failed`, 'stay: echoAbort endQuiescence'],
     ['does so as the responder too', 'single', 'tx_abort', RESPONDER, 'stay: echoAbort endQuiescence'],
     ['echoes any other tx_abort once', 'single', 'tx_abort', '!hasEchoedAbort !lifecycle.failed', 'stay: echoAbort noteEcho'],
@@ -33,8 +33,8 @@ describe('the negotiation of a splice or a dual funding', () => {
   // prettier-ignore
   decisions('funding', [
     ['goes on while the channel is open and online', 'negotiating.constructing', 'always', '!connection.offline !lifecycle.shuttingDown', 'nothing'],
-    ['goes on while a dual funding confirms', 'negotiating.constructing', 'always', '+lifecycle.confirming isOpeningTogether', 'nothing'],
-    ['is aborted once a dual-funded channel is ready', 'negotiating.constructing', 'always', 'isOpeningTogether !connection.offline !lifecycle.confirming', 'aborting: abortNegotiation'],
+    ['goes on while a dual funding confirms', 'negotiating.constructing', 'always', '+lifecycle.confirming isDualFundingPending', 'nothing'],
+    ['is aborted once a dual-funded channel is ready', 'negotiating.constructing', 'always', 'isDualFundingPending !connection.offline !lifecycle.confirming', 'aborting: abortNegotiation'],
     ["ends with the peer's tx_abort", 'negotiating.proposed negotiating.checking negotiating.constructing', 'tx_abort', '', 'pending: echoAbort dropNegotiation endQuiescence'],
     ['does not end with a tx_abort from before our proposal', 'negotiating.requested', 'tx_abort', '!hasEchoedAbort', 'stay: echoAbort noteEcho'],
     ['begins when this node is the initiator', 'negotiating.requested', 'always', INITIATOR, 'negotiating.proposed: proposeSplice'],
@@ -43,7 +43,7 @@ describe('the negotiation of a splice or a dual funding', () => {
     ['is aborted when an earlier splice confirms', 'negotiating.checking negotiating.constructing', 'always', '+checksSplices isSpliceConfirmed', 'aborting: abortNegotiation'],
     ['is aborted when an earlier funding transaction confirms', 'negotiating.proposed negotiating.checking negotiating.constructing', 'always', '+checksSplices isOpeningDecided', 'aborting: abortNegotiation'],
     ['adds our contribution with the approval that is due', 'negotiating.checking', 'spliceApproved', 'isApprovalDue awaitsOwnPart', 'negotiating.constructing: contribute'],
-    ["waits for a check of each of the peer's UTXOs", 'negotiating.constructing', 'tx_add_input', 'checksSplices bringsCoin', 'negotiating.checking: noteCoin'],
+    ["waits for a check of each of the peer's UTXOs", 'negotiating.constructing', 'tx_add_input', 'checksSplices addsPeerInput', 'negotiating.checking: notePeerInput'],
   ]);
 });
 
@@ -62,7 +62,7 @@ describe('the signing of a splice or a dual funding (BOLT 2, "The tx_signatures 
     ['ends after our signature when a funding transaction confirms', 'signing.signedFirst', 'always', 'isOpeningDecided', 'pending: endQuiescence'],
     ['ends after our signature when both have locked', 'signing.signedFirst', 'always', 'isLockedByBoth +checksSplices !connection.reestablishing', 'pending: endQuiescence'],
     ['counts a lock in channel_reestablish at once in an earlier edition', 'signing.signedFirst', 'always', '+connection.reestablishing isLockedByBoth !checksSplices', 'pending: endQuiescence'],
-    ['declines the next RBF attempt while ours is signed', 'signing.signedFirst', 'tx_init_rbf', 'isOpeningTogether', 'stay: sendAbort noteEcho'],
+    ['declines the next RBF attempt while ours is signed', 'signing.signedFirst', 'tx_init_rbf', 'isDualFundingPending', 'stay: sendAbort noteEcho'],
   ]);
 });
 
@@ -72,15 +72,15 @@ describe('a signed splice or dual funding (BOLT 2, "Splice Completion")', () => 
     ['sends splice_locked at its depth', 'pending signing.signedFirst', 'always', 'isSpliceDeep !connection.reestablishing', 'stay: sendLock'],
     ['is locked while offline, but not during channel_reestablish', 'pending signing.signedFirst', 'always', 'isSpliceDeep connection.offline !connection.reestablishing', 'stay: noteLock'],
     ['completes when both have locked, unless the channel has failed', 'pending', 'always', 'isLockedByBoth !connection.refusing', 'locked'],
-    ['becomes the funding of a failed channel when it confirms', 'pending', 'always', 'connection.refusing isSpliceConfirmed', 'single: takeUpSplice tellFundingChanged'],
-    ['settles a channel that never became ready on its deep funding', 'pending', 'always', '+lifecycle.failed isOpeningTogether isFundingDeep !lifecycle.confirming', 'stay: settleOnFunding'],
+    ['becomes the funding of a failed channel when it confirms', 'pending', 'always', 'connection.refusing isSpliceConfirmed', 'single: switchToSplice tellFundingChanged'],
+    ['settles a channel that never became ready on its deep funding', 'pending', 'always', '+lifecycle.failed isDualFundingPending isFundingDeep !lifecycle.confirming', 'stay: settleOnFunding'],
     ['is broadcast again after a reorg, unless the channel has failed', 'pending', 'spliceDepth', 'isSpliceRemoved !connection.refusing', 'stay: noteSpliceDepth broadcastSplice'],
     ['is broadcast again when a reorg removes a dual funding', 'pending', 'fundingDepth', 'hasAttempt isUnfunded !connection.refusing', 'stay: broadcastSplice'],
     ['is broadcast again after a restart', 'pending', 'restored', '!hasNoSplice !connection.refusing', 'stay: broadcastSplice'],
     ['gives a failed channel a commitment at its first confirmation', 'pending', 'fundingDepth', 'hasAttempt connection.refusing isUnconfirmed', 'stay: tellFundingChanged'],
-    ['is taken up when it is the first attempt to confirm', 'pending', 'attemptConfirmed', 'isOpeningTogether isUnconfirmed', 'stay: takeUpAttempt'],
-    ['fails the channel if a reorg confirms another attempt', 'single pending', 'attemptConfirmed', 'isOtherOpening', 'single: leaveAttempt takeUpOtherOpening tellFundingChanged failReplaced'],
-    ['becomes the funding when its output is spent', 'pending signing', 'fundingSpent', 'spendsSplice', 'single: leaveAttempt takeUpSplice repeatSpend'],
+    ['is taken up when it is the first attempt to confirm', 'pending', 'attemptConfirmed', 'isDualFundingPending isUnconfirmed', 'stay: switchToAttempt'],
+    ['fails the channel if a reorg confirms another attempt', 'single pending', 'attemptConfirmed', 'isOtherOpening', 'single: leaveAttempt switchToOtherOpening tellFundingChanged failReplaced'],
+    ['becomes the funding when its output is spent', 'pending signing', 'fundingSpent', 'spendsSplice', 'single: leaveAttempt switchToSplice repeatSpend'],
     ['is undone when the former funding output is spent otherwise', 'single pending', 'fundingSpent spliceFound', 'spendsFormerFunding', 'single: leaveAttempt undoSplice repeatSpend'],
     ['is pending again if a reorg removes it before the lock', 'single', 'fundingDepth', 'isUnlockedSpliceRemoved', 'pending: undoSplice tellFundingChanged'],
   ]);

@@ -3,7 +3,7 @@ import { announcementGuards } from '../../../../machines/channel/announcement/ru
 import { newChannelData } from '../../../../machines/channel/channel.ts';
 import { cooperativeCloseGuards, remoteScriptViolation } from '../../../../machines/channel/closing/rules.ts';
 import { isStatic, staticChannelOf } from '../../../../machines/channel/connection/recovering.ts';
-import { connectionGuards, hasFallenBehind, missesRevocation } from '../../../../machines/channel/connection/rules.ts';
+import { connectionGuards, provesDataLoss, missesRevocation } from '../../../../machines/channel/connection/rules.ts';
 import { dualFundingGuards, dualFundingRules } from '../../../../machines/channel/dual-funding/rules.ts';
 import { channelIdOfFunding } from '../../../../machines/channel/opening/channel-id.ts';
 import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
@@ -251,7 +251,7 @@ describe('channel_reestablish', () => {
     (_, nextRevocationNumber, yourLastPerCommitmentSecret, proves) => {
       const message = fake({ nextRevocationNumber, yourLastPerCommitmentSecret });
       expect(
-        hasFallenBehind(fake({ localCommitmentNumber: 4 }), message, (n) => secp256k1.publicKey(filled(n + 1))),
+        provesDataLoss(fake({ localCommitmentNumber: 4 }), message, (n) => secp256k1.publicKey(filled(n + 1))),
       ).toBe(proves);
     },
   );

@@ -10,12 +10,12 @@ describe('a channel that opens (BOLT 2, "Channel Establishment v1" and "Channel 
     ['tells the peer why it gives up', 'opening.awaitingFunding', 'fail openingTimedOut fundingUnavailable', '', 'abandoned: sendError abandon'],
     ['begins a dual funding with a valid open_channel2', 'opening.idle', 'open_channel2', '!breaksRule', 'opening.fundingTogether: noteOpenChannel2 tellTermsAgreed'],
     ['begins it with a valid accept_channel2', 'opening.awaitingAcceptance', 'accept_channel2', '!breaksRule', 'opening.fundingTogether: noteAcceptChannel2 tellTermsAgreed'],
-    ['takes a tx_abort as the refusal of open_channel2', 'opening.awaitingAcceptance', 'tx_abort', 'isOpeningTogether', 'stay: echoAbort failOnPeerError'],
+    ['takes a tx_abort as the refusal of open_channel2', 'opening.awaitingAcceptance', 'tx_abort', 'isDualFundingPending', 'stay: echoAbort failOnPeerError'],
     ['sends channel_ready at the minimum depth', 'confirming', 'fundingDepth', `isDeepEnough ${OFFLINE}`, 'confirming.depth.deep: noteDepth noteReady sendReady'],
     ['keeps channel_ready for the next connection while offline', 'confirming', 'fundingDepth', 'isDeepEnough connection.offline', 'confirming.depth.deep: noteDepth noteReady'],
     ['sends channel_ready at once if it is zero-conf', 'confirming.depth.shallow', 'always', 'isZeroConf', 'confirming.depth.waived: noteReady sendReady'],
     ['is usable after both channel_ready while the peer is online', 'confirming', 'done', OFFLINE, 'normal: settleOnFunding tellUsable'],
-    ['may close before it is ready, unless it is dual-funded', 'confirming', 'close', '!isOpeningTogether', 'shuttingDown.requested: noteClose volunteer'],
+    ['may close before it is ready, unless it is dual-funded', 'confirming', 'close', '!isDualFundingPending', 'shuttingDown.requested: noteClose volunteer'],
     ['gets a missing alias while the peer can hear of it', 'confirming normal', 'giveAlias', `hasNoAlias ${OFFLINE}`, 'stay: giveAlias'],
     ['is abandoned with an error if the funding output is not the agreed one', 'confirming normal', 'fundingDepth', 'paysSomethingElse', 'abandoned: sendError abandon'],
     ['is abandoned with an error after a double spend', 'confirming', 'fundingDoubleSpent', 'isUnconfirmed', 'abandoned: sendError abandon'],
@@ -33,7 +33,7 @@ describe('an open channel (BOLT 2, "Normal Operation")', () => {
     ['proposes a feerate only when it may send updates', 'normal', 'setFeerate', `mayProposeFeerate ${OFFLINE} !quiescence.paused !hasDeferredLock`, 'stay: proposeFeerate'],
     ['is unusable from our request to close', 'normal', 'close', '', 'shuttingDown.requested: noteClose volunteer tellUnusable'],
     ["is unusable from the peer's shutdown", 'normal', 'shutdown', '!breaksRule', 'shuttingDown.replying: receiveShutdown tellUnusable'],
-    ["only reconnects for lnd's internal error", 'normal', 'error', 'saysInternalError', 'stay: hangUp dropConnection'],
+    ["only reconnects for lnd's internal error", 'normal', 'error', 'saysInternalError', 'stay: disconnect dropConnection'],
     ['warns and disconnects for a message out of turn', 'normal', 'closing_sig', 'isPeerMessage', 'stay: warnOfUnexpected dropConnection'],
   ]);
 });
@@ -67,7 +67,7 @@ describe('a channel that ends on chain (BOLT 5)', () => {
   // prettier-ignore
   decisions('lifecycle', [
     ['sends an error and broadcasts its commitment when it fails', 'normal', 'fail', '', 'failed: noteFailure sendError broadcastCommitment'],
-    ['broadcasts nothing after data loss, and reconnects', 'normal', 'fallBehind', '', 'fallenBehind: noteFailure sendError hangUp'],
+    ['broadcasts nothing after data loss, and reconnects', 'normal', 'fallBehind', '', 'fallenBehind: noteFailure sendError disconnect'],
     ['broadcasts funding and commitment again after a restart', 'failed', 'restored', '', 'stay: rebroadcastFunding broadcastCommitment'],
     ['broadcasts a spend again that a reorg removed', 'closing.local', 'fundingSpent', 'isUnspent', 'stay: noteSpend broadcastSpend'],
     ['follows a cooperative close that it did not expect', 'normal', 'fundingSpent', 'isMutualClose', 'closing.mutual: noteSpend watchOutputs tellUnusable'],
@@ -78,9 +78,9 @@ describe('a channel that ends on chain (BOLT 5)', () => {
     ['resolves a commitment from after its data loss', 'fallenBehind', 'fundingSpent', 'isFutureCommitment', 'closing.ahead: noteSpend endOnChain'],
     ['ends its HTLCs even for a spend that it cannot explain', 'normal', 'fundingSpent', '', 'closing.unknown: noteSpend endOnChain'],
     ['takes an unknown splice for data loss', 'normal', 'spliceFound', 'isFoundInBlock', 'fallenBehind: noteFoundSplice tellSplicedUnseen'],
-    ['takes an unknown funding transaction for data loss', 'confirming', 'fundingFound', 'isLostFunding', 'fallenBehind: takeUpFoundFunding tellFundedUnseen tellFirstDepth'],
-    ['takes a supposed splice for a close once that is ruled out', 'fallenBehind', 'outputRuledOut', 'rulesOutSplice', 'stay: tellFoundEnding forgetFoundSplice'],
-    ['force closes again when a reorg changes its funding output', 'closing.local', 'fundingChanged', 'hasLatestCommitment', 'failed: forgetEnding broadcastCommitment'],
+    ['takes an unknown funding transaction for data loss', 'confirming', 'fundingFound', 'isLostFunding', 'fallenBehind: switchToFoundFunding tellFundedUnseen tellFirstDepth'],
+    ['takes a supposed splice for a close once that is ruled out', 'fallenBehind', 'outputRuledOut', 'rulesOutSplice', 'stay: tellFundingSpent forgetFoundSplice'],
+    ['force closes again when a reorg changes its funding output', 'closing.local', 'fundingChanged', 'hasLatestCommitment', 'failed: forgetResolution broadcastCommitment'],
     ['gives a late preimage to the output of its HTLC', 'closing.local', 'removeHtlc', '', 'stay: rememberRemoval tellPreimage'],
     ['repeats the outcomes of its HTLCs after a restart', 'closing.local', 'restored', '', 'stay: rebroadcastFunding repeatOutcomes'],
   ]);
@@ -92,15 +92,15 @@ describe('the connection of a channel (BOLT 2, "Message Retransmission")', () =>
     ["ends for an update after the peer's stfu", 'online', 'message', 'quiescence.paused.responder', 'stay: warnOfUnexpected dropConnection'],
     ['ends for another message within a batch', 'online', 'message', 'localCommitment.collecting isNoSignature', 'stay: warnOfUnexpected dropConnection'],
     ['ends for an update before channel_reestablish', 'reestablishing', 'message', '!mayPrecedeReestablish', 'stay: warnOfUnexpected dropConnection'],
-    ['ends when an answer is overdue', 'online reestablishing', 'answerOverdue', '!isProposalOverdue', 'stay: hangUp dropConnection'],
+    ['ends when an answer is overdue', 'online reestablishing', 'answerOverdue', '!isProposalOverdue', 'stay: disconnect dropConnection'],
     ['does not outlive a restart', 'online reestablishing', 'restored', '', 'offline: rollBackUnsigned repeatNotices'],
     ['undoes unsigned updates after a restart while offline too', 'offline', 'restored', '', 'stay: rollBackUnsigned repeatNotices'],
-    ['begins with channel_reestablish once the channel is funded', 'offline', 'connected', 'isFunded !isSettledTogether', 'reestablishing: noteFeatures sendReestablish'],
+    ['begins with channel_reestablish once the channel is funded', 'offline', 'connected', 'isFunded !isMutualCloseConfirmed', 'reestablishing: noteFeatures sendReestablish'],
     ['begins with it while a dual funding is signed', 'offline', 'connected', 'hasAttempt', 'reestablishing: noteFeatures sendReestablish'],
-    ['answers only channel_reestablish after a confirmed close', 'silent', 'message', 'isAskedWhereItStands', 'reestablishing: sendReestablish deliver'],
+    ['answers only channel_reestablish after a confirmed close', 'silent', 'message', 'isReestablish', 'reestablishing: sendReestablish deliver'],
     ['repeats no commitment once a closing fee is negotiated', 'reestablishing', 'channel_reestablish', 'lifecycle.negotiatingClose', 'stay: resumeRevocation tellReestablished'],
     ['repeats our commitment first if we revoked last', 'reestablishing', 'channel_reestablish', 'remoteCommitment.awaitingRevocation.revokedLast', 'stay: resumeSplice resumeCommitmentFirst tellReestablished'],
-    ['repeats our revocation first otherwise', 'reestablishing', 'channel_reestablish', '!hasFallenBehind !breaksRule', 'stay: resumeSplice resumeRevocationFirst tellReestablished'],
+    ['repeats our revocation first otherwise', 'reestablishing', 'channel_reestablish', '!provesDataLoss !breaksRule', 'stay: resumeSplice resumeRevocationFirst tellReestablished'],
     ['carries the error at once in the first edition', 'refusing', 'connected', 'isFirstEdition hasChannelId !lifecycle.closing', 'stay: sendReestablish repeatError'],
     ['asks the peer to force close after data loss', 'refusing', 'connected', 'hasChannelId lifecycle.fallenBehind', 'stay: askToClose'],
   ]);
@@ -116,8 +116,8 @@ describe('quiescence (BOLT 2, "Channel Quiescence")', () => {
     ['answers stfu once no update of ours is pending', 'paused.replying', 'always', `hasNoPendingUpdate ${OFFLINE} !lifecycle.shuttingDown`, 'paused.responder: answerStfu'],
     ['has the opener as its initiator if both ask at once', 'paused.sent', 'stfu', 'asksForQuiescence !isOpener', 'paused.responder'],
     ['ends with the connection, unless a splice is being signed', 'paused.initiator', 'always', 'connection.offline !funding.signing', 'active'],
-    ['ends by a disconnect when the channel shuts down', 'paused.initiator', 'always', 'lifecycle.shuttingDown !funding.signing', 'active: hangUpOnQuiescence dropConnection'],
-    ['ends by a disconnect when it lasts too long', 'paused.initiator', 'quiescenceTimedOut', OFFLINE, 'stay: hangUpOnQuiescence dropConnection'],
+    ['ends by a disconnect when the channel shuts down', 'paused.initiator', 'always', 'lifecycle.shuttingDown !funding.signing', 'active: disconnectOnQuiescence dropConnection'],
+    ['ends by a disconnect when it lasts too long', 'paused.initiator', 'quiescenceTimedOut', OFFLINE, 'stay: disconnectOnQuiescence dropConnection'],
   ]);
 });
 

@@ -1,7 +1,7 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
-import { coinFault, termsFault, transactionFault } from '../../../../machines/channel/splice/confirmable.ts';
+import { peerInputFault, termsFault, transactionFault } from '../../../../machines/channel/splice/confirmable.ts';
 import { beforeLastSplice, hasDeferredLock, onSplice } from '../../../../machines/channel/splice/fundings.ts';
 import { receiveLock } from '../../../../machines/channel/splice/locking.ts';
 import { breaksPeerReserve, receivableMsat } from '../../../../machines/channel/splice/peer-reserve.ts';
@@ -178,7 +178,7 @@ describe("the peer's part of a splice", () => {
       { confirmations: 99, isCoinbase: true },
       { confirmations: 100, isCoinbase: true },
     ];
-    expect(outputs.map((output) => coinFault('it', output) === undefined)).toEqual([false, false, true, false, true]);
+    expect(outputs.map((output) => peerInputFault('it', output) === undefined)).toEqual([false, false, true, false, true]);
   });
 });
 

@@ -11,16 +11,16 @@ import {
   isLargeEnough,
   isLostAttempt,
   mayFindFunding,
-  takeUpFoundFunding,
+  switchToFoundFunding,
 } from '../../../../machines/channel/dual-funding/found-fundings.ts';
-import { takeUpOtherOpening } from '../../../../machines/channel/dual-funding/other-openings.ts';
+import { switchToOtherOpening } from '../../../../machines/channel/dual-funding/other-openings.ts';
 import { deadlineFailure, deadlineHeight } from '../../../../machines/channel/ending/deadlines.ts';
 import {
   forgetFoundSplice,
   noteFoundSplice,
   onSpentFunding,
   peerKeyIn,
-  possibleFundings,
+  candidateFundingOutputs,
   ruleOutOutput,
   rulesOutSplice,
 } from '../../../../machines/channel/ending/found-splices.ts';
@@ -449,7 +449,7 @@ describe('a dual funding', () => {
     [{ failure: {} }, ['disconnect']],
     [{ isRecovered: true }, []],
   ])('reports a forgotten attempt as data loss once: %j', (change, told) => {
-    const { data, effects = [] } = takeUpFoundFunding(
+    const { data, effects = [] } = switchToFoundFunding(
       { data: { ...signed, ...change } },
       { funding: otherCoin, amountSat: 7n },
     );
@@ -476,7 +476,7 @@ describe('a dual funding', () => {
       toLocalMsat: 500_000_001n,
       toRemoteMsat: 999_999_999n,
     };
-    const after = (change) => takeUpOtherOpening({ data: { ...data, ...change } }, otherCoin).data;
+    const after = (change) => switchToOtherOpening({ data: { ...data, ...change } }, otherCoin).data;
     expect(after()).toMatchObject({
       fundingSatoshis: 1_300_000n,
       toLocalMsat: 400_000_001n,
@@ -529,7 +529,7 @@ describe('a splice that the node has forgotten', () => {
     const [first, second] = [1, 2].map((outputIndex) => ({ txid: splice.getHash(), outputIndex }));
     expect(rulesOutSplice({ foundSplices: [found] }, first)).toBe(false);
     const { data } = ruleOutOutput({ data: { foundSplices: [found] } }, first);
-    expect(possibleFundings(data)).toMatchObject([second]);
+    expect(candidateFundingOutputs(data)).toMatchObject([second]);
     expect([second, { ...second, txid: idOf(1) }].map((output) => rulesOutSplice(data, output))).toEqual([true, false]);
     expect(
       [1, 2].map(

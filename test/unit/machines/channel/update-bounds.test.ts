@@ -1,6 +1,6 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
-import { balancesBeside, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import { balancesExcludingHtlcs, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
 import { batchViolation, startsBatch } from '../../../../machines/channel/commitments/batches.ts';
 import { connectionGuards, reestablishViolation } from '../../../../machines/channel/connection/rules.ts';
 import { confirmingGuards } from '../../../../machines/channel/opening/confirming.ts';
@@ -136,7 +136,7 @@ describe('a channel with HTLCs of both sides', () => {
 
   it('shows each balance without what that side has offered', () => {
     const { data, htlcs } = contextOf(busy.bob);
-    expect(balancesBeside(data, htlcs)).toEqual({
+    expect(balancesExcludingHtlcs(data, htlcs)).toEqual({
       localMsat: 299_996_000n,
       remoteMsat: 699_643_000n,
       offeredMsat: 4_000n,

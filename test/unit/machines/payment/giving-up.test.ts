@@ -6,7 +6,7 @@ import { stepOnce } from '../../../../machines/payment/stepping.ts';
 it.each([
   [{}, /max_accepted_htlcs/],
   [{ isChainOld: true }, /Nothing was sent/],
-  [{ isPeerAway: true }, /shows it online/],
+  [{ isPeerOffline: true }, /shows it online/],
   [{ isRouteBusy: true }, /fewer payments/],
 ])('tells the payer what a queued payment has waited for in vain: %j', (why, message) => {
   const { state, data } = stepOnce(

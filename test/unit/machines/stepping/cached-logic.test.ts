@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, raise, type AnyStateMachine, type AnyStateNode } from 'xstate';
-import { peerCopyMachine } from '../../../../machines/backup/peer-copy.machine.ts';
+import { peerStorageMachine } from '../../../../machines/backup/peer-copy.machine.ts';
 import { channelMachine } from '../../../../machines/channel/channel.machine.ts';
 import { forwardingMachine } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { htlcMachine } from '../../../../machines/htlc/htlc.machine.ts';
@@ -83,7 +83,7 @@ describe.each([
   invoiceMachine,
   forwardingMachine,
   peerMachine,
-  peerCopyMachine,
+  peerStorageMachine,
 ])('the chart $id with cached steps', (chart) => {
   it('asks the same guards, runs the same actions and reaches the same states as with XState alone', () => {
     const plain = walk(chart, (machine) => machine);

@@ -1,7 +1,7 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { describe, expect, it } from 'vitest';
-import { stepGuestMatch } from '../../../../machines/tower/guest-match.machine.ts';
-import { NO_SESSION, stepGuestSession } from '../../../../machines/tower/guest-session.machine.ts';
+import { stepClientBreach } from '../../../../machines/tower/guest-match.machine.ts';
+import { NO_SESSION, stepServerSession } from '../../../../machines/tower/guest-session.machine.ts';
 
 describe("a client's session at the tower", () => {
   const create = {
@@ -33,13 +33,13 @@ describe("a client's session at the tower", () => {
     ['no updates', { maxUpdates: 0 }, 61],
     ['more than the quota', { maxUpdates: 5 }, 40],
   ])('answers a request for %s', (_, change, code) => {
-    const stepped = stepGuestSession('unknown', NO_SESSION, { ...create, ...change });
+    const stepped = stepServerSession('unknown', NO_SESSION, { ...create, ...change });
     expect(stepped).toMatchObject({ state: code === 0 ? 'granted' : 'unknown', effects: [{ code }] });
   });
 
   it('charges an unused session that is created again only for its growth', () => {
     const codeFor = (maxUpdates) =>
-      stepGuestSession('granted', { ...NO_SESSION, maxUpdates: 4 }, { ...create, maxUpdates }).effects[0].code;
+      stepServerSession('granted', { ...NO_SESSION, maxUpdates: 4 }, { ...create, maxUpdates }).effects[0].code;
     expect([8, 9].map(codeFor)).toEqual([0, 40]);
   });
 
@@ -54,14 +54,14 @@ describe("a client's session at the tower", () => {
     ['another state under the last number', { sequenceNumber: 2, hint: new Uint8Array(16) }, 72, 0],
   ])('stores nothing for %s', (_, change, code, lastApplied) => {
     const effects = [{ type: 'state_update_reply', code, lastApplied }];
-    expect(stepGuestSession('used', used, { ...update, ...change })).toEqual({ state: 'used', data: used, effects });
+    expect(stepServerSession('used', used, { ...update, ...change })).toEqual({ state: 'used', data: used, effects });
   });
 
   it.each([
     [4, 'used'],
     [3, 'full'],
   ])('stores update 3 of %i before it replies, and is %s', (maxUpdates, state) => {
-    expect(stepGuestSession('used', { ...used, maxUpdates }, update)).toMatchObject({
+    expect(stepServerSession('used', { ...used, maxUpdates }, update)).toMatchObject({
       state,
       effects: [
         { type: 'keepBlob', hint: 0x0102 },
@@ -93,7 +93,7 @@ describe("a breach that a client's blob fits", () => {
     ['confirmed', 209, 110, [spend(true)], 'done'],
     ['missed', 109, 0, [], 'found'],
   ])('%s, at height %i, final up to %i, with the spends %j, is %s', (from, height, irrevocableHeight, spends, to) => {
-    expect(stepGuestMatch(from, match, { type: 'chainChanged', height, irrevocableHeight, spends }).state).toBe(to);
+    expect(stepClientBreach(from, match, { type: 'chainChanged', height, irrevocableHeight, spends }).state).toBe(to);
   });
 
   it.each([
@@ -103,14 +103,14 @@ describe("a breach that a client's blob fits", () => {
     ['none with a spent input', { spends: [spend(false, 1)] }, 9_000, [2_000]],
     ['nothing if all have a spent input', { justices: [justice(1_000, [0, 1])], spends: [spend(false, 1)] }, 253, []],
   ])('broadcasts %s', (_, change, feeratePerKw, feerates) => {
-    const { state, effects } = stepGuestMatch('found', { ...match, ...change }, { type: 'feerateKnown', feeratePerKw });
+    const { state, effects } = stepClientBreach('found', { ...match, ...change }, { type: 'feerateKnown', feeratePerKw });
     expect(effects.map((effect) => effect.justice.feeratePerKw)).toEqual(feerates);
     expect(state).toBe(feerates.length === 0 ? 'found' : 'offered');
   });
 
   it('keeps up to 16 different justice transactions, the cheapest first', () => {
     const adding = (added, justices = match.justices) =>
-      stepGuestMatch('found', { ...match, justices }, { type: 'blobOpened', justice: added }).data.justices.map(
+      stepClientBreach('found', { ...match, justices }, { type: 'blobOpened', justice: added }).data.justices.map(
         (each) => each.feeratePerKw,
       );
     expect(adding(justice(2_000))).toEqual([1_000, 2_000, 3_000]);

@@ -4,12 +4,12 @@ import { describe, expect, it } from 'vitest';
 import { basepointsOf } from '../../../../machines/channel/ending/spending.ts';
 import { obscuringFactor } from '../../../../machines/commitment/commitment-number.ts';
 import { secretStoreOf } from '../../../../machines/commitment/secrets.ts';
-import { fundingsToCover } from '../../../../machines/tower/covered-fundings.ts';
+import { fundingOutputsToCover } from '../../../../machines/tower/covered-fundings.ts';
 import { madeUpCommitment } from '../../../../machines/tower/drill.ts';
 import { addRevocations, newSecrets, secretOf } from '../../../../machines/tower/revocations.ts';
 import { honestSat, penaltyFeerate, signedKit, statesToRevoke } from '../../../../machines/tower/revoked-state.ts';
 import { stepWatchedChannel } from '../../../../machines/tower/watched-channel.machine.ts';
-import { endingOf, penaltyClaims, withSecret } from '../../../../machines/tower/watched-ending.ts';
+import { watchedSpendOf, penaltyClaims, withSecret } from '../../../../machines/tower/watched-ending.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { channelWith, PAYOUT_SCRIPT, revokingChannel } from '../../../harness/towers/fakes.ts';
@@ -87,8 +87,8 @@ describe('a channel that the tower watches for its owner', () => {
   });
 
   it('notes only the P2WSH outputs of a commitment that are no anchors', () => {
-    expect(endingOf(terms, breach, 10).outputs.map(({ outpoint }) => outpoint.outputIndex)).toEqual([0, 1]);
-    expect(endingOf(terms, close, 10).outputs).toEqual([]);
+    expect(watchedSpendOf(terms, breach, 10).outputs.map(({ outpoint }) => outpoint.outputIndex)).toEqual([0, 1]);
+    expect(watchedSpendOf(terms, close, 10).outputs).toEqual([]);
   });
 
   it("claims each unspent output of the cheater before that output's delay ends", () => {
@@ -109,7 +109,7 @@ describe('a channel that the tower watches for its owner', () => {
   });
 
   it('looks for no secret of a mutual close, and keeps a secret that it has', () => {
-    const closed = endingOf(terms, close, 10);
+    const closed = watchedSpendOf(terms, close, 10);
     expect(withSecret(closed, terms, revocations)).toBe(closed);
     const { ending } = after([breached]).data;
     expect(withSecret(ending, terms, revocations)).toBe(ending);
@@ -211,13 +211,13 @@ describe("a revoked state for lnd's tower", () => {
   it('covers a spliced funding output until the splice has 100 confirmations', () => {
     const formerFundings = [{ funding: 'first' }, { funding: 'second', shortChannelId: 200n << 40n }];
     const spliced = { funding: 'third', formerFundings, confirmation: { blockHeight: 300 } };
-    expect([298, 299, 398, 399].map((height) => fundingsToCover(spliced, height).join())).toEqual([
+    expect([298, 299, 398, 399].map((height) => fundingOutputsToCover(spliced, height).join())).toEqual([
       'third,first,second',
       'third,second',
       'third,second',
       'third',
     ]);
-    expect(fundingsToCover({ ...spliced, confirmation: undefined }, 999)).toEqual(['third', 'second']);
-    expect(fundingsToCover({}, 0)).toEqual([]);
+    expect(fundingOutputsToCover({ ...spliced, confirmation: undefined }, 999)).toEqual(['third', 'second']);
+    expect(fundingOutputsToCover({}, 0)).toEqual([]);
   });
 });

@@ -121,8 +121,8 @@ describe('what waits for a block', () => {
     const { funding, fate, offered, block, lines, deposit } = setUp();
     const ending = spending(deposit);
     fate.refuse = new ChainUnavailableError('the chain is away');
-    funding.broadcastEnding(ending);
-    funding.broadcastEnding(ending);
+    funding.broadcastChannelTx(ending);
+    funding.broadcastChannelTx(ending);
     await setImmediate();
     expect(lines).toHaveLength(2);
     fate.refuse = undefined;
@@ -137,7 +137,7 @@ describe('what waits for a block', () => {
   it('is given up when it was refused for a day', () => {
     const { funding, fate, offered, block, deposit } = setUp();
     fate.refuse = new Error('missing inputs');
-    funding.broadcastEnding(spending(deposit));
+    funding.broadcastChannelTx(spending(deposit));
     for (let i = 0; i < 500; i++) block();
     expect(offered).toHaveLength(144);
   });
@@ -146,7 +146,7 @@ describe('what waits for a block', () => {
     const { funding, fate, offered, block, deposit } = setUp();
     const ending = spending(deposit);
     fate.refuse = new BroadcastRejectedError(ending.getId(), 'mempool min fee not met, 110 < 2200');
-    funding.broadcastEnding(ending);
+    funding.broadcastChannelTx(ending);
     for (let i = 0; i < 500; i++) {
       block();
       await setImmediate();
@@ -169,10 +169,10 @@ describe('what waits for a block', () => {
   it('is an alarm after hours, until a block has it; but not where it spends nothing that there is', async () => {
     const { funding, fate, block, deposit, alarms } = setUp();
     const ending = spending(deposit);
-    funding.broadcastEnding(ending);
+    funding.broadcastChannelTx(ending);
     const invented = spending(foreignTransaction([{ script: foreignScript, amountSat: 900_001n }]));
     fate.refuse = new BroadcastRejectedError(invented.getId(), 'bad-txns-inputs-missingorspent');
-    funding.broadcastEnding(invented);
+    funding.broadcastChannelTx(invented);
     await setImmediate();
     const codes = (height: number): string[] => {
       funding.watch(height);
@@ -188,7 +188,7 @@ describe('what waits for a block', () => {
   it('is an alarm also if all those blocks come in a row', async () => {
     const { funding, block, deposit, alarms } = setUp();
     funding.watch(1_000);
-    funding.broadcastEnding(spending(deposit));
+    funding.broadcastChannelTx(spending(deposit));
     await setImmediate();
     for (let i = 0; i < 40; i++) block();
     funding.watch(1_040);
@@ -215,7 +215,7 @@ describe('a peer that names a coin of the wallet as the funding of its channel',
     const [commitment] = bench.broadcasts;
     expect(commitment?.ins[0]).toMatchObject({ hash: deposit.getHash(), index: 0 });
     const before = wallet.balance();
-    funding.broadcastEnding(commitment!);
+    funding.broadcastChannelTx(commitment!);
     block();
     expect(wallet.balance()).toEqual(before);
     expect(wallet.balance().confirmedSat).toBe(1_000_000n);

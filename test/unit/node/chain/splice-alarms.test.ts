@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
-import { SIGNING_PATIENCE_MS } from '../../../../src/lightning/chain/splice-alarms.ts';
+import { SIGNING_TIMEOUT_MS } from '../../../../src/lightning/chain/splice-alarms.ts';
 import { PATIENCE_BLOCKS } from '../../../../src/lightning/chain/unconfirmed.ts';
 import { spliceWithNewKey } from '../../../harness/endings/new-key.ts';
 
@@ -20,7 +20,7 @@ it("an alarm stands while the peer's signatures for a splice do not come, also a
 
   bob.crash();
   bob.start();
-  await mesh.runFor(SIGNING_PATIENCE_MS + 10_000);
+  await mesh.runFor(SIGNING_TIMEOUT_MS + 10_000);
   expect(stalled(bob)).toEqual([expect.stringContaining('this node has signed a splice')]);
   expect(stalled(alice)).toEqual([expect.stringContaining('the peer has not finished signing')]);
   const { splices } = await mesh.outcome(nodeApi(bob.node).pending({}));

@@ -34,8 +34,8 @@ function unwelcome(
   });
   const received = htlcs.inState('RCVD_ADD_ACK_REVOCATION').map(({ details }) => details);
   expect(received).toHaveLength(2);
-  expect(directory.isUnwelcome(2, received[0]!, false)).toBe(true);
-  return received.map((htlc) => directory.isUnwelcome(1, htlc, false));
+  expect(directory.mustRejectHtlc(2, received[0]!, false)).toBe(true);
+  return received.map((htlc) => directory.mustRejectHtlc(1, htlc, false));
 }
 
 describe('received HTLCs that must not go on nor be taken (BOLT 2)', () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';
-import { DoubtStore } from '../../../../src/lightning/channels/doubt-store.ts';
-import { Doubts } from '../../../../src/lightning/channels/doubts.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedChannels } from '../../../../src/lightning/channels/doubts.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import {
   askToSplice,
@@ -20,7 +20,7 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
   pair.settle();
   const transactions = [...commitmentsOf(alice), lastBroadcast(alice)];
   const database = openDatabase({ path: ':memory:' });
-  new DoubtStore(database).save(0, 'suspect');
+  new UnverifiedStore(database).save(0, 'suspect');
   const channels = {
     all: () => [],
     get: () => ({
@@ -31,14 +31,14 @@ it('withholds our commitment on each funding of a channel in doubt, whichever a 
       rivalTxids: [],
     }),
   };
-  const doubts = new Doubts({ database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) }, {
+  const unverifiedChannels = new UnverifiedChannels({ database, chainHash: REGTEST_CHAIN_HASH, randomBytes: (size) => new Uint8Array(size) }, {
     channels,
     tasks: { after: () => {} },
     repairedIndexes: [],
     alarms: new Alarms({ logger: silentLog }),
-  } as unknown as ConstructorParameters<typeof Doubts>[1]);
-  await doubts.start();
-  const withheld = () => transactions.map((transaction) => doubts.withholds(transaction));
+  } as unknown as ConstructorParameters<typeof UnverifiedChannels>[1]);
+  await unverifiedChannels.start();
+  const withheld = () => transactions.map((transaction) => unverifiedChannels.withholds(transaction));
   alice.send({ type: 'forceClose' });
   seeSplice(alice, 1);
   expect(withheld()).toEqual([true, true, false]);

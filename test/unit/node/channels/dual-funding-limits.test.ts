@@ -27,7 +27,7 @@ async function mineEmpty({ mesh }: DualPair, count: number): Promise<void> {
 /** The node keeps its messages of one type back, and takes no coins back. */
 function withhold(node: MeshNode, type: string): void {
   node.loses = (each) => each === type;
-  node.node.dualFundings.watch = async () => {};
+  node.node.dualFundingWatch.watch = async () => {};
 }
 
 function hideFundings({ mesh }: DualPair): void {
@@ -166,7 +166,7 @@ describe('a peer that stalls a dual funding', { timeout: 120_000 }, () => {
     await openDual(pair, 100_000n, { pushMsat: 1_000n });
     await mesh.mine(3);
     await usable(mesh);
-    accepter.node.wallet.reserveCoins(accepter.node.wallet.listUnspent().slice(1), 'all but one');
+    accepter.node.wallet.reserveUtxos(accepter.node.wallet.listUnspent().slice(1), 'all but one');
     await openDual(pair, 500_000n);
     const { neededSat, availableSat } = accepter.node.wallet.feeReserve();
     expect(neededSat).toBeGreaterThan(0n);

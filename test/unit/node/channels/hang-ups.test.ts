@@ -8,7 +8,7 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { nameOf } from '../../../../src/lightning/chain/endings.ts';
-import { FREE_HANG_UPS, LONGEST_LINK_MS, RECOVERY_MS } from '../../../../src/lightning/channels/hang-ups.ts';
+import { IMMEDIATE_DISCONNECTS, MAX_BACKOFF_MS, RECOVERY_MS } from '../../../../src/lightning/channels/hang-ups.ts';
 import { channelOf, isClosed, mineUntil, openBetween, quiet, tell } from '../../../harness/endings/endings.ts';
 import { apiOf } from '../../../harness/opening/trio.ts';
 
@@ -71,7 +71,7 @@ describe('a peer that repeats a fault of one channel on each connection', { time
     await open();
     repeat(fault);
     await mesh.until('the alarm is raised', () => alarms().length > 0);
-    expect(seen.connections).toBe(FREE_HANG_UPS);
+    expect(seen.connections).toBe(IMMEDIATE_DISCONNECTS);
     expect(alarms()).toMatchObject([
       {
         channelIndex: troubled.index,
@@ -84,11 +84,11 @@ describe('a peer that repeats a fault of one channel on each connection', { time
 
     // The connections last 1, 2, 4, 8, 16 and 32 minutes, and then an hour.
     await mesh.runFor(100 * MINUTE_MS);
-    expect(seen.connections).toBe(FREE_HANG_UPS + 6);
+    expect(seen.connections).toBe(IMMEDIATE_DISCONNECTS + 6);
     expect([alarms().length, await pay(owner, peer)]).toEqual([1, 'succeeded']);
 
     repeat(undefined);
-    await mesh.runFor(LONGEST_LINK_MS + RECOVERY_MS);
+    await mesh.runFor(MAX_BACKOFF_MS + RECOVERY_MS);
     expect([troubled.isUsable, alarms(), journalFaults(mesh)]).toEqual([true, [], []]);
   });
 
@@ -99,7 +99,7 @@ describe('a peer that repeats a fault of one channel on each connection', { time
     owner.loses = (type) => type === 'stfu';
     repeat({ type: 'stfu', initiator: 1 });
     await mesh.runFor(100 * MINUTE_MS);
-    expect([seen.connections, alarms().length, await pay(owner, peer)]).toEqual([FREE_HANG_UPS + 6, 1, 'succeeded']);
+    expect([seen.connections, alarms().length, await pay(owner, peer)]).toEqual([IMMEDIATE_DISCONNECTS + 6, 1, 'succeeded']);
   });
 
   it('keeps its other channel in use after more messages about splices than a day allows', async () => {
@@ -110,7 +110,7 @@ describe('a peer that repeats a fault of one channel on each connection', { time
     await mesh.until('the alarm is raised', () => alarms().length > 0);
     await quiet(mesh);
     expect(alarms()).toMatchObject([{ message: expect.stringContaining('bytes a day') }]);
-    expect([seen.connections, troubled.value.connection]).toEqual([FREE_HANG_UPS, 'offline']);
+    expect([seen.connections, troubled.value.connection]).toEqual([IMMEDIATE_DISCONNECTS, 'offline']);
     expect(await pay(owner, peer)).toBe('succeeded');
   });
 
@@ -127,7 +127,7 @@ describe('a peer that repeats a fault of one channel on each connection', { time
     const { mesh, seen, repeat, alarms } = await setUp();
     repeat(badShutdown);
     await mesh.runFor(100 * MINUTE_MS);
-    expect(seen.connections).toBeGreaterThan(FREE_HANG_UPS + 6);
+    expect(seen.connections).toBeGreaterThan(IMMEDIATE_DISCONNECTS + 6);
     expect(alarms()).toHaveLength(1);
   });
 

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import {
-  mayLackReplacements,
+  mayLackRbf,
   replacementOf,
   spliceOut,
 } from '../../../../src/lightning/channels/splicing/splice-plans.ts';
@@ -27,5 +27,5 @@ it.each([
   pair.settle();
   const { data } = pair.alice;
   const pending = { ...data.splices![0]!, ...(hasNewKey && { remoteFundingPubkey: new Uint8Array(33).fill(2) }) };
-  expect(mayLackReplacements(data, pending, encodeFeatures(features))).toBe(lacks);
+  expect(mayLackRbf(data, pending, encodeFeatures(features))).toBe(lacks);
 });

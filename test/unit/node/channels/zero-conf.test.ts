@@ -35,7 +35,7 @@ const fundingOf = ({ alice, bob }: Trio): Transaction =>
 function doubleSpend(trio: Trio): Transaction {
   const { wallet } = trio.alice.node;
   const funding = fundingOf(trio);
-  return wallet.rehearse(() => {
+  return wallet.dryRun(() => {
     wallet.abandonTransaction(funding.getId());
     const other = new Transaction();
     for (const { hash, index } of funding.ins) other.addInput(hash, index);

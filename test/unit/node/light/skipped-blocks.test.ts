@@ -34,7 +34,7 @@ describe('the wallet of a light node', () => {
     const { mesh, node, light } = await loneNode();
     const { wallet } = node.node;
     // The simulation's gap has four addresses.
-    const scripts = wallet.rehearse(() => Array.from({ length: 8 }, () => wallet.newAddress().script));
+    const scripts = wallet.dryRun(() => Array.from({ length: 8 }, () => wallet.newAddress().script));
     const [beforeSat, height] = [walletSat(node), mesh.chain.height];
     await asleep(mesh, node, () => {
       for (const script of [scripts[3]!, scripts[7]!]) {
@@ -61,7 +61,7 @@ describe('the wallet of a light node', () => {
     const { mesh, node, other } = await loneNode();
     const { wallet } = other.node;
     const send = (address: string) =>
-      wallet.rehearse(() => wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 1_000, reference: 'all' }));
+      wallet.dryRun(() => wallet.buildSend({ address, amountSat: 'all', feeratePerKw: 1_000, reference: 'all' }));
     const [payment, rival] = [send(node.node.wallet.newAddress().address), send(wallet.newAddress().address)];
     const beforeSat = walletSat(node);
     await mineOnly(mesh, [payment.transaction]);

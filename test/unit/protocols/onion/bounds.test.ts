@@ -16,7 +16,7 @@ import {
 } from '../../../../protocols/onion/payload.ts';
 import { encodeRecipientData } from '../../../../protocols/onion/recipient-data.ts';
 import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
-import { digestOf, isStandIn, toStandIn } from '../../../../protocols/onion/stand-in.ts';
+import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/stand-in.ts';
 import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import { fake, filled, thrownBy } from '../../../harness/fakes.ts';
 
@@ -129,15 +129,15 @@ it('takes 21 million bitcoin as the amount of a payload', () => {
 
 describe('a stand-in in a journal', () => {
   it('replaces 96 bytes or more, and keeps their length and digest', () => {
-    expect(toStandIn(filled(7, 95))).toEqual(filled(7, 95));
-    const standIn = toStandIn(filled(7, 96));
-    expect([standIn.length, isStandIn(standIn), digestOf(standIn)]).toEqual([96, true, sha256(filled(7, 96))]);
-    expect(toStandIn(standIn.slice())).toEqual(standIn);
+    expect(toPlaceholder(filled(7, 95))).toEqual(filled(7, 95));
+    const standIn = toPlaceholder(filled(7, 96));
+    expect([standIn.length, isPlaceholder(standIn), digestOf(standIn)]).toEqual([96, true, sha256(filled(7, 96))]);
+    expect(toPlaceholder(standIn.slice())).toEqual(standIn);
   });
 
   it('is known by its length, its mark and its zeros together', () => {
-    const standIn = toStandIn(filled(7, 96));
-    expect([standIn.subarray(0, 95), standIn.with(32, 0), standIn.with(33, 1)].map(isStandIn)).toEqual([
+    const standIn = toPlaceholder(filled(7, 96));
+    expect([standIn.subarray(0, 95), standIn.with(32, 0), standIn.with(33, 1)].map(isPlaceholder)).toEqual([
       false,
       false,
       false,

@@ -8,7 +8,7 @@ import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import type { SpliceCommand, SpliceDepth } from '../../../../../machines/channel/events.ts';
 import { minimumDepthFor } from '../../../../../machines/channel/policy.ts';
-import { attemptsOf, attemptWithTxid, isOpeningTogether } from '../../../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, attemptWithTxid, isDualFundingPending } from '../../../../../machines/channel/splice/attempts.ts';
 import {
   capacityAfter,
   confirmedSplice,
@@ -33,7 +33,7 @@ export const changeWords = (amountSat: Sat): string =>
 const isIn = ({ value }: Scene['after'], state: StateValue): boolean => matchesState(state, value.funding ?? 'single');
 
 const isDualFunding = ({ before, after }: Scene): boolean =>
-  isOpeningTogether(before.data) || isOpeningTogether(after.data);
+  isDualFundingPending(before.data) || isDualFundingPending(after.data);
 
 /** Names the transaction that both sides work on. */
 export const subjectOf = (scene: Scene): string => (isDualFunding(scene) ? 'the funding transaction' : 'the splice');
@@ -131,7 +131,7 @@ export function partialSignatureWords({ before, after }: Scene): string | undefi
 /** Tells whether our signature is the first one on a splice, and so for a commitment that the peer has already. */
 export const signsNewFunding = ({ before }: Scene, { fundingTxid }: MessageOf<'commitment_signed'>): boolean =>
   isIn(before, 'negotiating') &&
-  (isOpeningTogether(before.data) ||
+  (isDualFundingPending(before.data) ||
     (fundingTxid !== undefined && spliceNamed(before.data, fundingTxid) === undefined));
 
 /** Says how the entry changed the channel's funding, or ended an attempt to. */

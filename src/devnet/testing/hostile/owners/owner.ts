@@ -211,7 +211,7 @@ export class Owner {
     }
     const open = [...channels.all()].filter(({ data }) => data.fundingSpend === undefined);
     const isSent = (each: Transaction): boolean =>
-      wallet.coinsSpentBy(each).every(Boolean) &&
+      wallet.utxosSpentBy(each).every(Boolean) &&
       (each.outs.some(({ script }) => !wallet.owns(script)) || this.hasOrdered({ spends: inputsOf(each).map(keyOf) }));
     const sent = wallet.unconfirmedTransactions().filter(isSent);
     const contributed = open.flatMap(({ data }) => attemptsOf(data)).flatMap(({ contribution }) => contribution.inputs);

@@ -4,7 +4,7 @@ import { matchesState } from 'xstate';
 import type { ChannelStateValue } from '../../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../../machines/channel/context.ts';
-import { attemptWithTxid, isOpeningTogether } from '../../../../../machines/channel/splice/attempts.ts';
+import { attemptWithTxid, isDualFundingPending } from '../../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { minOf, sumOf, toMsat, type Msat } from '../../../../../protocols/units.ts';
 import { feeOf } from '../../../../bitcoin/sweep/fee-policy.ts';
@@ -148,7 +148,7 @@ export class Tricks {
 
   #abortFunding(type: string): boolean {
     const { channels, dispatcher } = this.owner.node;
-    const channel = [...channels.all()].findLast(({ data, value }) => isOpeningTogether(data) && isBuilding(value));
+    const channel = [...channels.all()].findLast(({ data, value }) => isDualFundingPending(data) && isBuilding(value));
     if (channel === undefined) return false;
     this.#abortsAt = undefined;
     const event = { type: 'abortSplice', reason: 'it has seen enough' } as const;
@@ -199,10 +199,10 @@ export class Tricks {
 
   #keepsBack(transaction: Transaction): boolean {
     const { wallet, channels } = this.owner.node;
-    const isFromWallet = wallet.coinsSpentBy(transaction).every((coin) => coin !== undefined);
+    const isFromWallet = wallet.utxosSpentBy(transaction).every((coin) => coin !== undefined);
     const isFunding =
       (isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length)) ||
-      [...channels.all()].some(({ data }) => isOpeningTogether(data) && attemptWithTxid(data, transaction.getHash()));
+      [...channels.all()].some(({ data }) => isDualFundingPending(data) && attemptWithTxid(data, transaction.getHash()));
     const isNew = this.#fundingTransactions.at(-1)?.getId() !== transaction.getId();
     if (isFunding && isNew) this.#fundingTransactions.push(transaction);
     if (!isFunding && !this.#broadcast.has(transaction.getId()))
@@ -217,7 +217,7 @@ export class Tricks {
     const { wallet } = this.owner.node;
     const funding = this.#fundingTransactions.at(-1);
     if (funding === undefined || blocks.find(funding.getId()) !== undefined) return;
-    const coins = wallet.coinsSpentBy(funding);
+    const coins = wallet.utxosSpentBy(funding);
     const inputs = funding.ins.flatMap(({ hash, index }, place) =>
       coins[place] ? { txid: displayTxid(hash), outputIndex: index, sequence: REPLACEABLE } : [],
     );

@@ -113,7 +113,7 @@ export class NeighbourLosses {
     const isFooled = [...peer.splices].some(
       ([txid, { contribution }]) =>
         wallet.expects(txid) &&
-        contribution.inputs.some((coin) => wallet.coinSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
+        contribution.inputs.some((coin) => wallet.utxoSat({ ...coin, txid: displayTxid(coin.txid) }) > 0n),
     );
     const isForbidden = owner.member.splicePeers?.every((name) => name !== peer.name) === true && splices.hasOwnSigned;
     // closing.md, "Fees": the close of an empty zero-fee channel may wait for the peer or for `bumpfee`.

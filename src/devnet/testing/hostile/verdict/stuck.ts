@@ -6,7 +6,7 @@ import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import type { Alarm } from '../../../../common/alarms/alarms.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
-import { holdsCoins } from '../../../../lightning/channels/splicing/own-coins.ts';
+import { reservesUtxos } from '../../../../lightning/channels/splicing/own-coins.ts';
 import type { Blocks } from '../blocks.ts';
 import type { Owner } from '../owners/owner.ts';
 
@@ -46,7 +46,7 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     if (data.fundingSpend !== undefined || data.toLocalMsat === 0n || lifecycle === 'opening') return [];
     // A replacement begins a new wait.
     const openings = signedOpenings(data);
-    const isLocking = holdsCoins(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
+    const isLocking = reservesUtxos(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
     if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding transaction`);
     if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'is unconfirmed') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');
@@ -58,7 +58,7 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
   const isFirst = ({ ins }: (typeof waiting)[number]): boolean =>
     ins.every(({ hash }) => blocks.find(displayTxid(hash)));
   const ofWallet = waiting
-    .filter((each) => isFirst(each) && wallet.coinsSpentBy(each).every(Boolean))
+    .filter((each) => isFirst(each) && wallet.utxosSpentBy(each).every(Boolean))
     .map((transaction): Wait => {
       const txid = transaction.getId();
       return {

@@ -15,7 +15,7 @@ const failures: Readonly<Record<string, string>> = {
 
 /** These guards hold for either of two reasons, of which the chart's short label names one. */
 const twofold: ReadonlySet<string> = new Set([
-  'not in connection.online or not (isNormal or (isOpeningTogether and (in lifecycle.opening or in lifecycle.confirming)))',
+  'not in connection.online or not (isNormal or (isDualFundingPending and (in lifecycle.opening or in lifecycle.confirming)))',
   'not (in connection.online and takesUpdates)',
 ]);
 

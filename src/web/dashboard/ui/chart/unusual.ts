@@ -21,7 +21,7 @@ const UNUSUAL_GUARDS = new Set([
   'isProposalOverdue',
 ]);
 const UNUSUAL_ACTION =
-  /^(?:fail|warn|refuse|hangUp|drop|noteRefused|abort|sendAbort|leaveAttempt|takeUpSplice|undoSplice)/;
+  /^(?:fail|warn|refuse|disconnect|drop|noteRefused|abort|sendAbort|leaveAttempt|switchToSplice|undoSplice)/;
 const UNUSUAL_TARGET = /\.(?:abandoned|failed|fallenBehind|closing\.(?!mutual|simple))/;
 
 /** Tells whether a transition is a fault, a refusal, an interruption, or an end other than a cooperative close. */

@@ -221,9 +221,9 @@ describe('an opening of our own', () => {
       isZeroFeeWith: () => true,
     });
     expect(
-      created.map(({ channelType, isScriptPromised, isOpener }: Fake) => [
+      created.map(({ channelType, hasUpfrontShutdownScript, isOpener }: Fake) => [
         channelType !== undefined,
-        isScriptPromised,
+        hasUpfrontShutdownScript,
         isOpener,
       ]),
     ).toEqual([
@@ -328,7 +328,7 @@ describe("our contribution to a peer's dual funding", () => {
       release,
       ownChange: () => [],
       fundTransaction: () => ({ transaction: { outs: [] } }),
-      coinsSpentBy: () => [],
+      utxosSpentBy: () => [],
       reserve: { sparesHtlcs: () => true },
       feeReserve: () => ({ availableSat, neededSat: 10n }),
     });

@@ -49,10 +49,10 @@ describe('a splice of our own', () => {
     const [clock, turn] = [new VirtualClock(), fakeTurn()];
     const list = [channelOf(channel), ...others];
     const wallet = fake({
-      rehearse: (work) => work(),
+      dryRun: (work) => work(),
       tipHeight: () => 500,
       release: vi.fn(),
-      reserveCoins: vi.fn(),
+      reserveUtxos: vi.fn(),
       reserve: { sparesHtlcs: () => sparesHtlcs },
       listUnspent: () => [
         { txid: displayTxid(coin.txid), outputIndex: 1, confirmations: 1, reserved: false, ...utxo },
@@ -164,7 +164,7 @@ describe('a splice of our own', () => {
     const { splicer, list, turn, wallet, events } = setUp({ ...pending, value: signing(stage) }, world);
     splicer.signed(list[0], turn);
     turn.commit();
-    expect([wallet.reserveCoins.mock.calls.length, events().length, wallet.release.mock.calls.length]).toEqual([
+    expect([wallet.reserveUtxos.mock.calls.length, events().length, wallet.release.mock.calls.length]).toEqual([
       times,
       times,
       times,

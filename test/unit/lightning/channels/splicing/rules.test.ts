@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../../protocols/wire/features.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
-import { dustLimitOf, holdsCoins } from '../../../../../src/lightning/channels/splicing/own-coins.ts';
+import { dustLimitOf, reservesUtxos } from '../../../../../src/lightning/channels/splicing/own-coins.ts';
 import { ownSplicesOf, splicedMsat } from '../../../../../src/lightning/channels/splicing/own-splices.ts';
-import { SpliceAllowance } from '../../../../../src/lightning/channels/splicing/splice-allowance.ts';
+import { SpliceRateLimit } from '../../../../../src/lightning/channels/splicing/splice-allowance.ts';
 import {
   awaitsSplice,
   exceedsSpliceExposure,
   exposureFault,
 } from '../../../../../src/lightning/channels/splicing/splice-exposure.ts';
 import {
-  leastFeerateAfter,
+  minFeerateAfter,
   openingWeight,
   replacementOf,
   replacementOfAll,
@@ -95,7 +95,7 @@ describe('our contribution to a splice', () => {
   });
 
   it('satisfies both BOLT 2 and BIP 125 with the feerate of an RBF attempt', () => {
-    expect([1_000, 24_000].map((feeratePerKw) => leastFeerateAfter(fake({ feeratePerKw })))).toEqual([1_253, 25_000]);
+    expect([1_000, 24_000].map((feeratePerKw) => minFeerateAfter(fake({ feeratePerKw })))).toEqual([1_253, 25_000]);
   });
 
   it('pays an RBF attempt of a splice out from the balance, and at least the incremental feerate', () => {
@@ -144,7 +144,7 @@ describe('our contribution to a splice', () => {
     ['all attempts are double-spent', { data: { openingAttempts: [deepRival] } }, false],
     ['the channel has ended', { isEnded: true, data: { openingAttempts: [] } }, false],
   ])('keeps its UTXOs reserved or not, when %s', (_, channel, holds) =>
-    expect(holdsCoins(fakeChannel(1, channel))).toBe(holds),
+    expect(reservesUtxos(fakeChannel(1, channel))).toBe(holds),
   );
 
   it('is listed for each splice that moved our money, with the height of its block', () => {
@@ -240,7 +240,7 @@ describe("a peer's messages for splices", () => {
     ["the peer's dual funding", { openingAttempts: [], isOpener: false }, 1_000_000],
   ])('take a limited number of bytes a day for %s, and at least 500 each', (_, data, limit) => {
     const clock = new VirtualClock();
-    const allowance = new SpliceAllowance(clock);
+    const allowance = new SpliceRateLimit(clock);
     const refusal = (size: number, type = 'tx_add_input', more = {}) =>
       allowance.refusal(fakeChannel(1, { data, ...more }), fake({ type }), size);
     const aborting = { value: { funding: 'aborting' } };

@@ -15,7 +15,7 @@ import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel
 import type { EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { framed } from '../../../../../src/lightning/routing/hop-payloads.ts';
 import { withAdvice, type AttemptOutcome } from '../../../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../../src/lightning/routing/router.ts';
 import { connect, localChannel, nodeNamed, policy } from '../../../../harness/graph/graph.ts';
@@ -31,7 +31,7 @@ function world() {
   connect(graph, 3n, 'bob', 'dave', policy({ feeBaseMsat: 10, feeProportionalMillionths: 1_000 }));
   connect(graph, 4n, 'dave', 'erin', policy());
   connect(graph, 5n, 'erin', 'frank', policy());
-  const liquidity = new Liquidity(new VirtualClock(1e12));
+  const liquidity = new MissionControl(new VirtualClock(1e12));
   const localChannels = () => [localChannel(1n, 'bob')];
   const router = new Router({
     self: nodeNamed('alice'),
@@ -117,7 +117,7 @@ describe('a route to blinded paths', () => {
       self: nodeNamed('payer'),
       chainHash: new Uint8Array(32),
       graph,
-      liquidity: new Liquidity(new VirtualClock(1e12)),
+      liquidity: new MissionControl(new VirtualClock(1e12)),
       localChannels: () => [localChannel(1n, '', { peer: first })],
     });
     const path: BlindedTail = {

@@ -18,7 +18,7 @@ import {
   type AttemptOutcome,
   type RetryAdvice,
 } from '../../../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { Liquidity, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { PolicyOverride, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../../src/lightning/routing/router.ts';
 import { policy } from '../../../../harness/graph/graph.ts';
@@ -43,7 +43,7 @@ function setUp() {
   add(3n, carol, dave, policy({ timestamp: 100, feeBaseMsat: 20 }));
   add(SPARE, bob, carol, policy({ timestamp: 100, feeBaseMsat: 500 }));
   const clock = new VirtualClock(1e12);
-  const liquidity = new Liquidity(clock);
+  const liquidity = new MissionControl(clock);
   const localChannels = () => [
     {
       shortChannelId: 1n,

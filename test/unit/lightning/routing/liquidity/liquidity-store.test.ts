@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { LiquidityStore } from '../../../../../src/lightning/routing/liquidity/liquidity-store.ts';
-import { Liquidity, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import { nodeNamed } from '../../../../harness/graph/graph.ts';
 
 const edge = { shortChannelId: 2n ** 63n + 5n, direction: 1 } as const;
@@ -12,7 +12,7 @@ function setUp() {
   const database = openDatabase({ path: ':memory:' });
   /** Starts a node on what an earlier one has left. */
   const start = (maxEntries = 100) => {
-    const liquidity = new Liquidity(clock, { maxEntries });
+    const liquidity = new MissionControl(clock, { maxEntries });
     const store = new LiquidityStore({ database, clock, onStorageError: ({ message }) => expect.fail(message) });
     store.attach(liquidity);
     return { liquidity, store };

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ChannelDirection } from '../../../../../src/lightning/routing/graph/channel.ts';
 import {
-  Liquidity,
+  MissionControl,
   probabilityOf,
   type LiquidityBounds,
 } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
@@ -19,7 +19,7 @@ const back: ChannelDirection = { shortChannelId: 5n, direction: 1 };
 
 function setUp() {
   const clock = new SettableClock(1e12);
-  const liquidity = new Liquidity(clock);
+  const liquidity = new MissionControl(clock);
   const chance = (edge: ChannelDirection, amount: number) =>
     probabilityOf(liquidity.estimate(liquidity.boundsOf(edge), CAPACITY), amount);
   return { clock, liquidity, chance };
@@ -148,7 +148,7 @@ describe('the liquidity estimate of a channel', () => {
 
   it('is forgotten for the oldest when there is too much, and whoever listens hears of it', () => {
     const clock = new SettableClock(1e12);
-    const liquidity = new Liquidity(clock, { maxEntries: 3 });
+    const liquidity = new MissionControl(clock, { maxEntries: 3 });
     const known = new Map<bigint, LiquidityBounds>();
     const nodes = new Set<string>();
     liquidity.listen({

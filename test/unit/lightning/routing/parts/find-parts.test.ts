@@ -7,7 +7,7 @@ import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjac
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf, type EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import { findParts, type FoundParts } from '../../../../../src/lightning/routing/parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath } from '../../../../../src/lightning/routing/search/find-path.ts';
@@ -22,7 +22,7 @@ function plan(
   request: Partial<RouteRequest>,
   maxParts = 16,
 ) {
-  const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
+  const adjacency = new AdjacencyIndex(graph, new MissionControl(new VirtualClock(1e12)));
   const whole: RouteRequest = {
     payee: nodeNamed('dave'),
     amountMsat: 800_000n,
@@ -246,7 +246,7 @@ describe('against every distribution of four units', () => {
 describe('on the graph of mainnet', () => {
   it('no channel is asked for more than it takes, and no split is dearer than one part', () => {
     const graph = mainnetGraph();
-    const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
+    const adjacency = new AdjacencyIndex(graph, new MissionControl(new VirtualClock(1e12)));
     let several = 0;
     let left = 60;
     for (const { payer, payee } of pairsOf(graph, 'split')) {

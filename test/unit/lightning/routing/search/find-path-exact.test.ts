@@ -8,7 +8,7 @@ import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjac
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf, type EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { Liquidity, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath, findPaths, type PathContext } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { nodeNamed, policy } from '../../../../harness/graph/graph.ts';
@@ -46,7 +46,7 @@ function randomCase(seed: number): Case {
   const payee = nodes[1]!;
   const graph = new ChannelGraph();
   const clock = new VirtualClock(1e12);
-  const liquidity = new Liquidity(clock);
+  const liquidity = new MissionControl(clock);
   const edges: Edge[] = [];
   const localChannels: LocalChannel[] = [];
   /** Returns `value` in harsh cases and `otherwise` in the rest. */

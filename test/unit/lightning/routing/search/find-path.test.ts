@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { NoRoute } from '../../../../../src/lightning/routing/no-route.ts';
 import { findParts } from '../../../../../src/lightning/routing/parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
@@ -21,7 +21,7 @@ function ask(
   localChannels: readonly LocalChannel[],
   payee: string,
   changes: Partial<RouteRequest> = {},
-  liquidity?: Liquidity,
+  liquidity?: MissionControl,
 ): RouteResult {
   const request: RouteRequest = {
     payee: nodeNamed(payee),
@@ -32,7 +32,7 @@ function ask(
     expiryMargin: 0,
     ...changes,
   };
-  const adjacency = new AdjacencyIndex(graph, liquidity ?? new Liquidity(new VirtualClock(1e12)));
+  const adjacency = new AdjacencyIndex(graph, liquidity ?? new MissionControl(new VirtualClock(1e12)));
   return findPath(
     { adjacency, self: nodeNamed('alice'), localChannels, ...(liquidity === undefined && { weights: FEES_ALONE }) },
     request,
@@ -343,7 +343,7 @@ describe('a policy that a failure brought', () => {
 describe('what was learned', () => {
   it('makes a dearer path preferable, until it is forgotten', () => {
     const clock = new VirtualClock(1e12);
-    const liquidity = new Liquidity(clock);
+    const liquidity = new MissionControl(clock);
     const graph = new ChannelGraph();
     connect(graph, 3n, 'bob', 'dave', policy({ feeBaseMsat: 10 }));
     connect(graph, 4n, 'carol', 'dave', policy({ feeBaseMsat: 5000 }));
@@ -359,7 +359,7 @@ describe('what was learned', () => {
   });
 
   it('never makes the only path impassable', () => {
-    const liquidity = new Liquidity(new VirtualClock(1e12));
+    const liquidity = new MissionControl(new VirtualClock(1e12));
     const graph = new ChannelGraph();
     connect(graph, 3n, 'bob', 'dave', policy());
     liquidity.failed({ shortChannelId: 3n, direction: 0 }, { lasts: 'permanently' });
@@ -440,7 +440,7 @@ describe('no route', () => {
     connect(detour, 3n, 'x', 'dave', policy());
     connect(detour, 4n, 'bob', 'dave', policy({ feeBaseMsat: 100 }));
     const context = {
-      adjacency: new AdjacencyIndex(detour, new Liquidity(new VirtualClock())),
+      adjacency: new AdjacencyIndex(detour, new MissionControl(new VirtualClock())),
       self: nodeNamed('alice'),
       localChannels: local,
     };
@@ -471,7 +471,7 @@ describe('no route', () => {
     // limits.
     const localChannels = [localChannel(1n, 'bob')];
     const context = {
-      adjacency: new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12))),
+      adjacency: new AdjacencyIndex(graph, new MissionControl(new VirtualClock(1e12))),
       self: nodeNamed('alice'),
       localChannels,
     };

@@ -6,13 +6,13 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { directionOf } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath, findPaths } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { mainnetGraph } from '../../../../harness/graph/mainnet.ts';
 
 const graph = mainnetGraph();
-const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
+const adjacency = new AdjacencyIndex(graph, new MissionControl(new VirtualClock(1e12)));
 const HEIGHT = 900_000;
 
 const requestOf = ({ payee }: Pair, amountMsat: bigint): RouteRequest => ({

@@ -4,7 +4,7 @@ import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
-import { Liquidity } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
 import { findPath } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { connect, policy } from '../../../../harness/graph/graph.ts';
 import { leastToSend } from '../../../../harness/graph/plain-dijkstra.ts';
@@ -37,7 +37,7 @@ it(
   { tags: 'long' },
   () => {
     const graph = graphOfRoundMaxima('round', 500, 2_500);
-    const adjacency = new AdjacencyIndex(graph, new Liquidity(new VirtualClock(1e12)));
+    const adjacency = new AdjacencyIndex(graph, new MissionControl(new VirtualClock(1e12)));
     let [left, found] = [150, 0];
     const missed: string[] = [];
     for (const { payer, payee } of pairsOf(graph, 'round')) {
