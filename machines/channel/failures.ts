@@ -3,7 +3,7 @@ import { fromString } from 'uint8arrays';
 import { printableText } from '../../protocols/wire/text.ts';
 import { channelIdOf, type ChannelContext, type Step } from './context.ts';
 import type { ChannelData, ChannelFailure } from './data.ts';
-import { hasOwnFunds } from './dual-funding/fundings.ts';
+import { hasOwnFunds } from './dual-funding/funding-views.ts';
 import type { ChannelEffect } from './effects.ts';
 import type { ChannelEvent } from './events.ts';
 import { isDualFundingPending } from './splice/attempts.ts';

@@ -5,7 +5,7 @@ import type { Transition } from '../stepping/configuration.ts';
 import { transitionId } from '../stepping/transition-ids.ts';
 import { isAwaitingRevocation } from './context.ts';
 import type { ChannelData } from './data.ts';
-import { mayFindFunding } from './dual-funding/found-fundings.ts';
+import { mayFindFunding } from './dual-funding/lost-attempts.ts';
 import { possibleOpenings } from './dual-funding/other-openings.ts';
 import { isDualFundingPending } from './splice/attempts.ts';
 

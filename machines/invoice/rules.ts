@@ -2,8 +2,8 @@ import { equals } from 'uint8arrays';
 import type { FailureMessage } from '../../protocols/onion/failures.ts';
 import type { PaymentData } from '../../protocols/onion/payload.ts';
 import { maxOf, sumOf, type Msat } from '../../protocols/units.ts';
-import { FULFILMENT_BLOCKS } from '../channel/ending/deadlines.ts';
-import type { HtlcLoss } from '../channel/ending/lost-htlcs.ts';
+import { FULFILMENT_BLOCKS } from '../channel/resolution/deadlines.ts';
+import type { HtlcLoss } from '../channel/resolution/lost-htlcs.ts';
 import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 
 /** How long we wait for the remaining parts after the first has arrived (BOLT 4, "Basic Multi-Part Payments"). */

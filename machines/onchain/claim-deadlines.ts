@@ -4,7 +4,7 @@
  * for speed.
  */
 import type { ChannelContext } from '../channel/context.ts';
-import { FULFILMENT_BLOCKS, GRACE_BLOCKS } from '../channel/ending/deadlines.ts';
+import { FULFILMENT_BLOCKS, GRACE_BLOCKS } from '../channel/resolution/deadlines.ts';
 import { GIVE_UP_BLOCKS } from '../forwarding/rules.ts';
 import type { OutputHtlc, OutputRow } from './output.ts';
 

@@ -5,9 +5,9 @@ import { maxOf, minOf, toSatFloor, type Msat, type Sat } from '../../protocols/u
 import { localCommitment } from '../channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../channel/context.ts';
 import type { ChannelData, ConfirmedCommitment } from '../channel/data.ts';
-import { hasHeldPreimage } from '../channel/ending/deadlines.ts';
 import { FORCED } from '../channel/failures.ts';
 import { formatOf, formatRulesOf } from '../channel/opening/channel-type.ts';
+import { hasHeldPreimage } from '../channel/resolution/deadlines.ts';
 import { buildCommitment, type BuiltCommitment } from '../commitment/commitment-transaction.ts';
 import { TRUC_VERSION } from '../commitment/formats.ts';
 import { deriveRevocationPublicKey } from '../commitment/keys.ts';

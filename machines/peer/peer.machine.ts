@@ -179,7 +179,8 @@ const peerSetup = setup({
     connect: ({ context }) => context.emit({ type: 'connect' }),
     disconnect: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node no longer needs the connection' }),
-    disconnectOnRequest: ({ context }) => context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
+    disconnectOnRequest: ({ context }) =>
+      context.emit({ type: 'disconnect', reason: 'the user wants no connection for now' }),
     disconnectUntilSynced: ({ context }) =>
       context.emit({ type: 'disconnect', reason: 'this node has woken from sleep, and syncs the chain first' }),
     scheduleRetry: ({ context: { emit, retryMs } }) => emit({ type: 'setTimer', delayMs: retryMs }),

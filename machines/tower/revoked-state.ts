@@ -16,7 +16,7 @@ import { deriveCommitmentKeys } from '../commitment/keys.ts';
 import { toLocalScript } from '../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 import type { HtlcRows } from '../htlc/htlc-table.ts';
-import { onFundingsToRevoke } from './covered-fundings.ts';
+import { onFundingsToRevoke } from './covered-outputs.ts';
 import { justiceFee, justicePayout, justiceToSign, type JusticePolicy } from './lnd-justice.ts';
 
 /** A session fixes the feerate of its penalties, and the tower cannot raise it. These are 100, 30 and 10 sat/vB. */

@@ -14,7 +14,7 @@ import {
   type SpendFinder,
   type WatchedSpend,
   type WatchedOutput,
-} from './watched-ending.ts';
+} from './watched-spend.ts';
 
 /**
  * The data that a watchtower stores for a channel of its owner's node. A spliced channel has one record per funding

@@ -2,7 +2,7 @@
 import { systemClock } from '../common/runtime/clock.ts';
 import { answerWithin } from '../common/runtime/patience.ts';
 import type { Tower } from '../features/tower/tower.ts';
-import type { PeerBackupRestorer } from '../lightning/backup/copy-restorer.ts';
+import type { PeerBackupRestorer } from '../lightning/backup/peer-backup-restorer.ts';
 import type { ChainFeed } from '../lightning/chain/chain-feed.ts';
 import type { ChainFollower } from '../lightning/chain/chain-follower.ts';
 import type { ChainConnection } from './chain-connection.ts';

@@ -4,9 +4,9 @@ import type { Msat, NodeId, Sat } from '../../protocols/units.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
 import type { ChainEvent } from '../bitcoin/chain/chain.ts';
 import type { LiveChannel } from './channels/live-channel.ts';
-import type { ForwardHolder } from './payments/held-forwards.ts';
-import type { InvoiceRequest } from './payments/invoice-maker.ts';
-import type { JitGate } from './payments/jit-gate.ts';
+import type { ForwardHolder } from './payments/forwarding/held-forwards.ts';
+import type { InvoiceRequest } from './payments/receiving/invoice-maker.ts';
+import type { JitGate } from './payments/receiving/jit-gate.ts';
 import type { InvoiceRecord } from './payments/records.ts';
 import type { Stake } from './risk/stakes.ts';
 

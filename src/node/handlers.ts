@@ -17,14 +17,14 @@ import type { TurnHandlers } from '../common/runtime/dispatcher.ts';
 import { StorageError } from '../common/storage/database.ts';
 import type { BlockHandlers } from '../lightning/chain/chain-follower.ts';
 import { closeToCold } from '../lightning/chain/cold-payouts.ts';
-import { losesBalance } from '../lightning/chain/trusted-fundings.ts';
-import { ResponseTimeouts } from '../lightning/channels/answer-watch.ts';
+import { losesBalance } from '../lightning/chain/zero-conf-watch.ts';
 import type { ChannelEffectHandlers } from '../lightning/channels/channel-outbox.ts';
 import type { LiveChannel } from '../lightning/channels/live-channel.ts';
 import { lacksAlias, newAlias } from '../lightning/channels/opening/aliases.ts';
 import { QuiescenceWatch } from '../lightning/channels/quiescence-watch.ts';
+import { ResponseTimeouts } from '../lightning/channels/response-timeouts.ts';
 import { ResumptionWatch } from '../lightning/channels/resumption-watch.ts';
-import { SpliceRateLimit } from '../lightning/channels/splicing/splice-allowance.ts';
+import { SpliceRateLimit } from '../lightning/channels/splicing/splice-rate-limit.ts';
 import type { NetworkHandlers } from '../lightning/network/network.ts';
 import { PeerRouter } from '../lightning/peers/peer-router.ts';
 import type { PeerHandlers } from '../lightning/peers/peer.ts';
@@ -115,8 +115,18 @@ function channelChanged(
   before: ChannelStateValue,
   htlcs: readonly HtlcChange[],
 ): void {
-  const { opener, accepter, onchainResolver, backups, peers, balanceFees, closingScript, announcements, updates, channels } =
-    parts;
+  const {
+    opener,
+    accepter,
+    onchainResolver,
+    backups,
+    peers,
+    balanceFees,
+    closingScript,
+    announcements,
+    updates,
+    channels,
+  } = parts;
   const { clock, events } = parts.options;
   const nodeId = hexOf(channel.data.remoteNodeId);
   opener.changed(channel);
@@ -208,8 +218,19 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
 
 /** Notifies the components of a block, once the turn that processed the block is written. */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
-  const { funding, streamAlarms, streamFunder, peerStreams, backups, gossip, onchainResolver, reserve, fees, feed, options } =
-    parts;
+  const {
+    funding,
+    streamAlarms,
+    streamFunder,
+    peerStreams,
+    backups,
+    gossip,
+    onchainResolver,
+    reserve,
+    fees,
+    feed,
+    options,
+  } = parts;
   const { events, logger, clock, onFatal } = options;
   const publish = ({ height, hash }: BlockRef): void =>
     events.publish({ type: 'block', timeMs: clock.now(), height, hash });

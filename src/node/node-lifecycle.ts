@@ -1,6 +1,6 @@
 import { RunnelError } from '../../protocols/errors.ts';
 import { hexOf } from '../../protocols/hex.ts';
-import { compactOldRows } from '../lightning/payments/compaction.ts';
+import { compactOldRows } from '../lightning/payments/storage/compaction.ts';
 import { takeUpFees } from '../lightning/policies/balance-fees.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';

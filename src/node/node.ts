@@ -6,20 +6,20 @@ import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
 import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
-import { DualFundingWatch } from '../lightning/chain/dual-fundings.ts';
+import { DualFundingWatch } from '../lightning/chain/dual-funding-watch.ts';
 import { SpliceAlarms } from '../lightning/chain/splice-alarms.ts';
 import { canRelayCommitment } from '../lightning/chain/zero-fee-relay.ts';
-import { UnverifiedChannels } from '../lightning/channels/doubts.ts';
-import { DisconnectBackoff } from '../lightning/channels/hang-ups.ts';
+import { DisconnectBackoff } from '../lightning/channels/disconnect-backoff.ts';
 import { Contributions } from '../lightning/channels/opening/contributions.ts';
 import { SigningDelay } from '../lightning/channels/signing-delay.ts';
 import { SpliceChecker } from '../lightning/channels/splicing/splice-checker.ts';
 import { Splicer } from '../lightning/channels/splicing/splicer.ts';
+import { UnverifiedChannels } from '../lightning/channels/unverified-channels.ts';
 import { MoneyFeed } from '../lightning/feed/money-feed.ts';
 import { LspsLink } from '../lightning/lsps/lsps-link.ts';
-import type { AcceptedHtlc } from '../lightning/payments/accepted-htlcs.ts';
 import { Sales } from '../lightning/payments/http-records/sales.ts';
-import { Orders } from '../lightning/payments/orders.ts';
+import { Orders } from '../lightning/payments/receiving/orders.ts';
+import type { AcceptedHtlc } from '../lightning/payments/switch/accepted-htlcs.ts';
 import { Rates } from '../lightning/rates/rates.ts';
 import { RiskAccount } from '../lightning/risk/risk-account.ts';
 import { slotNames, type Slots } from '../lightning/slots.ts';
@@ -53,7 +53,9 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     Object.values(features).map((each) => each.terms?.(given as never) ?? {}),
   );
   const slots = {} as Slots;
-  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) => parts.unverifiedChannels.withholds(transaction));
+  const options = gatedOptions({ ...given, ...terms }, gate, (transaction) =>
+    parts.unverifiedChannels.withholds(transaction),
+  );
   const tasks = new Tasks(options.clock);
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
@@ -106,7 +108,12 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     policy: options.channelPolicy,
   });
   const ownParts = new Contributions({ ...options, ...channels, ...chain, peerLog: network.peerLog });
-  const unverifiedChannels: UnverifiedChannels = new UnverifiedChannels(options, { dispatcher, tasks, ...channels, ...chain });
+  const unverifiedChannels: UnverifiedChannels = new UnverifiedChannels(options, {
+    dispatcher,
+    tasks,
+    ...channels,
+    ...chain,
+  });
   const parts: NodeParts = {
     options,
     nodeId,
@@ -162,7 +169,9 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     peerStorage: new PeerStorage(options, { dispatcher, ...rows, ...channels, ...chain, ...network }, () =>
       unverifiedChannels.databaseIsStale(),
     ),
-    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) => unverifiedChannels.compared(agreed)),
+    towers: createTowers(options, { dispatcher, ...channels, ...chain }, (agreed) =>
+      unverifiedChannels.compared(agreed),
+    ),
     ...streams,
     ...peerStreams,
   };

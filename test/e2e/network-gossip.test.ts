@@ -10,8 +10,8 @@ import { encodeFrames } from '../../src/adapters/tcp/framing.ts';
 import { encodeHello } from '../../src/adapters/tcp/link-handshake.ts';
 import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import { NetworkError } from '../../src/lightning/network/errors.ts';
-import { MisbehavingPeers } from '../../src/lightning/network/liars.ts';
 import { defaultNetworkLimits } from '../../src/lightning/network/limits.ts';
+import { MisbehavingPeers } from '../../src/lightning/network/misbehaving-peers.ts';
 import { bytes, chainHash, code, newKey, nobody, nodes, numberOf, numbered, stopAll, until } from './network-node.ts';
 import type { TestNode } from './network-node.ts';
 

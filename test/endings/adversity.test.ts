@@ -1,6 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { FULFILMENT_BLOCKS } from '../../machines/channel/ending/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../machines/channel/resolution/deadlines.ts';
 import { shownLive } from '../../src/api/answers/channels/shown-channel.ts';
 import { closeChannel } from '../../src/api/answers/closing/close-api.ts';
 import { pendingOf } from '../../src/api/answers/closing/pending-api.ts';

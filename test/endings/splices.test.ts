@@ -2,7 +2,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import type { Funding } from '../../machines/channel/data.ts';
-import { FULFILMENT_BLOCKS } from '../../machines/channel/ending/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../machines/channel/resolution/deadlines.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../src/devnet/testing/simulated/node.ts';
 import { anchorOf } from '../harness/backup/lossy-mesh.ts';

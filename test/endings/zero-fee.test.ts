@@ -1,6 +1,6 @@
 /** Channels with zero-fee commitments end in each way, between two whole nodes. */
 import { describe, expect, it } from 'vitest';
-import { RETURN_MS } from '../../machines/backup/peer-copy.machine.ts';
+import { RETURN_MS } from '../../machines/backup/peer-storage.machine.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
 import { sumOf } from '../../protocols/units.ts';
 import { adviceOn } from '../../src/common/alarms/alarm-advice.ts';

@@ -2,7 +2,7 @@
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
-import { confirmedSplice, spliceNamed } from '../../machines/channel/splice/fundings.ts';
+import { confirmedSplice, spliceNamed } from '../../machines/channel/splice/funding-views.ts';
 import { fundingOutput } from '../../machines/commitment/funding.ts';
 import { displayTxid, hexOf } from '../../protocols/hex.ts';
 import type { Name } from '../model/commands.ts';

@@ -6,13 +6,13 @@ import type { ChannelActor, ChannelSnapshot } from '../../machines/channel/chann
 import { commitmentSpec } from '../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
-import { onAttempt, signedOpenings } from '../../machines/channel/dual-funding/fundings.ts';
+import { onAttempt, signedOpenings } from '../../machines/channel/dual-funding/funding-views.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../machines/channel/events.ts';
 import { hasCommitments, lifecycleOf } from '../../machines/channel/lifecycle.ts';
 import { areSameTerms } from '../../machines/channel/simple-close/rules.ts';
 import { attemptWithTxid } from '../../machines/channel/splice/attempts.ts';
-import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
+import { onEachFunding } from '../../machines/channel/splice/funding-views.ts';
 import type { CommitmentSpec } from '../../machines/commitment/spec.ts';
 import type { HtlcRow } from '../../machines/htlc/htlc-table.ts';
 import { sumOf } from '../../protocols/units.ts';

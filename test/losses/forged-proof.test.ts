@@ -3,7 +3,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { expect, it } from 'vitest';
 import { negotiated } from '../../machines/channel/context.ts';
-import { fundingScriptOf } from '../../machines/channel/dual-funding/fundings.ts';
+import { fundingScriptOf } from '../../machines/channel/dual-funding/funding-views.ts';
 import { displayTxid } from '../../protocols/hex.ts';
 import { REPLACEABLE, unsignedTransaction } from '../../src/bitcoin/wallet/transaction-builder.ts';
 import { expiryOf, Holder } from '../harness/crashes/flows.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { localCommitment } from '../../machines/channel/commitments/requests.ts';
 import { negotiated, type ChannelContext } from '../../machines/channel/context.ts';
-import { confirmedCommitmentOf, kindOfSpend } from '../../machines/channel/ending/spending.ts';
+import { confirmedCommitmentOf, kindOfSpend } from '../../machines/channel/resolution/spending.ts';
 import { buildCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../machines/onchain/output.ts';
 import type { Party } from '../harness/channel/pair.ts';

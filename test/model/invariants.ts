@@ -9,7 +9,7 @@ import { negotiated } from '../../machines/channel/context.ts';
 import type { ChannelData } from '../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../machines/channel/effects.ts';
 import { formatOf } from '../../machines/channel/opening/channel-type.ts';
-import { onEachFunding } from '../../machines/channel/splice/fundings.ts';
+import { onEachFunding } from '../../machines/channel/splice/funding-views.ts';
 import { buildCommitment, type BuiltCommitment } from '../../machines/commitment/commitment-transaction.ts';
 import { isTrimmed, openerCost } from '../../machines/commitment/fees.ts';
 import { lookupSecret, secretIndex } from '../../machines/commitment/secrets.ts';

@@ -3,7 +3,7 @@ import { equals } from 'uint8arrays';
 import { negotiated } from '../../machines/channel/context.ts';
 import type { NegotiatedChannel } from '../../machines/channel/data.ts';
 import type { ExternalChannelEvent, FundingDepth } from '../../machines/channel/events.ts';
-import { onEachFunding, spliceNamed } from '../../machines/channel/splice/fundings.ts';
+import { onEachFunding, spliceNamed } from '../../machines/channel/splice/funding-views.ts';
 import { fundingDepth, type ChannelPair, type Party } from '../harness/channel/pair.ts';
 import { askToReplace, askToSplice } from '../harness/channel/splices.ts';
 import type { Name } from './commands.ts';

@@ -4,7 +4,7 @@
  */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
-import { revokedNumberOf } from '../../machines/channel/ending/spending.ts';
+import { revokedNumberOf } from '../../machines/channel/resolution/spending.ts';
 import { Seeded } from '../../src/devnet/testing/seeded.ts';
 import { faultsOf } from '../../src/devnet/testing/simulated/invariants.ts';
 import { effort } from '../harness/effort.ts';

@@ -1,6 +1,6 @@
 /** Tests the work that nodes are spared: migrations at their start, and the depths of blocks that come together. */
 import { expect, it, onTestFinished } from 'vitest';
-import { FUNDING_TIMEOUT_BLOCKS } from '../../machines/channel/ending/deadlines.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../machines/channel/resolution/deadlines.ts';
 import { imageOf } from '../../src/adapters/sqlite/database-image.ts';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 

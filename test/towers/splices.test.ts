@@ -1,7 +1,7 @@
 // @module-tag long
 import type { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { FORMER_FUNDING_BLOCKS } from '../../machines/tower/covered-fundings.ts';
+import { FORMER_FUNDING_BLOCKS } from '../../machines/tower/covered-outputs.ts';
 import { HEARTBEAT_MS } from '../../machines/tower/tower-link.machine.ts';
 import { journalFaults } from '../../src/devnet/testing/simulated/invariants.ts';
 import { ELSEWHERE } from '../harness/channel/splices.ts';

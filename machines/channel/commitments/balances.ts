@@ -7,7 +7,7 @@ import { HtlcTally, type StateSums } from '../../htlc/htlc-tally.ts';
 import type { HtlcState } from '../../htlc/htlc.machine.ts';
 import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
-import { onEachFunding } from '../splice/fundings.ts';
+import { onEachFunding } from '../splice/funding-views.ts';
 
 /**
  * The versions of one side's commitment:

@@ -7,7 +7,7 @@ import type { HtlcRows } from '../../htlc/htlc-table.ts';
 import { channelIdOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, CommitmentSignatures, Funding } from '../data.ts';
 import type { ChannelEffect } from '../effects.ts';
-import { onEachFunding } from '../splice/fundings.ts';
+import { onEachFunding } from '../splice/funding-views.ts';
 import { must, type Verdict } from '../violation.ts';
 import { remoteCommitment } from './requests.ts';
 

@@ -17,7 +17,9 @@ const refusals = {
  * (BOLT 2, "Message Retransmission"). Pending HTLCs are then resolved long before their deadline would force close the
  * channel.
  */
-const overdue = { answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] } } as const;
+const overdue = {
+  answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] },
+} as const;
 
 /** Nothing may come between the messages of a batch (BOLT 2, "Batching channel messages"). */
 const interruptsBatch = and([stateIn({ localCommitment: 'collecting' }), 'isNoSignature']);
@@ -68,10 +70,7 @@ export const connection = channelSetup.createStateConfig({
       on: {
         // Once the close is confirmed, Core Lightning answers channel_reestablish with an error, and disconnects on any
         // other message.
-        message: [
-          { guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] },
-          {},
-        ],
+        message: [{ guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] }, {}],
         disconnected: 'offline',
         restored: { target: 'offline', actions: 'repeatNotices' },
         ...refusals,

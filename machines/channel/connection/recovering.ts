@@ -1,11 +1,11 @@
 import { newChannelData } from '../channel.ts';
 import type { ChannelData, ChannelFailure, Funding, SideParameters } from '../data.ts';
-import { signedOpenings } from '../dual-funding/fundings.ts';
+import { signedOpenings } from '../dual-funding/funding-views.ts';
 import { channelIdOfBasepoints, channelIdOfFunding } from '../opening/channel-id.ts';
 import { formatOf, variedType } from '../opening/channel-type.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { isDualFundingPending } from '../splice/attempts.ts';
-import { onFirstFunding } from '../splice/fundings.ts';
+import { onFirstFunding } from '../splice/funding-views.ts';
 
 /**
  * The static backup of a funded channel, which never changes and contains no secrets. Together with the seed, it is

@@ -11,7 +11,7 @@ import type { ChannelData } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
 import type { ChannelPolicy } from '../policy.ts';
 import { attemptsOf } from '../splice/attempts.ts';
-import { reserveFor } from '../splice/fundings.ts';
+import { reserveFor } from '../splice/funding-views.ts';
 import type { Amounts } from '../splice/rules.ts';
 
 /** Returns why these contributions to the funding transaction are unacceptable, or undefined. */

@@ -8,8 +8,8 @@ import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
 import { fundingOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData, ChannelFailure, CommitmentSignatures, DualFunding, Funding } from '../data.ts';
 import { isBeforeEdition } from '../policy.ts';
-import { onFirstFunding } from '../splice/fundings.ts';
-import { firstContributions, onAttempt, signedOpenings } from './fundings.ts';
+import { onFirstFunding } from '../splice/funding-views.ts';
+import { firstContributions, onAttempt, signedOpenings } from './funding-views.ts';
 
 /** An RBF attempt that we signed, other than the channel's current funding transaction. */
 export interface OtherOpening extends DualFunding {

@@ -7,7 +7,7 @@ import { isOpeningDecided, isDualFundingPending } from '../splice/attempts.ts';
 import { capacityFault } from '../splice/rules.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, must, type Verdict } from '../violation.ts';
-import { isLargeEnough, mayFindFunding } from './found-fundings.ts';
+import { isLargeEnough, mayFindFunding } from './lost-attempts.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 import { otherOpeningNamed } from './other-openings.ts';
 

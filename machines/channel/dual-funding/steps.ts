@@ -10,8 +10,8 @@ import { abandon, ANNOUNCE_CHANNEL, sideOf, wantsAnnouncement } from '../opening
 import { attemptWithTxid, attemptsOf } from '../splice/attempts.ts';
 import { acceptance, agreedOn, begin, constructionOf, NO_PART, send } from '../splice/steps.ts';
 import { always, step, tell, type EventOf } from '../stepping.ts';
-import { FUNDED_UNSEEN, switchToFoundFunding } from './found-fundings.ts';
-import { depthFor, fundedBy } from './fundings.ts';
+import { depthFor, fundedBy } from './funding-views.ts';
+import { FUNDED_UNSEEN, switchToFoundFunding } from './lost-attempts.ts';
 import { asAcceptChannel, asOpenChannel } from './messages.ts';
 import { FUNDING_REPLACED, settleOnFunding, switchToOtherOpening } from './other-openings.ts';
 

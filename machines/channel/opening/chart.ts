@@ -144,7 +144,11 @@ export const confirming = channelSetup.createStateConfig({
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
     // A dual-funded channel cannot be closed yet. Only channel_ready stops the peer's RBF attempts, and we would not
     // send it after shutdown.
-    close: { guard: not('isDualFundingPending'), target: 'shuttingDown.requested', actions: ['noteClose', 'volunteer'] },
+    close: {
+      guard: not('isDualFundingPending'),
+      target: 'shuttingDown.requested',
+      actions: ['noteClose', 'volunteer'],
+    },
   },
   states: {
     depth: {

@@ -47,4 +47,5 @@ export const capacityBefore = (data: ChannelData): Sat => (isDualFundingPending(
  * tx_ack_rbf").
  */
 export const isOpeningDecided = (data: ChannelData): boolean =>
-  isDualFundingPending(data) && (data.confirmation !== undefined || data.localReady || data.remoteNextPoint !== undefined);
+  isDualFundingPending(data) &&
+  (data.confirmation !== undefined || data.localReady || data.remoteNextPoint !== undefined);

@@ -96,7 +96,11 @@ const acceptance = [refuse, { target: 'constructing', actions: 'beginConstructio
 const construct = { actions: 'construct' } as const;
 const abortNegotiation = { target: at('aborting'), actions: 'abortNegotiation' } as const;
 const abortUnsigned = { target: at('aborting'), actions: 'abortUnsigned' } as const;
-const dropIfTooLate = { guard: or([isPendingClose, 'isOpeningDecided']), target: back, actions: 'dropUnsigned' } as const;
+const dropIfTooLate = {
+  guard: or([isPendingClose, 'isOpeningDecided']),
+  target: back,
+  actions: 'dropUnsigned',
+} as const;
 const abortIfFaulty = {
   guard: or(['isConstructionFaulty', 'isSpliceConfirmed', 'isOpeningDecided']),
   ...abortNegotiation,

@@ -12,6 +12,7 @@ import { always, step, tell, type Guards, type Rules } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 import { withAttempt } from './attempts.ts';
 import { checksSplices } from './confirmable.ts';
+import { noteRivalDepth } from './double-spends.ts';
 import {
   beforeLastSplice,
   capacityAfter,
@@ -22,8 +23,7 @@ import {
   shortChannelIdOf,
   spliceNamed,
   splicesOf,
-} from './fundings.ts';
-import { noteRivalDepth } from './rivals.ts';
+} from './funding-views.ts';
 import type { Splice } from './splice-data.ts';
 
 /** Stores the confirmations of a splice, or clears them after a reorg. */

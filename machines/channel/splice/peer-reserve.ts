@@ -9,7 +9,7 @@ import type { HtlcDetails } from '../../htlc/htlc.machine.ts';
 import { balancesExcludingHtlcs, spendableMsat } from '../commitments/balances.ts';
 import type { NegotiatedChannel } from '../data.ts';
 import { channelReserve, type ChannelPolicy } from '../policy.ts';
-import { onEachFunding, reserveFor } from './fundings.ts';
+import { onEachFunding, reserveFor } from './funding-views.ts';
 
 /**
  * Returns the peer's balance minus its pending HTLCs and the reserve for the new capacity. Returns undefined if the

@@ -7,7 +7,7 @@ import type { ChannelEvent } from '../events.ts';
 import { step, type Guards } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 import { attemptWithTxid, attemptsOf, hasSigned, isOpeningDecided } from './attempts.ts';
-import { knowsSplicing, spliceNamed, splicesOf } from './fundings.ts';
+import { knowsSplicing, spliceNamed, splicesOf } from './funding-views.ts';
 import { receiveLock } from './locking.ts';
 import { signedOnSplice, spliceSignatures } from './signing.ts';
 import type { Splice } from './splice-data.ts';

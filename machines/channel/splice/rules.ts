@@ -25,7 +25,7 @@ import {
   isDualFundingPending,
 } from './attempts.ts';
 import { checksSplices, isDue, transactionFault } from './confirmable.ts';
-import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './fundings.ts';
+import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './funding-views.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
 /** The parts of a channel that the splice rules need. The API also runs these rules, before it reserves UTXOs. */

@@ -7,12 +7,12 @@ import { decodeWitness, signsAll } from '../../interactive/witnesses.ts';
 import { remoteCommitment } from '../commitments/requests.ts';
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
-import { fundedBy, onAttempt } from '../dual-funding/fundings.ts';
+import { fundedBy, onAttempt } from '../dual-funding/funding-views.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { always, step, type Guards, type Rules } from '../stepping.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
 import { attemptWithTxid, attemptsOf, isDualFundingPending, withAttempt } from './attempts.ts';
-import { isUndecided } from './fundings.ts';
+import { isUndecided } from './funding-views.ts';
 import type { Splice } from './splice-data.ts';
 import { inputsOf, signingOf } from './transaction.ts';
 

@@ -22,7 +22,7 @@ import {
 import { stepOnce } from '../../payment/stepping.ts';
 import { channelIdOf, fundingOf, negotiated, type ChannelContext, type Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
-import { fundedBy } from '../dual-funding/fundings.ts';
+import { fundedBy } from '../dual-funding/funding-views.ts';
 import type { ChannelEffect } from '../effects.ts';
 import { ABORTED, printable } from '../failures.ts';
 import { always, step, tell } from '../stepping.ts';

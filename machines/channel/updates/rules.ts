@@ -12,7 +12,7 @@ import type { AddHtlcCommand } from '../events.ts';
 import { formatRulesOf } from '../opening/channel-type.ts';
 import { feerateViolation } from '../opening/rules.ts';
 import type { ChannelPolicy } from '../policy.ts';
-import { onEachFunding, violationOnAnyFunding } from '../splice/fundings.ts';
+import { onEachFunding, violationOnAnyFunding } from '../splice/funding-views.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, firstViolation, must, type Verdict } from '../violation.ts';
 import { exposureViolation, feeShareViolation, highestFeerate, highestPendingFeerate } from './fee-exposure.ts';

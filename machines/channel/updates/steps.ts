@@ -1,5 +1,5 @@
 import { failureCode as codeOf } from '../../../protocols/onion/failures.ts';
-import { digestOf } from '../../../protocols/onion/stand-in.ts';
+import { digestOf } from '../../../protocols/onion/placeholder.ts';
 import { MAX_MSAT } from '../../../protocols/units.ts';
 import { attributionData } from '../../../protocols/wire/bolt2.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';

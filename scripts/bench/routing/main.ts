@@ -7,7 +7,7 @@
 import { systemClock } from '../../../src/common/runtime/clock.ts';
 import { AdjacencyIndex } from '../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../src/lightning/routing/graph/channel-graph.ts';
-import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/mission-control.ts';
 import { findParts } from '../../../src/lightning/routing/parts/find-parts.ts';
 import type { RouteRequest } from '../../../src/lightning/routing/route-request.ts';
 import { findPath } from '../../../src/lightning/routing/search/find-path.ts';

@@ -2,9 +2,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import type { InvoicePart } from '../../../machines/invoice/invoice.ts';
 import type { Route } from '../../../machines/payment/route.ts';
-import type { StoredCircuit } from '../../../src/lightning/payments/circuit-store.ts';
-import type { StoredInvoice } from '../../../src/lightning/payments/invoice-store.ts';
-import type { StoredPayment } from '../../../src/lightning/payments/payment-store.ts';
+import type { StoredCircuit } from '../../../src/lightning/payments/storage/circuit-store.ts';
+import type { StoredInvoice } from '../../../src/lightning/payments/storage/invoice-store.ts';
+import type { StoredPayment } from '../../../src/lightning/payments/storage/payment-store.ts';
 
 const payee = '0279be667ef9dcbbac55a06295ce870b07029bfcdb2dce28d959f2815b16f81798';
 const amountMsat = 1_000_000n;

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { lockDataFolder } from '../../../src/adapters/files/lock.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { DATABASE_FILE } from '../../../src/daemon/data-files.ts';
-import { CircuitStore } from '../../../src/lightning/payments/circuit-store.ts';
 import { Purchases } from '../../../src/lightning/payments/http-records/purchases.ts';
-import { InvoiceStore } from '../../../src/lightning/payments/invoice-store.ts';
-import { livePayment } from '../../../src/lightning/payments/live-payment.ts';
-import { PaymentStore } from '../../../src/lightning/payments/payment-store.ts';
-import { paymentsMigrations } from '../../../src/lightning/payments/schema.ts';
+import { livePayment } from '../../../src/lightning/payments/sending/live-payment.ts';
+import { CircuitStore } from '../../../src/lightning/payments/storage/circuit-store.ts';
+import { InvoiceStore } from '../../../src/lightning/payments/storage/invoice-store.ts';
+import { PaymentStore } from '../../../src/lightning/payments/storage/payment-store.ts';
+import { paymentsMigrations } from '../../../src/lightning/payments/storage/schema.ts';
 import { paidInvoice, paidPart, settledForward, succeededPayment } from './history-rows.ts';
 
 /** A history has so many entries of each kind, by default none. */

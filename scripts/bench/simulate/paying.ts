@@ -2,10 +2,10 @@
 import type { Route } from '../../../machines/payment/route.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
-import { requestBeside } from '../../../src/lightning/payments/search-routes.ts';
+import { requestBeside } from '../../../src/lightning/payments/sending/search-routes.ts';
 import { htlcsOf } from '../../../src/lightning/routing/hop-payloads.ts';
 import { withAdvice } from '../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { RouteRequest } from '../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../src/lightning/routing/router.ts';
 import type { Weights } from '../../../src/lightning/routing/weights.ts';

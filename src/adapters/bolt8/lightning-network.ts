@@ -3,8 +3,8 @@ import type { StaticKey } from '../../../protocols/noise/handshake.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import { MisbehavingPeers } from '../../lightning/network/liars.ts';
 import { defaultNetworkLimits, type NetworkLimits } from '../../lightning/network/limits.ts';
+import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { GossipNews, Network, NetworkHandlers } from '../../lightning/network/network.ts';
 import { Dialer, TOR_HANDSHAKE_MS } from '../tcp/dialer.ts';
 import { LightningGossip } from './lightning-gossip.ts';
@@ -70,7 +70,14 @@ export class LightningNetwork implements Network {
       ...(dialer.hasTor && { handshakeTimeoutMs: TOR_HANDSHAKE_MS }),
       ...this.#options.limits,
     };
-    const gossip = new LightningGossip({ self: nodeId, chainHash, clock, limits, misbehavingPeers: this.#misbehavingPeers, handlers });
+    const gossip = new LightningGossip({
+      self: nodeId,
+      chainHash,
+      clock,
+      limits,
+      misbehavingPeers: this.#misbehavingPeers,
+      handlers,
+    });
     const links = new LightningLinks({
       nodeId,
       key,

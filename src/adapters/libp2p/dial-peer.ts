@@ -6,7 +6,7 @@ import { NetworkError, messageOf } from '../../lightning/network/errors.ts';
 import { deadline } from '../tcp/deadline.ts';
 import type { NodeServices } from './create-node.ts';
 import { findAddresses } from './dht.ts';
-import { abortConnection } from './hang-up.ts';
+import { abortConnection } from './disconnect.ts';
 import { isRelayed, relayOf, withoutPeer, type Relay } from './multiaddrs.ts';
 
 /** The addresses at relays that one connect tries. Any node of the DHT can name any number of them. */

@@ -10,7 +10,7 @@ import { Budget } from '../tcp/budget.ts';
 import { FrameCodec } from '../tcp/framing.ts';
 import { decodeAnswer, decodeHello, encodeAnswer, encodeHello } from '../tcp/link-handshake.ts';
 import { PeerLink } from '../tcp/peer-link.ts';
-import { abortConnection } from './hang-up.ts';
+import { abortConnection } from './disconnect.ts';
 import { relayOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { StreamPipe } from './stream-pipe.ts';

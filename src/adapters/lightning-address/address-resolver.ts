@@ -4,7 +4,12 @@ import { WireError } from '../../../protocols/wire/errors.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
 import { codeIn, kindOf } from '../../common/input/payment-code.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-import { noResolver, type Addresses, type Resolved, type AddressRequest } from '../../lightning/payments/addresses/addresses.ts';
+import {
+  noResolver,
+  type Addresses,
+  type Resolved,
+  type AddressRequest,
+} from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
 import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
 import { followAliases } from './dns/aliases.ts';

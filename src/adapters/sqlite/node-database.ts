@@ -5,7 +5,7 @@ import { StorageError, type Database } from '../../common/storage/database.ts';
 import { AFTER_DAMAGE, damagedError } from '../../common/storage/errors.ts';
 import { hasTable, lastCommitOf } from '../../common/storage/last-commit.ts';
 import { ofAnotherNode } from '../../lightning/channels/channel-check.ts';
-import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
 import { commitPathOf, readCommitFile } from './commit-file.ts';
 import { ConnectedDatabase } from './connected-database.ts';
 import { CountedDatabase } from './counted-database.ts';

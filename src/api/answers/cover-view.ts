@@ -6,7 +6,7 @@ import { localTime } from '../../common/local-time.ts';
 import { counted } from '../../common/text.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { owedMsat } from '../../lightning/streams/money.ts';
-import { hasLostState } from '../../lightning/towers/tower-link.ts';
+import { hasLostState } from '../../lightning/towers/tower-client.ts';
 import type { TowerStanding } from '../../lightning/towers/towers.ts';
 import type { Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';

@@ -126,7 +126,9 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
     const amountSat = toSatFloor(data.toLocalMsat);
     const own = force === true ? ownCommitment(channel) : undefined;
     if (own !== undefined) {
-      const doubt = node.unverifiedChannels.stateOf(channel) === 'unconfirmed' && { doubtWarning: DOUBT_WARNINGS.unconfirmed };
+      const doubt = node.unverifiedChannels.stateOf(channel) === 'unconfirmed' && {
+        doubtWarning: DOUBT_WARNINGS.unconfirmed,
+      };
       return {
         feeSat: forcedCost(node, channel, own).feeSat,
         amountSat,

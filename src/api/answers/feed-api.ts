@@ -1,6 +1,6 @@
 import type { Hangup } from '../../common/hangup.ts';
 import { hasType, type FeedFilter, type MoneyFeed } from '../../lightning/feed/money-feed.ts';
-import { IN_ARCHIVE } from '../../lightning/payments/archived.ts';
+import { IN_ARCHIVE } from '../../lightning/payments/storage/archived.ts';
 import type { NodeApi } from '../contract.ts';
 import { DEFAULT_FEED_LIMIT, feedTypes, type FeedType } from '../contract/feed.ts';
 import type { ApiNode } from '../core-parts.ts';

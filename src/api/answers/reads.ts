@@ -3,7 +3,7 @@ import type { Sweeper } from '../../bitcoin/sweep/sweeper.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import type { UnverifiedChannels } from '../../lightning/channels/doubts.ts';
+import type { UnverifiedChannels } from '../../lightning/channels/unverified-channels.ts';
 import type { FeeReserve } from '../../lightning/fees/fee-reserve.ts';
 import type { GossipStore } from '../../lightning/gossip/store.ts';
 import type { LightningOptions } from '../../lightning/options.ts';

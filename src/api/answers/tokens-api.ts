@@ -1,5 +1,5 @@
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
-import type { Budget } from '../../lightning/payments/budget.ts';
+import type { Budget } from '../../lightning/payments/budgets/budget.ts';
 import type { Input, NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import type { NewToken } from '../tokens/token-store.ts';

@@ -72,11 +72,9 @@ export const pendingSplice = spliceProgress
     attempts: z
       .array(fundingAttempt)
       .meta({ description: 'The splice and its RBF attempts, oldest first. Any one of them may confirm' }),
-    leastFeeratePerKw: feerate
-      .optional()
-      .meta({
-        description: 'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the splice',
-      }),
+    leastFeeratePerKw: feerate.optional().meta({
+      description: 'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the splice',
+    }),
     text: z.string().meta({ description: 'Human-readable status of the splice' }),
   })
   .meta({
@@ -190,11 +188,9 @@ const followsBalance = z
         'is local',
     }),
     numSteps: count,
-    wantedStep: count
-      .optional()
-      .meta({
-        description: 'Fee tier that matches the current balance; present while the rate limit delays the change',
-      }),
+    wantedStep: count.optional().meta({
+      description: 'Fee tier that matches the current balance; present while the rate limit delays the change',
+    }),
     ...withIso({
       nextChangeAt: unixSeconds
         .optional()
@@ -372,11 +368,9 @@ export const channelDetail = channelSummary
     cover: z
       .object({
         covered: z.boolean(),
-        towers: z
-          .array(z.object({ name: z.string(), own: z.boolean() }))
-          .meta({
-            description: 'Watchtowers that are reachable, working, and able to punish a breach of this channel',
-          }),
+        towers: z.array(z.object({ name: z.string(), own: z.boolean() })).meta({
+          description: 'Watchtowers that are reachable, working, and able to punish a breach of this channel',
+        }),
         text: z.string().meta({ description: 'Human-readable summary in one line' }),
       })
       .optional()

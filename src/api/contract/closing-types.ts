@@ -21,11 +21,9 @@ export const closingNode = z
   .object({
     kind: z.enum(['transaction', 'output']),
     what: z.string().meta({ description: 'Human-readable name of the transaction or output' }),
-    txid: txid
-      .optional()
-      .meta({
-        description: 'Txid. For an output, this is the txid of the confirmed or pending transaction that spends it',
-      }),
+    txid: txid.optional().meta({
+      description: 'Txid. For an output, this is the txid of the confirmed or pending transaction that spends it',
+    }),
     outpoint: outpoint.optional().meta({ description: 'Present for an output' }),
     amountSat: sat.optional(),
     feeSat: sat.optional().meta({

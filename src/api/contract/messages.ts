@@ -48,11 +48,9 @@ export const messagesMethods = {
       nodeId: nodeId.optional().meta({ description: 'Node id of the expected signer' }),
     }),
     output: z.object({
-      valid: z
-        .boolean()
-        .meta({
-          description: 'Whether the expected signer signed the message. Without `nodeId`, whether any known node did',
-        }),
+      valid: z.boolean().meta({
+        description: 'Whether the expected signer signed the message. Without `nodeId`, whether any known node did',
+      }),
       nodeId: nodeId.optional().meta({ description: 'Node id recovered from the signature; absent if recovery fails' }),
       alias: z.string().optional(),
     }),

@@ -99,11 +99,9 @@ const moment = z
       .meta({ description: 'Outputs on chain that the node watched' }),
     hash: hash32.meta({ description: 'Hash of the entry' }),
     error: z.string().optional().meta({ description: 'Why the channel had failed, if it had' }),
-    pending: pendingChannel
-      .optional()
-      .meta({
-        description: 'Progress of the open or close at this entry; absent if the channel was open or abandoned',
-      }),
+    pending: pendingChannel.optional().meta({
+      description: 'Progress of the open or close at this entry; absent if the channel was open or abandoned',
+    }),
     why: why.optional().meta({ description: 'Why the channel had failed, was closing or was closed' }),
     closingTree: closingNode.optional().meta({
       description:

@@ -41,19 +41,15 @@ const offer = z
     offerId,
     offer: z.string().meta({ description: 'Code to show to payers: lno1…' }),
     status: offerStatus,
-    amountMsat: msat
-      .optional()
-      .meta({
-        description: 'Price of one item; absent if the offer has a `price`, or if the payer chooses the amount',
-      }),
+    amountMsat: msat.optional().meta({
+      description: 'Price of one item; absent if the offer has a `price`, or if the payer chooses the amount',
+    }),
     price: fiatPrice
       .optional()
       .meta({ description: 'Price of one item in another currency, converted for each payer' }),
-    maxQuantity: u64
-      .optional()
-      .meta({
-        description: 'Maximum number of items per payment, or 0 for no limit; absent if the offer is for a single item',
-      }),
+    maxQuantity: u64.optional().meta({
+      description: 'Maximum number of items per payment, or 0 for no limit; absent if the offer is for a single item',
+    }),
     singleUse: z.boolean(),
     ...offerSums,
     ...codeFacts,
@@ -139,11 +135,9 @@ export const offersMethods = {
       price: priceInput,
       description: description.optional().meta({ description: 'What the payment is for; payers see this text' }),
       expirySeconds: expirySeconds.meta({ description: 'Seconds until the offer expires (default: never)' }),
-      maxQuantity: integer(0, 1_000_000_000)
-        .optional()
-        .meta({
-          description: 'Maximum number of items that one payment may buy, or 0 for any number (default: one item)',
-        }),
+      maxQuantity: integer(0, 1_000_000_000).optional().meta({
+        description: 'Maximum number of items that one payment may buy, or 0 for any number (default: one item)',
+      }),
       singleUse: z.boolean().optional().meta({ description: 'Accept only one payment' }),
       ...codeTerms,
     }),
@@ -237,12 +231,9 @@ export const offersMethods = {
       description: description.meta({ description: 'What the money is for; the payee sees this text' }),
       expirySeconds: expirySeconds.meta({ description: 'Seconds until the payout expires (default: 86400, a day)' }),
       maxFeeMsat: limitsOfPayment.maxFeeMsat,
-      signed: z
-        .boolean()
-        .optional()
-        .meta({
-          description: 'Sign the code. Core Lightning requires a signed code, and LDK requires an unsigned one',
-        }),
+      signed: z.boolean().optional().meta({
+        description: 'Sign the code. Core Lightning requires a signed code, and LDK requires an unsigned one',
+      }),
       ...codeTerms,
     }),
     output: payout,

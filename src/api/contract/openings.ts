@@ -32,12 +32,9 @@ export const openingOptions = {
     .boolean()
     .optional()
     .meta({ description: 'Announce the channel, even if the setting channel.private is on' }),
-  zeroConf: z
-    .boolean()
-    .optional()
-    .meta({
-      description: 'Open a zero-conf channel, which is usable before it confirms; the peer must trust this node',
-    }),
+  zeroConf: z.boolean().optional().meta({
+    description: 'Open a zero-conf channel, which is usable before it confirms; the peer must trust this node',
+  }),
   closeTo: bitcoinAddress.optional().meta({
     description: 'Upfront shutdown address: a cooperative close can pay our balance only to this address',
   }),

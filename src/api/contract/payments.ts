@@ -165,11 +165,9 @@ export const limitsOfPayment = {
   maxCltvExpiryDelta: integer(1, 4_032)
     .optional()
     .meta({ description: 'Maximum number of blocks for which funds may be locked (default: 2016)' }),
-  timeoutSeconds: integer(1, 240)
-    .optional()
-    .meta({
-      description: 'Seconds after which the node stops retrying and the command returns, 1 to 240 (default: 60)',
-    }),
+  timeoutSeconds: integer(1, 240).optional().meta({
+    description: 'Seconds after which the node stops retrying and the command returns, 1 to 240 (default: 60)',
+  }),
 };
 const maxParts = integer(1, 16).optional().meta({
   description:

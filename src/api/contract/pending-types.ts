@@ -204,12 +204,10 @@ const pendingDualFunding = dualFunding
     attempts: z
       .array(fundingAttempt)
       .meta({ description: 'The funding transaction and its RBF attempts, oldest first. Any one of them may confirm' }),
-    leastFeeratePerKw: feerate
-      .optional()
-      .meta({
-        description:
-          'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the funding transaction',
-      }),
+    leastFeeratePerKw: feerate.optional().meta({
+      description:
+        'Minimum feerate for an RBF attempt, in sat/kw; absent if `bumpfee` cannot replace the funding transaction',
+    }),
   })
   .meta({
     id: 'PendingDualFunding',

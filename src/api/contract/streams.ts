@@ -52,12 +52,9 @@ export const streamState = {
   state: z
     .enum([...PAYER_STATES, ...PAYEE_STATES])
     .meta({ description: 'State in the statechart of the payer or payee' }),
-  peer: z
-    .string()
-    .optional()
-    .meta({
-      description: 'For a payer, the server or node that it pays. For a payee, the paying node or the name of the shop',
-    }),
+  peer: z.string().optional().meta({
+    description: 'For a payer, the server or node that it pays. For a payee, the paying node or the name of the shop',
+  }),
   capacitySat: sat,
   paidMsat: msat.meta({ description: 'Total paid so far, as far as this node knows' }),
   reason: z

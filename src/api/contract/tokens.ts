@@ -1,6 +1,6 @@
 /** Methods that make, list and revoke restricted tokens. */
 import { z } from 'zod';
-import { periodsMs, type Period } from '../../lightning/payments/budget.ts';
+import { periodsMs, type Period } from '../../lightning/payments/budgets/budget.ts';
 import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';

@@ -1,7 +1,7 @@
 /** Finds the entries of a node's journals that have a payment hash, without reading the whole journals. */
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
-import type { HtlcPeriod } from '../../lightning/payments/htlc-periods.ts';
+import type { HtlcPeriod } from '../../lightning/payments/storage/htlc-periods.ts';
 
 /** The channels of a node share this many newest entries, which are searched for any hash. */
 export const RECENT_ENTRIES = 20_000;

@@ -4,7 +4,7 @@ import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { digestOf } from '../../../protocols/onion/stand-in.ts';
+import { digestOf } from '../../../protocols/onion/placeholder.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Message } from '../../../protocols/wire/messages.ts';
 import type { JournalEntry } from '../../lightning/channels/journal.ts';

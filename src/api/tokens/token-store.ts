@@ -4,7 +4,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
-import type { Period } from '../../lightning/payments/budget.ts';
+import type { Period } from '../../lightning/payments/budgets/budget.ts';
 import type { Right } from '../rights.ts';
 import type { Token, TokenLimits } from './token.ts';
 

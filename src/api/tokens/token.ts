@@ -1,4 +1,4 @@
-import type { Budget } from '../../lightning/payments/budget.ts';
+import type { Budget } from '../../lightning/payments/budgets/budget.ts';
 import type { Right } from '../rights.ts';
 
 /** The owner of the node chooses these limits for a new token. */

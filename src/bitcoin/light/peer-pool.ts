@@ -196,7 +196,11 @@ export class PeerPool {
         const hasLasted = readyAtMs !== undefined && clock.now() - readyAtMs > LAST_RETRY_MS;
         const beforeMs = hasLasted ? 0 : (this.#retries.get(peer.name)?.delayMs ?? 0);
         const delayMs = Math.max(backoff(beforeMs, LAST_RETRY_MS), FIRST_RETRY_MS);
-        this.#retries.set(peer.name, { delayMs, isBan: hasMisbehaved, atMs: clock.now() + (hasMisbehaved ? BAN_MS : delayMs) });
+        this.#retries.set(peer.name, {
+          delayMs,
+          isBan: hasMisbehaved,
+          atMs: clock.now() + (hasMisbehaved ? BAN_MS : delayMs),
+        });
         // While no peer answers, the fault may be this machine's, and the addresses are kept.
         if (!isNamed && hasMisbehaved) this.#book.forget(address);
         else if (!isNamed && readyAtMs === undefined && this.ready.length > 0 && !this.#book.failed(address))

@@ -1,6 +1,6 @@
 import { BLOCKS_A_DAY, maxOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { without } from '../wallet/coins.ts';
+import { without } from '../wallet/utxo-set.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { Job } from './job.ts';
 import { keptFunds } from './kept-funds.ts';

@@ -253,10 +253,7 @@ export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean 
 /** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
 export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   if (parent === undefined) return 0n;
-  return ancestorsOf(parent).reduce(
-    (max, { weight, feeSat }) => maxOf(max, feeOf(weight, feeratePerKw) - feeSat),
-    0n,
-  );
+  return ancestorsOf(parent).reduce((max, { weight, feeSat }) => maxOf(max, feeOf(weight, feeratePerKw) - feeSat), 0n);
 }
 
 /** Returns the feerate of a transaction that pays `feeSat`, or its package feerate if that is lower. */

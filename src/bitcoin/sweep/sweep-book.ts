@@ -1,7 +1,7 @@
 import { sumOf, type Sat } from '../../../protocols/units.ts';
 import { dryRun, type Database } from '../../common/storage/database.ts';
-import { without } from '../wallet/coins.ts';
 import { WalletError } from '../wallet/errors.ts';
+import { without } from '../wallet/utxo-set.ts';
 import { BudgetExceededError } from './errors.ts';
 import type { BuiltSweep } from './sweep-builder.ts';
 import { SweepStore } from './sweep-store.ts';

@@ -19,7 +19,6 @@ import {
   transactionWeight,
   type Payment,
 } from './coin-selection.ts';
-import type { UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { selectFunds } from './funds.ts';
 import type { Outpoint, Replaceable } from './records.ts';
@@ -27,6 +26,7 @@ import type { ReserveRule } from './reserve-rule.ts';
 import type { WalletStore } from './store.ts';
 import { buildTransaction, REPLACEABLE, signInputs, type SpendableUtxo } from './transaction-builder.ts';
 import type { FeeBump, PaidTransaction, Urgency, WaitingPackage } from './types.ts';
+import type { UtxoSet } from './utxo-set.ts';
 
 /** Error messages for a transaction that has no output for CPFP to spend. */
 const NO_CHANGE =

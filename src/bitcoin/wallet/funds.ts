@@ -12,11 +12,11 @@ import {
   type Payment,
   type Selection,
 } from './coin-selection.ts';
-import { without } from './coins.ts';
 import { WalletError } from './errors.ts';
 import type { Utxo } from './records.ts';
 import { paysSingles, Singles } from './singles.ts';
 import { REPLACEABLE, unsignedTransaction } from './transaction-builder.ts';
+import { without } from './utxo-set.ts';
 
 /** A transaction that needs wallet UTXOs to pay its fee. */
 export interface Shortage {

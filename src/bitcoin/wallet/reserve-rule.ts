@@ -6,12 +6,12 @@ import type { Enforcement, HeldSat } from '../sweep/enforcement.ts';
 import { keptFunds } from '../sweep/kept-funds.ts';
 import type { BumpStore } from './bump-store.ts';
 import { feeFor, largestFirst } from './coin-selection.ts';
-import { without, type UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { MAX_FEE_INPUTS, RESERVE_PER_CHANNEL_SAT, worthForFees } from './fee-reserve.ts';
 import type { Utxo, Outpoint } from './records.ts';
 import { paysSingles } from './singles.ts';
 import type { WalletOptions } from './types.ts';
+import { without, type UtxoSet } from './utxo-set.ts';
 
 /** The effect of a new transaction on the wallet's UTXOs. */
 export interface Spending {

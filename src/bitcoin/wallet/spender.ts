@@ -20,7 +20,6 @@ import {
   type Payment,
   type Selection,
 } from './coin-selection.ts';
-import { without, type UtxoSet } from './coins.ts';
 import { selectMerge, withSendable } from './consolidation.ts';
 import { WalletError } from './errors.ts';
 import { reserveUtxos, reserveError } from './fee-reserve.ts';
@@ -32,6 +31,7 @@ import type { WalletStore } from './store.ts';
 import { buildTransaction } from './transaction-builder.ts';
 import type { FundedTransaction, FundingRequest, Merge, MergeRequest } from './types.ts';
 import type { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
+import { without, type UtxoSet } from './utxo-set.ts';
 
 export interface SpenderOptions {
   readonly store: WalletStore;

@@ -1,9 +1,9 @@
 import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { BumpStore } from './bump-store.ts';
 import { largestFirst } from './coin-selection.ts';
-import { MAX_UNCONFIRMED_CHAIN, without, type UtxoSet } from './coins.ts';
 import type { Utxo } from './records.ts';
 import type { WalletOptions } from './types.ts';
+import { MAX_UNCONFIRMED_CHAIN, without, type UtxoSet } from './utxo-set.ts';
 
 /**
  * Decides which unconfirmed change a new transaction may spend. HTLCs depend on our zero-conf funding transactions

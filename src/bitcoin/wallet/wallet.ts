@@ -10,7 +10,6 @@ import { AddressBook, type WalletAddress } from './address-book.ts';
 import { AddressStore } from './address-store.ts';
 import { addressToScript, bitcoinNetwork } from './address.ts';
 import { BumpStore } from './bump-store.ts';
-import { UtxoSet } from './coins.ts';
 import { WalletError } from './errors.ts';
 import { FeeBumper } from './fee-bumper.ts';
 import { withFunds } from './funds.ts';
@@ -43,6 +42,7 @@ import type {
   Withdrawal,
 } from './types.ts';
 import { UnconfirmedChangeRule } from './unconfirmed-change-rule.ts';
+import { UtxoSet } from './utxo-set.ts';
 
 export { WalletError, type WalletErrorCode } from './errors.ts';
 export { feeReserveSat, feeReserveWarning } from './fee-reserve.ts';

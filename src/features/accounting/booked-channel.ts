@@ -2,8 +2,8 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { channelIdOf } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { firstContributions, hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
-import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { firstContributions, hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import { decodeMessage } from '../../../protocols/wire/messages.ts';

@@ -1,5 +1,5 @@
 /** Reads a node's books as they stand at one time and one block. */
-import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import {

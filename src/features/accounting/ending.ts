@@ -1,8 +1,8 @@
 /** Books what the chain did with a channel's money, from the transaction that closed it to the last sweep. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { isMutualClose } from '../../../machines/channel/resolution/spending.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc, OutputRow, OutputSpend } from '../../../machines/onchain/output.ts';
@@ -19,7 +19,7 @@ import {
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
-import { untrackedCpfpOf } from '../../lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf } from '../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';

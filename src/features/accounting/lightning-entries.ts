@@ -2,7 +2,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { PART_FEE_MSAT, PART_MSAT } from '../../lightning/payments/compact-texts.ts';
+import { PART_FEE_MSAT, PART_MSAT } from '../../lightning/payments/storage/compact-texts.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { UNASSIGNED, type BookEntry } from './entry.ts';

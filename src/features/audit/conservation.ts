@@ -1,6 +1,6 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
-import { onSplice, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { onEachOpening } from '../../../machines/channel/dual-funding/funding-views.ts';
+import { onSplice, splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { BuiltCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { ANCHOR_SAT, commitmentFee, MAX_SHARED_ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import { FORMATS } from '../../../machines/commitment/formats.ts';

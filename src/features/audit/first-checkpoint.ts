@@ -4,8 +4,8 @@ import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { closingRequest } from '../../../machines/channel/closing/transaction.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { fundedBy } from '../../../machines/channel/dual-funding/fundings.ts';
-import { isMutualClose, revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { fundedBy } from '../../../machines/channel/dual-funding/funding-views.ts';
+import { isMutualClose, revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
 import { isSignedByPeer } from '../../../machines/channel/simple-close/rules.ts';
 import {
   attemptName,
@@ -13,7 +13,7 @@ import {
   attemptWithTxid,
   isDualFundingPending,
 } from '../../../machines/channel/splice/attempts.ts';
-import { lockedSplice } from '../../../machines/channel/splice/fundings.ts';
+import { lockedSplice } from '../../../machines/channel/splice/funding-views.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { closingSignedByRemote } from '../../../machines/commitment/closing-transaction.ts';
 import { isSettled, isStateOf } from '../../../machines/htlc/htlc-states.ts';

@@ -1,7 +1,7 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { fundingOf, negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { onFirstFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';

@@ -1,7 +1,7 @@
 import { commitmentSpec } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
 import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
+import { onSpentFunding } from '../../../machines/channel/resolution/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import type { HtlcRows } from '../../../machines/htlc/htlc-table.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';

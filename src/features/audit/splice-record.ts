@@ -1,9 +1,9 @@
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
-import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
-import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
+import { firstContributions } from '../../../machines/channel/dual-funding/funding-views.ts';
+import { onSpentFunding } from '../../../machines/channel/resolution/found-splices.ts';
 import { attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
-import { capacityAfter, feeOf, shortChannelIdOf, spliceNamed } from '../../../machines/channel/splice/fundings.ts';
+import { capacityAfter, feeOf, shortChannelIdOf, spliceNamed } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
@@ -167,7 +167,11 @@ function fundingLineOf(data: ChannelData): ListedFunding[] {
     },
   );
   // The row keeps its splices after another transaction has spent the funding, for the case of a reorg.
-  const attempts = isDualFundingPending(data) ? openingsOf(data) : data.fundingSpend === undefined ? attemptsOf(data) : [];
+  const attempts = isDualFundingPending(data)
+    ? openingsOf(data)
+    : data.fundingSpend === undefined
+      ? attemptsOf(data)
+      : [];
   const pending = attempts.map((splice): ListedFunding => ({
     funding: splice.funding,
     shortChannelId: shortChannelIdOf(splice),

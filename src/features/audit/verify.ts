@@ -8,10 +8,10 @@ import {
 } from '../../../machines/channel/connection/recovering.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { firstContributions } from '../../../machines/channel/dual-funding/fundings.ts';
+import { firstContributions } from '../../../machines/channel/dual-funding/funding-views.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { attemptName, attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
-import { capacityAfter, onFirstFunding } from '../../../machines/channel/splice/fundings.ts';
+import { capacityAfter, onFirstFunding } from '../../../machines/channel/splice/funding-views.ts';
 import type { OwnPart, Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { inputSpending } from '../../../machines/onchain/spend.ts';

@@ -8,7 +8,7 @@
  */
 import { hasNegotiated } from '../../../machines/channel/features.ts';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
-import { knowsSplicing } from '../../../machines/channel/splice/fundings.ts';
+import { knowsSplicing } from '../../../machines/channel/splice/funding-views.ts';
 import { letOthersWork } from '../../common/runtime/other-work.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { hasPlaceholder } from '../../lightning/channels/journal-digests.ts';

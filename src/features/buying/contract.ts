@@ -40,12 +40,9 @@ const quote = z
     capacitySat: sat.meta({ description: "Capacity of the LSP's public channels" }),
     ageBlocks: count.meta({ description: "Age of the LSP's oldest public channel, in blocks" }),
     numDelivered: count.meta({ description: 'Channels that the LSP has delivered to this node' }),
-    cheated: z
-      .string()
-      .optional()
-      .meta({
-        description: 'How the LSP broke an earlier agreement; the node never selects such an LSP automatically',
-      }),
+    cheated: z.string().optional().meta({
+      description: 'How the LSP broke an earlier agreement; the node never selects such an LSP automatically',
+    }),
   })
   .meta({ id: 'LiquidityQuote' });
 

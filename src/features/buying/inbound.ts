@@ -4,7 +4,7 @@ import { MAX_MSAT, minOf, type Msat } from '../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
-import type { InvoiceRequest } from '../../lightning/payments/invoice-maker.ts';
+import type { InvoiceRequest } from '../../lightning/payments/receiving/invoice-maker.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 import type { Obstacle, Receivable } from '../../lightning/slots.ts';
 import { NOT_NEEDED, reasonOf, unavailable } from './errors.ts';

@@ -6,7 +6,11 @@ import type { Msat, NodeId } from '../../../protocols/units.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { answerWithin } from '../../common/runtime/patience.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
-import { DEFAULT_EXPIRY_SECONDS, type InvoiceRequest, type JitHint } from '../../lightning/payments/invoice-maker.ts';
+import {
+  DEFAULT_EXPIRY_SECONDS,
+  type InvoiceRequest,
+  type JitHint,
+} from '../../lightning/payments/receiving/invoice-maker.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
 import { reasonOf, unavailable } from './errors.ts';
 import { endOf, priceOf, type Menus, type Offer } from './menus.ts';

@@ -10,7 +10,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { SqlValue } from '../../common/storage/database.ts';
-import { defaultMaxFeeMsat } from '../../lightning/payments/fee-limit.ts';
+import { defaultMaxFeeMsat } from '../../lightning/payments/sending/fee-limit.ts';
 import type { Stake } from '../../lightning/risk/stakes.ts';
 import type { BuyerParts } from './parts.ts';
 

@@ -9,7 +9,7 @@ import { MAX_MSAT, maxOf, minOf, toMsat, type Msat, type NodeId, type Sat } from
 import { formatSat } from '../../common/amounts.ts';
 import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { RateLimiter } from '../../common/runtime/rate-limiter.ts';
-import { expiryMs } from '../../lightning/payments/payable.ts';
+import { expiryMs } from '../../lightning/payments/sending/payable.ts';
 import { BuyingError, reasonOf } from './errors.ts';
 import type { BuyerParts } from './parts.ts';
 import { ANSWER_MS, type Providers, type Reputation } from './providers.ts';
@@ -92,7 +92,8 @@ export class Quotes {
   /** Tells whether a payment or a purchase has this hash. An invoice that was paid before must not pass for a new one. */
   isUsed(paymentHash: Uint8Array): boolean {
     return (
-      (this.#purchases.get(hexOf(paymentHash)) ?? this.#parts.payments.inTurnApi.payments.stateOf(paymentHash)) !== undefined
+      (this.#purchases.get(hexOf(paymentHash)) ?? this.#parts.payments.inTurnApi.payments.stateOf(paymentHash)) !==
+      undefined
     );
   }
 

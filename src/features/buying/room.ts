@@ -7,10 +7,10 @@ import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts
 import { isNearExposureLimit } from '../../../machines/channel/updates/fee-exposure.ts';
 import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { MAX_MSAT, maxOf, minOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
-import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
+import { hasFunding } from '../../lightning/chain/zero-conf-watch.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { awaitsSplice, exposureMsat } from '../../lightning/channels/splicing/splice-exposure.ts';
-import { hintedAmong } from '../../lightning/payments/route-hints.ts';
+import { hintedAmong } from '../../lightning/payments/receiving/route-hints.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Providers } from './providers.ts';
 import type { Purchases } from './purchases.ts';

@@ -14,9 +14,9 @@ import { openingFeeMsat } from '../../../protocols/lsps/lsps2.ts';
 import { maxOf, minOf, sumOf, toMsat, type Msat, type NodeId } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
-import { hasFunding } from '../../lightning/chain/trusted-fundings.ts';
+import { hasFunding } from '../../lightning/chain/zero-conf-watch.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { JitGate } from '../../lightning/payments/jit-gate.ts';
+import type { JitGate } from '../../lightning/payments/receiving/jit-gate.ts';
 import type { BuyerParts } from './parts.ts';
 import { MONTH_MS, type Purchases } from './purchases.ts';
 

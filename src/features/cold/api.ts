@@ -10,7 +10,13 @@ import { ApiError } from '../../api/errors.ts';
 import type { Answers } from '../../api/method.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
-import { minSignedWeight, placesIn, psbtError, readUnsigned, type UnsignedPsbt } from '../../bitcoin/cold/funding-psbt.ts';
+import {
+  minSignedWeight,
+  placesIn,
+  psbtError,
+  readUnsigned,
+  type UnsignedPsbt,
+} from '../../bitcoin/cold/funding-psbt.ts';
 import { bitcoinNetwork, segwitAddress } from '../../bitcoin/wallet/address.ts';
 import { feeFor } from '../../bitcoin/wallet/coin-selection.ts';
 import { feeReserveWarning } from '../../bitcoin/wallet/fee-reserve.ts';
@@ -22,8 +28,8 @@ import type { ColdMover } from './cold-mover.ts';
 import type { methods } from './contract.ts';
 import { hotMoney, waitingMoves } from './hot-money.ts';
 import { sourceName } from './move-planner.ts';
-import type { PsbtOpens } from './outside-fundings.ts';
 import type { OutsideFunding } from './outside-store.ts';
+import type { PsbtOpens } from './psbt-opens.ts';
 import type { ColdRule } from './settings.ts';
 
 interface ColdParts {

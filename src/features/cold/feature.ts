@@ -2,8 +2,8 @@ import { feature } from '../../node/feature.ts';
 import { coldApi } from './api.ts';
 import { ColdMover } from './cold-mover.ts';
 import * as contract from './contract.ts';
-import { PsbtOpens } from './outside-fundings.ts';
 import { outsideMigrations, OutsideStore } from './outside-store.ts';
+import { PsbtOpens } from './psbt-opens.ts';
 
 /** Opens channels with the coins of an outside wallet, and moves surplus money to cold storage. */
 export const cold = feature({

@@ -1,7 +1,7 @@
 /** Reads what the node's keys can spend, and what is on its way to cold storage. Nothing is stored for either. */
 import { Transaction } from 'bitcoinjs-lib';
 import { balancesExcludingHtlcs } from '../../../machines/channel/commitments/balances.ts';
-import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
+import { confirmedSplice } from '../../../machines/channel/splice/funding-views.ts';
 import { totalSat } from '../../../machines/interactive/construction.ts';
 import { INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import { sumOf, toSatFloor, type DisplayTxid, type Sat } from '../../../protocols/units.ts';

@@ -5,7 +5,7 @@ import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { feeFor, INPUT_WEIGHT, P2WPKH_SCRIPT_LENGTH, transactionWeight } from '../../bitcoin/wallet/coin-selection.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
-import { nameOf } from '../../lightning/chain/endings.ts';
+import { nameOf } from '../../lightning/chain/onchain-resolver.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { hotMoneyAfterMoves, openChannels, waitingMoves, type Move } from './hot-money.ts';
 import type { ColdRule } from './settings.ts';

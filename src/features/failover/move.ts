@@ -2,7 +2,7 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
 import { hasLeft, TWO_STATES } from './advice.ts';
 import { Follower, type Standing } from './follower.ts';
 import type { Host } from './host.ts';

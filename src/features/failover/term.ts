@@ -1,7 +1,7 @@
 import type { Gate } from '../../common/runtime/gate.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { UnverifiedStore } from '../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../lightning/channels/unverified-store.ts';
 import { notReplayed } from './advice.ts';
 import { Appender, RELEASED, type Tenure } from './appender.ts';
 import { messageOf, unlessAborted, type Host } from './host.ts';

@@ -9,11 +9,11 @@ import { invoice } from '../../api/contract/invoices.ts';
 import { payment } from '../../api/contract/payments.ts';
 import { purchase, sale } from '../../api/contract/purchases.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
-import { Archived } from '../../lightning/payments/archived.ts';
-import { CircuitStore, forwardRecord } from '../../lightning/payments/circuit-store.ts';
-import { InvoiceStore } from '../../lightning/payments/invoice-store.ts';
-import { substituteHashOf } from '../../lightning/payments/live-invoice.ts';
-import { PaymentStore } from '../../lightning/payments/payment-store.ts';
+import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
+import { Archived } from '../../lightning/payments/storage/archived.ts';
+import { CircuitStore, forwardRecord } from '../../lightning/payments/storage/circuit-store.ts';
+import { InvoiceStore } from '../../lightning/payments/storage/invoice-store.ts';
+import { PaymentStore } from '../../lightning/payments/storage/payment-store.ts';
 import type { Node } from '../../node/node.ts';
 import { lineOf, PORTION_ROWS, type Line, type Portion } from './archive.ts';
 

@@ -78,13 +78,11 @@ const posted = z
         'Intermediate nodes on the way to the recipient, or to the introduction node of its address. Empty if the ' +
         'message was sent directly',
     }),
-    connected: z
-      .boolean()
-      .meta({
-        description:
-          'Whether this node connected directly to the recipient or introduction node, which reveals the sender to ' +
-          'that node',
-      }),
+    connected: z.boolean().meta({
+      description:
+        'Whether this node connected directly to the recipient or introduction node, which reveals the sender to ' +
+        'that node',
+    }),
   })
   .meta({ id: 'SentMessage' });
 
@@ -106,11 +104,9 @@ const received = z
       .string()
       .optional()
       .meta({ description: 'The message as text, if it is valid text. Treat it as untrusted input' }),
-    via: z
-      .enum(['node', 'address', 'reply'])
-      .meta({
-        description: "Whether the message was sent to this node's id, to one of its mail addresses, or as a reply",
-      }),
+    via: z.enum(['node', 'address', 'reply']).meta({
+      description: "Whether the message was sent to this node's id, to one of its mail addresses, or as a reply",
+    }),
     inReplyTo: hex.optional().meta({ description: '`messageId` of the sent message that this message replies to' }),
     canReply: z.boolean().meta({ description: 'Whether the message has a reply path' }),
   })

@@ -7,7 +7,7 @@ import { minOf } from '../../../protocols/units.ts';
 import { coreContract, type Input } from '../../api/contract.ts';
 import { isAllowed, rights, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
-import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/invoice-maker.ts';
+import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/receiving/invoice-maker.ts';
 import { NwcError } from './errors.ts';
 import * as schemas from './params.ts';
 import { invoiceOrder, keysendOrder, type PayOrder } from './paying.ts';

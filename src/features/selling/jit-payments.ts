@@ -7,7 +7,7 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { openingFeeMsat } from '../../../protocols/lsps/lsps2.ts';
 import { maxOf, minOf, sumOf, toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
-import type { HeldPart } from '../../lightning/payments/held-forwards.ts';
+import type { HeldPart } from '../../lightning/payments/forwarding/held-forwards.ts';
 import type { Selling } from './context.ts';
 import type { Reservation, Reservations } from './reservations.ts';
 import type { SellingSettings } from './settings.ts';

@@ -14,7 +14,7 @@ import { hereOf, pendingOf } from '../../api/answers/closing/pending-api.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { PaymentError } from '../../lightning/payments/errors.ts';
-import type { ForwardHolder } from '../../lightning/payments/held-forwards.ts';
+import type { ForwardHolder } from '../../lightning/payments/forwarding/held-forwards.ts';
 import { Capital } from './capital.ts';
 import type { ProviderParts, Selling } from './context.ts';
 import { jitMethods } from './jit-methods.ts';

@@ -4,7 +4,7 @@ import type { SaleData } from '../../../machines/liquidity/sale.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
 import type { Database, Migration, SqlParameter } from '../../common/storage/database.ts';
-import { Archived } from '../../lightning/payments/archived.ts';
+import { Archived } from '../../lightning/payments/storage/archived.ts';
 
 export type SaleState = OrderState | JitSaleState;
 

@@ -23,8 +23,8 @@ import { decodeBackup, type BackupOwner } from './backup-codec.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from './backup-writer.ts';
 import { firstHeightOfSeed } from './birthday.ts';
-import { numChannelsIn } from './copy-codec.ts';
 import { BackupError } from './errors.ts';
+import { numChannelsIn } from './peer-backup-codec.ts';
 import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
 
 /** Specifies what to restore at startup. */

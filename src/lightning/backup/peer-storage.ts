@@ -6,9 +6,9 @@ import { StorageError } from '../../common/storage/database.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { LightningOptions } from '../options.ts';
 import { HeldBlobs, type Standing } from '../peers/held-blobs.ts';
-import { PeerBackupRestorer, type RestorerParts } from './copy-restorer.ts';
-import { PeerBackupStore } from './copy-store.ts';
-import { PeerBackupSender } from './peer-copies.ts';
+import { PeerBackupRestorer, type RestorerParts } from './peer-backup-restorer.ts';
+import { PeerBackupSender } from './peer-backup-sender.ts';
+import { PeerBackupStore } from './peer-backup-store.ts';
 
 type StorageMessage = MessageOf<'peer_storage' | 'peer_storage_retrieval'>;
 

@@ -1,10 +1,10 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { Funding } from '../../../machines/channel/data.ts';
-import { isLargeEnough, isLostAttempt, mayFindFunding } from '../../../machines/channel/dual-funding/found-fundings.ts';
-import { fundingScriptOf, signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { fundingScriptOf, signedOpenings } from '../../../machines/channel/dual-funding/funding-views.ts';
+import { isLargeEnough, isLostAttempt, mayFindFunding } from '../../../machines/channel/dual-funding/lost-attempts.ts';
 import { possibleOpenings } from '../../../machines/channel/dual-funding/other-openings.ts';
-import { peerKeyIn, candidateFundingOutputs } from '../../../machines/channel/ending/found-splices.ts';
+import { peerKeyIn, candidateFundingOutputs } from '../../../machines/channel/resolution/found-splices.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
@@ -50,7 +50,8 @@ export class BlockWatch {
         if (funding !== undefined) add(this.#fundingOutputs, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingOutputsToWatch(channel.data))
         add(this.#spendable, keyOf(txid, outputIndex), channel);
-      for (const { txid, outputIndex } of candidateFundingOutputs(channel.data)) this.follow(txid, [outputIndex], channel);
+      for (const { txid, outputIndex } of candidateFundingOutputs(channel.data))
+        this.follow(txid, [outputIndex], channel);
       for (const splice of attemptsOf(channel.data)) {
         for (const { txid, outputIndex } of contributedInputs(channel.data, splice))
           add(this.#utxos, keyOf(txid, outputIndex), { channel, txid: splice.funding.txid });

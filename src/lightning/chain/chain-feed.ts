@@ -1,12 +1,12 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
-import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-openings.ts';
-import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/ending/deadlines.ts';
-import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
+import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/resolution/deadlines.ts';
+import { revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
 import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
-import { confirmedSplice } from '../../../machines/channel/splice/fundings.ts';
+import { confirmedSplice } from '../../../machines/channel/splice/funding-views.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Turn } from '../../common/runtime/turn.ts';

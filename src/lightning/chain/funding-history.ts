@@ -1,7 +1,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import type { Funding } from '../../../machines/channel/data.ts';
-import { peerKeyIn } from '../../../machines/channel/ending/found-splices.ts';
+import { peerKeyIn } from '../../../machines/channel/resolution/found-splices.ts';
 import { isP2wsh } from '../../../machines/commitment/scripts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';

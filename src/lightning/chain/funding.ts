@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { FundRequest } from '../../../machines/batch/batch.ts';
-import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { signedOpenings } from '../../../machines/channel/dual-funding/funding-views.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
@@ -14,7 +14,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
-import { reservesUtxos, spliceReference } from '../channels/splicing/own-coins.ts';
+import { reservesUtxos, spliceReference } from '../channels/splicing/own-utxos.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
 import { UnrelayedWatch } from './unrelayed.ts';
 

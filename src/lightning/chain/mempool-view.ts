@@ -1,5 +1,5 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { spliceNamed, splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import type { OutputRow } from '../../../machines/onchain/output.ts';

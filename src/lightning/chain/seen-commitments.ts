@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
-import { splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { balanceIn } from '../../../machines/onchain/claims.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';

@@ -1,8 +1,8 @@
 import { equals } from 'uint8arrays/equals';
 import { matchesState } from 'xstate';
 import { takesUpdates } from '../../../machines/channel/lifecycle.ts';
-import { hasDeferredLock } from '../../../machines/channel/splice/fundings.ts';
-import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
+import { hasViableSplice } from '../../../machines/channel/splice/double-spends.ts';
+import { hasDeferredLock } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
@@ -11,11 +11,11 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { isSigningSplice, hasReleasedUtxos } from '../channels/splicing/own-coins.ts';
+import { isSigningSplice, hasReleasedUtxos } from '../channels/splicing/own-utxos.ts';
 import { leadingSplice, whyNotReplaceable } from '../channels/splicing/splice-progress.ts';
 import { areUtxosFree, SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
 import type { PeerManager } from '../peers/peer-manager.ts';
-import { nameOf } from './endings.ts';
+import { nameOf } from './onchain-resolver.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
 /**

@@ -3,13 +3,13 @@ import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import type { ChannelData, Funding } from '../../../machines/channel/data.ts';
-import { signedOpenings } from '../../../machines/channel/dual-funding/fundings.ts';
+import { signedOpenings } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { possibleOpenings } from '../../../machines/channel/dual-funding/other-openings.ts';
-import { isFoundSplice } from '../../../machines/channel/ending/found-splices.ts';
-import { outputsToFollow } from '../../../machines/channel/ending/spending.ts';
 import type { RivalDepth, SpliceDepth, SpliceFound } from '../../../machines/channel/events.ts';
+import { isFoundSplice } from '../../../machines/channel/resolution/found-splices.ts';
+import { outputsToFollow } from '../../../machines/channel/resolution/spending.ts';
 import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
-import { confirmedSplice, spliceNamed, splicesOf } from '../../../machines/channel/splice/fundings.ts';
+import { confirmedSplice, spliceNamed, splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 

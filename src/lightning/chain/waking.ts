@@ -1,6 +1,6 @@
 import { createActor, type Actor } from 'xstate';
-import { deadlineFailure } from '../../../machines/channel/ending/deadlines.ts';
 import { isForceable } from '../../../machines/channel/lifecycle.ts';
+import { deadlineFailure } from '../../../machines/channel/resolution/deadlines.ts';
 import {
   READING_MS,
   wakingMachine,

@@ -1,5 +1,5 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { candidateFundingOutputs } from '../../../machines/channel/ending/found-splices.ts';
+import { candidateFundingOutputs } from '../../../machines/channel/resolution/found-splices.ts';
 import { fundingOutput } from '../../../machines/commitment/funding.ts';
 import { p2wsh, scriptPubkeyOf } from '../../../machines/commitment/scripts.ts';
 import { isSharedAnchor } from '../../../machines/onchain/output.ts';

@@ -3,7 +3,7 @@ import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { isPlaceholder } from '../../../protocols/onion/stand-in.ts';
+import { isPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';

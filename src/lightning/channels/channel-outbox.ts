@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
 import type { AnnouncementSignatures } from '../../../machines/channel/data.ts';
 import type { ChannelEffect, ChannelNotice, HtlcNotice } from '../../../machines/channel/effects.ts';
-import { isUndecided } from '../../../machines/channel/splice/fundings.ts';
+import { isUndecided } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import type { HtlcLocation } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';

@@ -1,9 +1,9 @@
 import { localCommitment, remoteCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { onEachOpening } from '../../../machines/channel/dual-funding/fundings.ts';
+import { onEachOpening } from '../../../machines/channel/dual-funding/funding-views.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
-import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
+import { onEachFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { secretStoreOf, type SecretStore } from '../../../machines/commitment/secrets.ts';
 import { verifyCommitmentSignatures } from '../../../machines/commitment/signatures.ts';

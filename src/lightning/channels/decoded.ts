@@ -5,7 +5,7 @@ import { decodeAlias } from '../../../protocols/gossip/node-announcement.ts';
 import { formatScid } from '../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../protocols/hex.ts';
 import { failureFromMalformed } from '../../../protocols/onion/failures.ts';
-import { digestOf, isPlaceholder } from '../../../protocols/onion/stand-in.ts';
+import { digestOf, isPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import { bolt1Messages } from '../../../protocols/wire/bolt1.ts';
 import { attributionData, bolt2Messages } from '../../../protocols/wire/bolt2.ts';
 import { encode } from '../../../protocols/wire/codec.ts';

@@ -2,8 +2,8 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
+import { isPlaceholder, toPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import { PACKET_LENGTH } from '../../../protocols/onion/sphinx.ts';
-import { isPlaceholder, toPlaceholder } from '../../../protocols/onion/stand-in.ts';
 import { encodeMessage, type Message } from '../../../protocols/wire/messages.ts';
 import type { JournalEntry, JournalEvent } from './journal.ts';
 

@@ -13,7 +13,6 @@ import { localCommitment, prepareKeys } from '../../../machines/channel/commitme
 import { negotiated, type ChannelEnvironment } from '../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelEffect } from '../../../machines/channel/effects.ts';
-import { remoteCommitmentTxids } from '../../../machines/channel/ending/spending.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import {
   awaitsCommitment,
@@ -24,8 +23,9 @@ import {
   type Lifecycle,
 } from '../../../machines/channel/lifecycle.ts';
 import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { remoteCommitmentTxids } from '../../../machines/channel/resolution/spending.ts';
 import { violationOf } from '../../../machines/channel/rules.ts';
-import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/fundings.ts';
+import { hasDeferredLock, knowsSplicing, onSplice } from '../../../machines/channel/splice/funding-views.ts';
 import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { secretStoreOf } from '../../../machines/commitment/secrets.ts';
 import type { HtlcTable } from '../../../machines/htlc/htlc-table.ts';

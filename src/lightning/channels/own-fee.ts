@@ -1,8 +1,8 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
-import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
+import { onSpentFunding } from '../../../machines/channel/resolution/found-splices.ts';
+import { isMutualClose } from '../../../machines/channel/resolution/spending.ts';
 import { TRUC_VERSION } from '../../../machines/commitment/formats.ts';
 import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closing-transaction.ts';
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';

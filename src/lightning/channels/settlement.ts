@@ -1,11 +1,15 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
-import { balancesExcludingHtlcs, commitmentSpec, type Version } from '../../../machines/channel/commitments/balances.ts';
+import {
+  balancesExcludingHtlcs,
+  commitmentSpec,
+  type Version,
+} from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData, FundingSpend } from '../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../machines/channel/ending/found-splices.ts';
-import { isMutualClose } from '../../../machines/channel/ending/spending.ts';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { onSpentFunding } from '../../../machines/channel/resolution/found-splices.ts';
+import { isMutualClose } from '../../../machines/channel/resolution/spending.ts';
 import { ANCHOR_SAT } from '../../../machines/commitment/fees.ts';
 import type { Side } from '../../../machines/htlc/htlc-states.ts';
 import { htlcKey, type HtlcRow, type HtlcRows } from '../../../machines/htlc/htlc-table.ts';

@@ -31,8 +31,8 @@ import { formatSat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
-import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
-import { htlcKey } from '../payments/htlc-key.ts';
+import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
+import { htlcKey } from '../payments/switch/htlc-key.ts';
 import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
 
 /** The default limit on the total of HTLCs that the wallet could not enforce against a dishonest peer. */

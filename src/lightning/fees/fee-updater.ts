@@ -7,7 +7,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
-import { nameOf } from '../chain/endings.ts';
+import { nameOf } from '../chain/onchain-resolver.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import {

@@ -8,7 +8,7 @@ import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { ChannelOutputs, HtlcAtStake } from '../../bitcoin/sweep/enforcement.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 
 type Direction = 'offered' | 'received';
 

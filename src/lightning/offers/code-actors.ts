@@ -1,7 +1,7 @@
 import type { Stepped } from '../../../machines/payment/stepping.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
-import type { InTurnPayments } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/in-turn-payments.ts';
 import type { Code, CodeStore } from './code-store.ts';
 
 /** One turn lets no more codes expire than this. The next turn takes the others. */

@@ -1,6 +1,6 @@
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
-import { readPage, type Condition } from '../payments/list-page.ts';
 import type { Page } from '../payments/records.ts';
+import { readPage, type Condition } from '../payments/storage/list-page.ts';
 
 /** A code is an offer or a payout: a text that this node's owner shows to others. */
 export interface Code<State extends string = string> {

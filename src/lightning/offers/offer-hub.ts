@@ -23,7 +23,7 @@ import type { OfferKey } from '../../bitcoin/keys/signer-api.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { Destination, Received } from '../onion-messages/types.ts';
 import { PaymentError } from '../payments/errors.ts';
-import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/invoice-maker.ts';
+import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/receiving/invoice-maker.ts';
 import type { InvoiceRecord } from '../payments/records.ts';
 import { METADATA_BYTES } from './address.ts';
 import { OffersError } from './errors.ts';

@@ -12,7 +12,7 @@ import { invoicedMsat, minorUnitsOf, type FiatPrice } from '../../common/currenc
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import type { Content, Received } from '../onion-messages/types.ts';
-import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/invoice-maker.ts';
+import { checkAmount, DEFAULT_EXPIRY_SECONDS } from '../payments/receiving/invoice-maker.ts';
 import { PRICED_EXPIRY_SECONDS, RateError, type Conversion } from '../rates/rate.ts';
 import { cameAsNamed, expiryOf, keyOf, METADATA_BYTES, newAddress, type CodeTerms } from './address.ts';
 import { CodeActors } from './code-actors.ts';
@@ -135,7 +135,9 @@ export class Offers {
     // A turn cannot wait for a rate. The id covers the currency, so no stranger chooses what the sources are asked.
     const asked = offer.state === 'active' ? fiatPriceOf(request, request.invreqQuantity) : undefined;
     const price = asked && (await this.#converted(asked));
-    const answer = await this.#node.inTurnApi.begin(() => this.#answer(id, request, message.content.value.length, price));
+    const answer = await this.#node.inTurnApi.begin(() =>
+      this.#answer(id, request, message.content.value.length, price),
+    );
     if (answer !== undefined) reply(this.#node, message, answer);
   }
 

@@ -4,7 +4,7 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Messenger } from '../onion-messages/messenger.ts';
-import type { InTurnPayments } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/in-turn-payments.ts';
 import type { UnexpectedEvent } from '../payments/records.ts';
 import type { Rates } from '../rates/rates.ts';
 

@@ -8,7 +8,7 @@ import type { Hangup } from '../../common/hangup.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import { OnionMessageError } from '../onion-messages/errors.ts';
 import type { Content, Destination, Received } from '../onion-messages/types.ts';
-import { DEFAULT_TIMEOUT_SECONDS } from '../payments/payment-request.ts';
+import { DEFAULT_TIMEOUT_SECONDS } from '../payments/sending/payment-request.ts';
 import { OffersError } from './errors.ts';
 import type { Surroundings } from './options.ts';
 

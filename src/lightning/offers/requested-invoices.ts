@@ -6,7 +6,7 @@ import type { Msat } from '../../../protocols/units.ts';
 import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import type { OfferKey, OfferSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../common/storage/database.ts';
-import type { InTurnPayments } from '../payments/desk.ts';
+import type { InTurnPayments } from '../payments/in-turn-payments.ts';
 import type { InvoiceRecord } from '../payments/records.ts';
 import type { Conversion } from '../rates/rate.ts';
 

@@ -3,8 +3,8 @@
  * state, so a notice that a channel replays after a restart is not reported twice.
  */
 import type { Msat } from '../../../protocols/units.ts';
-import type { LiveInvoice } from './live-invoice.ts';
-import type { StoredPayment } from './payment-store.ts';
+import type { LiveInvoice } from './receiving/live-invoice.ts';
+import type { StoredPayment } from './storage/payment-store.ts';
 
 export interface MoneyChange {
   readonly type:

@@ -1,4 +1,4 @@
-import { hasViableSplice } from '../../../machines/channel/splice/rivals.ts';
+import { hasViableSplice } from '../../../machines/channel/splice/double-spends.ts';
 import type { CircuitData, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import { once } from '../../../protocols/once.ts';
@@ -26,7 +26,7 @@ import {
 import type { FeeReserve } from '../fees/fee-reserve.ts';
 import { hasOutput } from '../fees/htlcs-at-stake.ts';
 import type { LightningOptions } from '../options.ts';
-import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
+import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 import type { Slots } from '../slots.ts';
 import { dustByChannel, dustLimitMsat, laterDustMsat } from './dust.ts';
 import {

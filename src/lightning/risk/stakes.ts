@@ -3,8 +3,8 @@ import { isResolvingOnChain } from '../../../machines/channel/lifecycle.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { AcceptedHtlc } from '../payments/accepted-htlcs.ts';
-import { htlcKey } from '../payments/htlc-key.ts';
+import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
+import { htlcKey } from '../payments/switch/htlc-key.ts';
 import { dustLimitMsat } from './dust.ts';
 import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 

@@ -7,7 +7,7 @@ import { directionOf, type ChannelDirection } from './graph/channel.ts';
 import { applyGraphChange, type GraphChange } from './graph/graph-change.ts';
 import { htlcsOf } from './hop-payloads.ts';
 import { interpretOutcome, type AttemptOutcome, type RetryAdvice } from './liquidity/interpret-outcome.ts';
-import { penalized, probabilityOf, type MissionControl } from './liquidity/liquidity.ts';
+import { penalized, probabilityOf, type MissionControl } from './liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT, msatOf } from './msat.ts';
 import type { NoRoute } from './no-route.ts';
 import { findParts, type FoundParts } from './parts/find-parts.ts';

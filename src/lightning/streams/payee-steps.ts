@@ -1,6 +1,6 @@
 import { stepStreamPayee, type ClosingReason, type StreamPayeeEvent } from '../../../machines/stream/stream-payee.ts';
 import { spendableMsat, type Voucher } from '../../../machines/stream/terms.ts';
-import type { StreamBlockEvents } from './block-news.ts';
+import type { StreamBlockEvents } from './block-events.ts';
 import { leftMsat, paidMsat } from './money.ts';
 import type { Steps } from './steps.ts';
 import type { PayeeStream } from './stream.ts';

@@ -2,7 +2,7 @@ import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { stepStreamPayer, type StreamPayerEvent } from '../../../machines/stream/stream-payer.ts';
 import type { Msat, Sat } from '../../../protocols/units.ts';
 import { budgetSat } from '../../bitcoin/sweep/fee-policy.ts';
-import type { StreamBlockEvents } from './block-news.ts';
+import type { StreamBlockEvents } from './block-events.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
 

@@ -152,7 +152,8 @@ export class StreamAccepter {
     if (!isNodeId(shop)) return;
     if (confirmations < depth) refuse(`with ${depth} confirmations before its first payment`, confirmations);
     const channelLifetimeBlocks = blocks + confirmations - 1;
-    if (channelLifetimeBlocks < leastBlocks) refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, channelLifetimeBlocks);
+    if (channelLifetimeBlocks < leastBlocks)
+      refuse(`that lasts at least ${leastBlocks} blocks from its confirmation`, channelLifetimeBlocks);
   }
 
   /** Must be called within a turn. */

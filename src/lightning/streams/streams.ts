@@ -1,7 +1,7 @@
 import type { Msat } from '../../../protocols/units.ts';
 import type { Block } from '../../bitcoin/chain/chain.ts';
 import { outpointKey, type ChannelClaim } from '../../bitcoin/sweep/sweep.ts';
-import { blockEventsOf } from './block-news.ts';
+import { blockEventsOf } from './block-events.ts';
 import { claimsOf } from './claims.ts';
 import { chargeOf } from './money.ts';
 import { payeeConnected, payeeReverted } from './payee-steps.ts';

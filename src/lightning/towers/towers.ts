@@ -17,11 +17,11 @@ import { towerAddressText, type TowerAddress } from '../../../protocols/watchtow
 import type { AlarmCode, Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import type { TowerClientOptions } from './cover-options.ts';
-import { LndTowerClient } from './lnd/lnd-link.ts';
+import type { TowerClientOptions } from './client-options.ts';
+import { LndTowerClient } from './lnd/lnd-client.ts';
 import { RevokedStates } from './lnd/revoked-states.ts';
-import { OwnTowerClient } from './own/own-link.ts';
-import { hasLostState, type LinkStatus, type TowerGaps, type TowerClient } from './tower-link.ts';
+import { OwnTowerClient } from './own/own-client.ts';
+import { hasLostState, type LinkStatus, type TowerGaps, type TowerClient } from './tower-client.ts';
 import { TowerStore, type TowerCheck, type TowerRecord } from './tower-store.ts';
 
 type CoverErrorCode = 'tower_unknown' | 'tower_exists' | 'too_many_towers' | 'tower_unreachable' | 'tower_refused';

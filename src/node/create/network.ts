@@ -1,5 +1,5 @@
 import type { ChannelData } from '../../../machines/channel/data.ts';
-import { hasOwnFunds } from '../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
@@ -36,7 +36,7 @@ import { PeerStore } from '../../lightning/peers/peer-store.ts';
 import { BalanceFees } from '../../lightning/policies/balance-fees.ts';
 import { ChannelGraph } from '../../lightning/routing/graph/channel-graph.ts';
 import { LiquidityStore } from '../../lightning/routing/liquidity/liquidity-store.ts';
-import { MissionControl } from '../../lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../lightning/routing/liquidity/mission-control.ts';
 import { Router } from '../../lightning/routing/router.ts';
 
 type Earlier = ChannelParts &

@@ -7,10 +7,10 @@ import { jamMessage, lossMessage, paymentsEvent, purchaseEvent } from '../../api
 import type { ChainParts, ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import { knownNode } from '../../lightning/gossip/known-node.ts';
-import { channelDirectory } from '../../lightning/payments/channel-directory.ts';
-import { PaymentService } from '../../lightning/payments/hub.ts';
-import type { Orders } from '../../lightning/payments/orders.ts';
+import { PaymentService } from '../../lightning/payments/payment-service.ts';
+import type { Orders } from '../../lightning/payments/receiving/orders.ts';
 import type { InvoiceRecord } from '../../lightning/payments/records.ts';
+import { channelDirectory } from '../../lightning/payments/switch/channel-directory.ts';
 
 type Earlier = ChannelParts &
   ChainParts &

@@ -1,6 +1,6 @@
 import type { ChainParts, ChannelParts, CoreParts, NodeOptions } from '../../api/core-parts.ts';
 import { penaltyScript } from '../../lightning/chain/penalty-script.ts';
-import type { TowerClientOptions } from '../../lightning/towers/cover-options.ts';
+import type { TowerClientOptions } from '../../lightning/towers/client-options.ts';
 import { Towers } from '../../lightning/towers/towers.ts';
 
 /** Creates the clients for this node's watchtowers. */

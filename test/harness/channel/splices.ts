@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
 import type { SpliceCommand } from '../../../machines/channel/events.ts';
-import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
+import { onEachFunding } from '../../../machines/channel/splice/funding-views.ts';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
 import { p2wpkh } from '../../../machines/commitment/scripts.ts';
 import { displayTxid } from '../../../protocols/hex.ts';

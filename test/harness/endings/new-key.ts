@@ -1,7 +1,7 @@
 /** Plays a peer that takes a new funding key for a splice, as eclair and LDK do. A node of a mesh never does. */
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { onSplice } from '../../../machines/channel/splice/fundings.ts';
+import { onSplice } from '../../../machines/channel/splice/funding-views.ts';
 import { inputsOf, signingOf } from '../../../machines/channel/splice/transaction.ts';
 import { buildCommitment } from '../../../machines/commitment/commitment-transaction.ts';
 import { commitmentSighash } from '../../../machines/commitment/signatures.ts';

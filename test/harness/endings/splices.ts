@@ -2,7 +2,7 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import { localCommitment } from '../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { onEachFunding } from '../../../machines/channel/splice/fundings.ts';
+import { onEachFunding } from '../../../machines/channel/splice/funding-views.ts';
 import { signingOf } from '../../../machines/channel/splice/transaction.ts';
 import type { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';

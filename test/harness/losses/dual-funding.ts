@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Sat } from '../../../protocols/units.ts';
 import { COIN_SAT, COINS_PER_NODE } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
-import { withParents } from '../../../src/lightning/channels/splicing/own-coins.ts';
+import { withParents } from '../../../src/lightning/channels/splicing/own-utxos.ts';
 import { channelOf, isClosed, quiet, tell } from '../endings/endings.ts';
 import { mineAbove, mineUntil } from '../mesh/adversity.ts';
 import { attemptsAt, restartWith, type DualPair } from '../opening/dual.ts';

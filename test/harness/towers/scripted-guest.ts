@@ -1,7 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { revokedNumberOf } from '../../../machines/channel/ending/spending.ts';
+import { revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
 import { deriveCommitmentKeys } from '../../../machines/commitment/keys.ts';
 import { p2wsh, toLocalScript } from '../../../machines/commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../../../machines/commitment/secrets.ts';

@@ -3,9 +3,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { learntView } from '../../../src/api/answers/payments/learnt-view.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import { CurrentTurn } from '../../../src/lightning/payments/present-turn.ts';
 import type { PaymentRecord } from '../../../src/lightning/payments/records.ts';
-import { HtlcResponder } from '../../../src/lightning/payments/upstream.ts';
+import { CurrentTurn } from '../../../src/lightning/payments/switch/current-turn.ts';
+import { HtlcResponder } from '../../../src/lightning/payments/switch/htlc-responder.ts';
 
 const CHANNELS = ['alice bob', 'bob carol', 'carol dave', 'bob erin', 'erin dave'].map((pair) => pair.split(' '));
 

@@ -6,9 +6,9 @@ import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
-import { MAX_BUSY_REFUSALS } from '../../../src/lightning/payments/busy-hops.ts';
-import { ForwardQueue } from '../../../src/lightning/payments/forward-queue.ts';
-import { MissionControl } from '../../../src/lightning/routing/liquidity/liquidity.ts';
+import { ForwardQueue } from '../../../src/lightning/payments/forwarding/forward-queue.ts';
+import { MAX_BUSY_REFUSALS } from '../../../src/lightning/payments/sending/busy-hops.ts';
+import { MissionControl } from '../../../src/lightning/routing/liquidity/mission-control.ts';
 import { loseFrom } from '../../harness/endings/endings.ts';
 import { apiOf } from '../../harness/offers/offer-mesh.ts';
 

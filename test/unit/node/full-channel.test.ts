@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
-import { MAX_QUEUED } from '../../../src/lightning/payments/payment-queue.ts';
+import { MAX_QUEUED } from '../../../src/lightning/payments/sending/payment-queue.ts';
 
 const SLOTS = 2;
 

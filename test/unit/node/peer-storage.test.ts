@@ -1,12 +1,12 @@
 // @module-tag long
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
+import { RETURN_MS } from '../../../machines/backup/peer-storage.machine.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
 import { renderPeerBackups } from '../../../src/cli/render/backup.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';
 import { nodeApi } from '../../../src/features/all/node.ts';
-import { PeerBackupStore } from '../../../src/lightning/backup/copy-store.ts';
+import { PeerBackupStore } from '../../../src/lightning/backup/peer-backup-store.ts';
 import { anchorOf, channelsOf, LossyMesh, statesOf, toRemoteOf, walletSat } from '../../harness/backup/lossy-mesh.ts';
 import { BLOCKS, StreamPair } from '../../harness/streams/stream-pair.ts';
 

@@ -1,9 +1,9 @@
 // @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
+import { RETURN_MS } from '../../../machines/backup/peer-storage.machine.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
-import { fundingScriptOf } from '../../../machines/channel/dual-funding/fundings.ts';
+import { fundingScriptOf } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { journalFaults } from '../../../src/devnet/testing/simulated/invariants.ts';
 import type { MeshNode } from '../../../src/devnet/testing/simulated/node.ts';

@@ -1,9 +1,9 @@
 // @module-tag long
 import { opcodes, Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { RETURN_MS } from '../../../machines/backup/peer-copy.machine.ts';
+import { RETURN_MS } from '../../../machines/backup/peer-storage.machine.ts';
 import { fundingOf, negotiated } from '../../../machines/channel/context.ts';
-import { basepointsOf } from '../../../machines/channel/ending/spending.ts';
+import { basepointsOf } from '../../../machines/channel/resolution/spending.ts';
 import { obscureCommitmentNumber } from '../../../machines/commitment/commitment-number.ts';
 import { fundingOutput, fundingWitness } from '../../../machines/commitment/funding.ts';
 import { p2wsh } from '../../../machines/commitment/scripts.ts';

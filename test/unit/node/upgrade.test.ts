@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { channelMigrations } from '../../../src/lightning/channels/schema.ts';
-import { paymentsMigrations } from '../../../src/lightning/payments/schema.ts';
+import { paymentsMigrations } from '../../../src/lightning/payments/storage/schema.ts';
 import { LoneNode } from '../../harness/node/lone-node.ts';
 
 it('finds the channels of invoices that an earlier version received', async () => {

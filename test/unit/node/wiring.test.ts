@@ -213,7 +213,12 @@ describe('a failed turn', () => {
     const { parts, calls } = notingParts({ channels: { takeReloaded: () => [1] } });
     turnHandlers(parts).onDiscarded(error);
     expect(calls).toEqual(
-      expect.arrayContaining(['dispatcher.submit', 'onchainResolver.update', 'opener.abortLost', 'accepter.forgetLost']),
+      expect.arrayContaining([
+        'dispatcher.submit',
+        'onchainResolver.update',
+        'opener.abortLost',
+        'accepter.forgetLost',
+      ]),
     );
     expect(calls.includes('options.onFatal')).toBe(isFatal);
   });

@@ -7,8 +7,8 @@ import { HOP_PROTOCOL, STOP_PROTOCOL } from '../../../../protocols/circuit-relay
 import { CHANNEL_PROTOCOL, GOSSIP_SYNC_PROTOCOL } from '../../../../protocols/ids.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import type { Budget, Spender } from '../../tcp/budget.ts';
+import { abortConnection } from '../disconnect.ts';
 import { GOSSIP_PROTOCOL_PREFIX } from '../gossip-topic.ts';
-import { abortConnection } from '../hang-up.ts';
 import { StreamPipe } from '../stream-pipe.ts';
 
 export const MAX_CONNECTION_BYTES = 16 * 1024 * 1024;

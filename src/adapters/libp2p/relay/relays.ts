@@ -8,7 +8,7 @@ import { DEFAULT_RELAY_COUNT, type NetworkLimits } from '../../../lightning/netw
 import type { NetworkHandlers, Reachability } from '../../../lightning/network/network.ts';
 import { deadline } from '../../tcp/deadline.ts';
 import type { NodeServices } from '../create-node.ts';
-import { abortConnection } from '../hang-up.ts';
+import { abortConnection } from '../disconnect.ts';
 import { isDirect, isPublic, isRelayed, relayOf, withoutPeer, type Relay } from '../multiaddrs.ts';
 import { nodeIdOf } from '../node-ids.ts';
 import { onionTargetOf } from '../tor-addresses.ts';

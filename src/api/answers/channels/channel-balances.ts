@@ -2,7 +2,7 @@ import { balancesExcludingHtlcs } from '../../../../machines/channel/commitments
 import { isResolvingOnChain } from '../../../../machines/channel/lifecycle.ts';
 import { simpleCloseTxids } from '../../../../machines/channel/simple-close/closes.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
-import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { confirmedSplice, splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { toMsat, type Msat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';

@@ -1,12 +1,12 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
-import { signedOpenings } from '../../../../machines/channel/dual-funding/fundings.ts';
-import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
+import { signedOpenings } from '../../../../machines/channel/dual-funding/funding-views.ts';
+import { feeOf, onFirstFunding } from '../../../../machines/channel/splice/funding-views.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
-import { untrackedCpfpOf, withOwnCpfp } from '../../../lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf, withOwnCpfp } from '../../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../../lightning/channels/own-fee.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { Output } from '../../contract.ts';

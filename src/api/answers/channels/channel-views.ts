@@ -18,7 +18,7 @@ import { failureWords } from '../../../lightning/channels/entry-words.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';
 import { awaitsSplice } from '../../../lightning/channels/splicing/splice-exposure.ts';
-import { hasLostState } from '../../../lightning/towers/tower-link.ts';
+import { hasLostState } from '../../../lightning/towers/tower-client.ts';
 import type { TowerStanding } from '../../../lightning/towers/towers.ts';
 import type { Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';

@@ -1,12 +1,12 @@
 /** Shows what each side has put into a dual-funded channel, and the attempts to fund it. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { attemptsOf, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
-import { onFirstFunding } from '../../../../machines/channel/splice/fundings.ts';
+import { onFirstFunding } from '../../../../machines/channel/splice/funding-views.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
-import { isSigningSplice } from '../../../lightning/channels/splicing/own-coins.ts';
+import { isSigningSplice } from '../../../lightning/channels/splicing/own-utxos.ts';
 import { minFeerateAfter } from '../../../lightning/channels/splicing/splice-plans.ts';
 import { whyFundingNotReplaceable } from '../../../lightning/channels/splicing/splice-progress.ts';
 import type { Output } from '../../contract.ts';

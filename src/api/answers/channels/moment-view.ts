@@ -2,9 +2,9 @@
 import { wholeValue } from '../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated, type PerCommitmentPoint } from '../../../../machines/channel/context.ts';
-import { onAttempt } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { onAttempt } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { onSplice } from '../../../../machines/channel/splice/fundings.ts';
+import { onSplice } from '../../../../machines/channel/splice/funding-views.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';

@@ -1,7 +1,7 @@
 /** Raises the fee of a splice or of a dual funding. That needs the peer, so neither the wallet nor the sweeper may try it. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptName, attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
-import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { feeOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { signingOf } from '../../../../machines/channel/splice/transaction.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';

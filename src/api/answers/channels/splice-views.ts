@@ -5,7 +5,7 @@ import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { minimumDepthFor } from '../../../../machines/channel/policy.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
-import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/double-spends.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { outpointKey } from '../../../bitcoin/sweep/sweep.ts';

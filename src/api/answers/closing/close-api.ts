@@ -8,7 +8,7 @@ import {
   isOpen,
 } from '../../../../machines/channel/lifecycle.ts';
 import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
-import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/double-spends.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';
 import { addressToScript, bitcoinNetwork, segwitAddress } from '../../../bitcoin/wallet/address.ts';

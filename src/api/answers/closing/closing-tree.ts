@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { depthNeeded } from '../../../../machines/channel/opening/maturity.ts';
 import { ANCHOR_SAT } from '../../../../machines/commitment/fees.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';

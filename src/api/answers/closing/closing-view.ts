@@ -5,8 +5,8 @@ import { closingRequest } from '../../../../machines/channel/closing/transaction
 import { feerateOf } from '../../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
 import { isOwnRevoked, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { onSpentFunding } from '../../../../machines/channel/resolution/found-splices.ts';
 import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { buildClosing } from '../../../../machines/commitment/closing-transaction.ts';
 import { ownersAnchor, type BuiltCommitment } from '../../../../machines/commitment/commitment-transaction.ts';

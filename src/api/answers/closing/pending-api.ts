@@ -15,7 +15,7 @@ import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { once } from '../../../../protocols/once.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import { adviceOn } from '../../../common/alarms/alarm-advice.ts';
-import { withOwnCpfp } from '../../../lightning/channels/anchor-child.ts';
+import { withOwnCpfp } from '../../../lightning/channels/anchor-cpfp.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ownSplicesOf } from '../../../lightning/channels/splicing/own-splices.ts';
 import type { NodeApi, Output } from '../../contract.ts';

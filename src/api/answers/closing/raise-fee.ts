@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { DisplayTxid } from '../../../../protocols/units.ts';

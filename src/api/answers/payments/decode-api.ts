@@ -12,7 +12,7 @@ import type { BlindedPath, BlindedPayInfo } from '../../../../protocols/onion/bl
 import { networkOf } from '../../../bitcoin/chain/chain-hashes.ts';
 import { kindOf } from '../../../common/input/payment-code.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
-import type { PaymentService } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { NodeApi } from '../../contract.ts';
 import type { Decoded, DecodedBolt12, DecodedInvoice } from '../../contract/decode.ts';
 import { defined } from './payment-views.ts';

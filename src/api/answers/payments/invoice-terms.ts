@@ -2,7 +2,7 @@
 import { bytesOf } from '../../../../protocols/hex.ts';
 import { invoicedMsat, worthOf, type FiatPrice } from '../../../common/currencies.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
-import type { InvoiceRequest } from '../../../lightning/payments/invoice-maker.ts';
+import type { InvoiceRequest } from '../../../lightning/payments/receiving/invoice-maker.ts';
 import { PRICED_EXPIRY_SECONDS } from '../../../lightning/rates/rate.ts';
 import type { Input } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';

@@ -1,7 +1,7 @@
 import { hexOf } from '../../../../protocols/hex.ts';
 import { readFiatPrice } from '../../../common/input/prices.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
-import type { Order } from '../../../lightning/payments/orders.ts';
+import type { Order } from '../../../lightning/payments/receiving/orders.ts';
 import type { InvoiceRecord } from '../../../lightning/payments/records.ts';
 import type { Input, NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';

@@ -2,7 +2,7 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import { maxOf, minOf, toSatCeil, type Msat } from '../../../../protocols/units.ts';
 import { OffersError } from '../../../lightning/offers/errors.ts';
 import type { OwnOffer } from '../../../lightning/offers/offers.ts';
-import { isBolt12 } from '../../../lightning/payments/desk.ts';
+import { isBolt12 } from '../../../lightning/payments/in-turn-payments.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invalidRequest } from '../../errors.ts';

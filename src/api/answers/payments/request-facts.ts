@@ -3,7 +3,7 @@ import { isRefund, requestId } from '../../../../protocols/offer/invoice-request
 import { invoiceForm } from '../../../../protocols/offer/invoice.ts';
 import { offerId } from '../../../../protocols/offer/offer.ts';
 import { fromText } from '../../../../protocols/offer/text.ts';
-import { isBolt12 } from '../../../lightning/payments/desk.ts';
+import { isBolt12 } from '../../../lightning/payments/in-turn-payments.ts';
 import type { Output } from '../../contract.ts';
 import type { requestFacts } from '../../contract/offer-fields.ts';
 

@@ -2,7 +2,7 @@ import { ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts'
 import type { Route } from '../../../../machines/payment/route.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { localChannels } from '../../../lightning/channels/local-channels.ts';
-import type { FindRouteRequest } from '../../../lightning/payments/payment-request.ts';
+import type { FindRouteRequest } from '../../../lightning/payments/sending/payment-request.ts';
 import type { NoRoute } from '../../../lightning/routing/no-route.ts';
 import type { Router } from '../../../lightning/routing/router.ts';
 import { DEFAULT_WEIGHTS, type Weights } from '../../../lightning/routing/weights.ts';

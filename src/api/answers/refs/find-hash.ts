@@ -1,7 +1,7 @@
 import { bytesOf, hexOf } from '../../../../protocols/hex.ts';
 import { formatMsat } from '../../../common/amounts.ts';
-import type { HashMatch, Hashed } from '../../../lightning/payments/hash-search.ts';
-import type { PaymentService } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
+import type { HashMatch, Hashed } from '../../../lightning/payments/storage/hash-search.ts';
 import { ApiError } from '../../errors.ts';
 import { onlyCandidate } from './candidates.ts';
 

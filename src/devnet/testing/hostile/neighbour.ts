@@ -20,7 +20,7 @@ import type { ExternalChannelEvent } from '../../../../machines/channel/events.t
 import { negotiatedFeatures } from '../../../../machines/channel/features.ts';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
-import { onEachFunding, onFirstFunding, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { onEachFunding, onFirstFunding, splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { inputsOf, type SpliceSigning } from '../../../../machines/channel/splice/transaction.ts';
 import { commitmentWeight } from '../../../../machines/commitment/fees.ts';

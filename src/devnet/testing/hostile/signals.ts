@@ -6,7 +6,7 @@ import type { StateValue } from 'xstate';
 import { formatOf } from '../../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
-import { reservesUtxos } from '../../../lightning/channels/splicing/own-coins.ts';
+import { reservesUtxos } from '../../../lightning/channels/splicing/own-utxos.ts';
 import type { Guidance } from '../scenarios/guided.ts';
 import type { Owner } from './owners/owner.ts';
 import { commitmentWeight, feeSat, mayRiskOldState, smallHtlcSat, UNBACKED_SAT, usableSat } from './verdict/bounds.ts';

@@ -1,7 +1,7 @@
 /** Plays a neighbour's part in the splices of its channel, and knows which funding the chain has. */
 import { Transaction } from 'bitcoinjs-lib';
 import { negotiated } from '../../../../machines/channel/context.ts';
-import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice, SpliceRequest } from '../../../../machines/channel/splice/splice-data.ts';
 import { fundingOutput } from '../../../../machines/commitment/funding.ts';

@@ -1,6 +1,6 @@
 /** Says how long a life must go on, and which of its blocks may pass together. Blocks are most of what a life costs. */
 import { equals } from 'uint8arrays';
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { owedMsat } from '../../../lightning/streams/money.ts';
 import type { Owner } from './owners/owner.ts';

@@ -4,7 +4,7 @@
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
-import { GRACE_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
+import { GRACE_BLOCKS } from '../../../../machines/channel/resolution/deadlines.ts';
 import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
 import { txidOf } from '../../../../protocols/hex.ts';

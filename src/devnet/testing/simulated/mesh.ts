@@ -3,7 +3,7 @@ import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { AlarmCode } from '../../../features/all/contract.ts';
-import type { HoldTerms } from '../../../lightning/payments/invoice-maker.ts';
+import type { HoldTerms } from '../../../lightning/payments/receiving/invoice-maker.ts';
 import type { StreamMargins } from '../../../lightning/streams/margins.ts';
 import type { ChainBackend } from '../../cluster/choices.ts';
 import { createMemoryHub, type MemoryHub } from '../network/memory-network.ts';

@@ -12,7 +12,7 @@ import type { Signer } from '../../../bitcoin/keys/signer-api.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { createNode, type Node, type NodeOptions } from '../../../features/all/node.ts';
 import type { Recovery } from '../../../lightning/backup/backups.ts';
-import { UnverifiedStore } from '../../../lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../lightning/channels/unverified-store.ts';
 import type { SignatureChecker } from '../../../lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../lightning/network/network.ts';
 import type { ChosenPolicy } from '../../../lightning/policies/forwarding-policies.ts';
@@ -123,7 +123,8 @@ export class MeshNode extends MeshProgram<Node> {
   protected launch(process: MeshProcess): Launched<Node> {
     if (this.#world.watchesConduct) this.#conduct = new Conduct(this, this.#world);
     // A simulated crash is that of the whole machine, which a daemon cannot tell from the start of a snapshot.
-    if (!this.#hasStopped && this.options.database === undefined) new UnverifiedStore(this.database).markAllUnverified('unconfirmed');
+    if (!this.#hasStopped && this.options.database === undefined)
+      new UnverifiedStore(this.database).markAllUnverified('unconfirmed');
     this.#hasStopped = false;
     const node = this.#make(process);
     // The sockets to Nostr relays are real, and must end with the simulated process.

@@ -1,7 +1,7 @@
 /** Says when a node has come to rest, and how many blocks help it get there. */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
-import { confirmedSplice } from '../../../../machines/channel/splice/fundings.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/resolution/deadlines.ts';
+import { confirmedSplice } from '../../../../machines/channel/splice/funding-views.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { MeshNode } from './node.ts';
 

@@ -1,8 +1,8 @@
 /** Follows a channel's money from its funding to whoever has it at the end of the journal. */
 import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { onSpentFunding } from '../../../../machines/channel/ending/found-splices.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { onSpentFunding } from '../../../../machines/channel/resolution/found-splices.ts';
 import type { FormerFunding } from '../../../../machines/channel/splice/splice-data.ts';
 import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { settlementOf } from '../../../lightning/channels/settlement.ts';

@@ -2,10 +2,10 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { onSpentFunding, readTransaction } from '../../../../machines/channel/ending/found-splices.ts';
-import { isMutualClose } from '../../../../machines/channel/ending/spending.ts';
 import { isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
 import { formatRulesOf } from '../../../../machines/channel/opening/channel-type.ts';
+import { onSpentFunding, readTransaction } from '../../../../machines/channel/resolution/found-splices.ts';
+import { isMutualClose } from '../../../../machines/channel/resolution/spending.ts';
 import { anchorScript, isAnchorOutput, p2wsh, SHARED_ANCHOR_SCRIPT } from '../../../../machines/commitment/scripts.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { OutputHtlc, OutputRow } from '../../../../machines/onchain/output.ts';

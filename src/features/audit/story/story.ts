@@ -1,9 +1,9 @@
 /** Tells a channel's story. `runnel audit verify`, the viewer and the dashboard all show this one. */
 import { stageIn } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { firstContributions } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { firstContributions } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
-import { capacityAfter } from '../../../../machines/channel/splice/fundings.ts';
+import { capacityAfter } from '../../../../machines/channel/splice/funding-views.ts';
 import { sumOf, toMsat, type Msat } from '../../../../protocols/units.ts';
 import { confirmedCommitment } from '../../../lightning/channels/settlement.ts';
 import { aliasesOf, type NodeNotes } from '../notes.ts';

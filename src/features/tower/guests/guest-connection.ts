@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import type { ServerReply, ServerSessionEvent } from '../../../../machines/tower/guest-session.machine.ts';
+import type { ServerReply, ServerSessionEvent } from '../../../../machines/tower/server-session.machine.ts';
 import {
   decodeLndMessage,
   encodeLndMessage,

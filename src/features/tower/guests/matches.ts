@@ -4,7 +4,7 @@ import {
   type ClientBreachEvent,
   type ClientBreachState,
   type Justice,
-} from '../../../../machines/tower/guest-match.machine.ts';
+} from '../../../../machines/tower/client-breach.machine.ts';
 import { completeJustice } from '../../../../machines/tower/lnd-justice.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import { decryptKit } from '../../../../protocols/watchtower/lnd-blob.ts';

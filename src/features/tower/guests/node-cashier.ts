@@ -1,6 +1,6 @@
 import type { Gate } from '../../../common/runtime/gate.ts';
 import { PaymentError } from '../../../lightning/payments/errors.ts';
-import type { PaymentService } from '../../../lightning/payments/hub.ts';
+import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { Slots } from '../../../lightning/slots.ts';
 import type { BillStatus, Cashier } from './cashier.ts';
 

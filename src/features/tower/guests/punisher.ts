@@ -1,5 +1,5 @@
 import { Transaction } from 'bitcoinjs-lib';
-import { spendOfCheaters, type ClientBreachData } from '../../../../machines/tower/guest-match.machine.ts';
+import { spendOfCheaters, type ClientBreachData } from '../../../../machines/tower/client-breach.machine.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import type { BlockRef } from '../../../bitcoin/chain/chain.ts';
 import { Broadcaster, type Offer } from '../../../bitcoin/sweep/broadcaster.ts';

@@ -1,8 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { revealCommitmentNumber } from '../../../../machines/commitment/commitment-number.ts';
 import { usesRevocationKey } from '../../../../machines/onchain/spend.ts';
-import type { OutputSpend } from '../../../../machines/tower/guest-match.machine.ts';
-import { shortHint } from '../../../../machines/tower/guest-session.machine.ts';
+import type { OutputSpend } from '../../../../machines/tower/client-breach.machine.ts';
+import { shortHint } from '../../../../machines/tower/server-session.machine.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { breachHint } from '../../../../protocols/watchtower/lnd-blob.ts';
 import type { BlobType } from '../../../../protocols/watchtower/lnd-messages.ts';

@@ -5,7 +5,7 @@ import {
   type ServerSessionData,
   type ServerSessionEvent,
   type ServerSessionState,
-} from '../../../../machines/tower/guest-session.machine.ts';
+} from '../../../../machines/tower/server-session.machine.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import type { BlobEraser } from './blob-eraser.ts';
 

@@ -2,7 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { deriveRevocationPrivateKey } from '../../../../machines/commitment/keys.ts';
 import type { Claim } from '../../../../machines/onchain/claim.ts';
 import { stepWatchedChannel } from '../../../../machines/tower/watched-channel.machine.ts';
-import { cheatersOutputs, penaltyClaims } from '../../../../machines/tower/watched-ending.ts';
+import { cheatersOutputs, penaltyClaims } from '../../../../machines/tower/watched-spend.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { estimateFor, type FeeEstimates } from '../../../bitcoin/sweep/fee-policy.ts';

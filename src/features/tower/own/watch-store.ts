@@ -1,6 +1,6 @@
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import type { WatchedChannelData, WatchedChannelState } from '../../../../machines/tower/watched-channel.machine.ts';
-import type { WatchedSpend } from '../../../../machines/tower/watched-ending.ts';
+import type { WatchedSpend } from '../../../../machines/tower/watched-spend.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Txid } from '../../../../protocols/units.ts';

@@ -2,7 +2,7 @@ import { CommitmentError } from '../../../../machines/commitment/errors.ts';
 import type { Outpoint } from '../../../../machines/onchain/claim.ts';
 import { addRevocations, type Revocations } from '../../../../machines/tower/revocations.ts';
 import { stepWatchedChannel, type WatchedChannelEvent } from '../../../../machines/tower/watched-channel.machine.ts';
-import type { SpendFinder } from '../../../../machines/tower/watched-ending.ts';
+import type { SpendFinder } from '../../../../machines/tower/watched-spend.ts';
 import type { Txid } from '../../../../protocols/units.ts';
 import type { ChannelCover } from '../../../../protocols/watchtower/own-messages.ts';
 import type { Block, ChainEvent } from '../../../bitcoin/chain/chain.ts';

@@ -1,8 +1,8 @@
 import { equals, fromString } from 'uint8arrays';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { asOpenChannel } from '../../../../machines/channel/dual-funding/messages.ts';
-import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
 import { hasVariation } from '../../../../machines/channel/opening/channel-type.ts';
+import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';

@@ -2,8 +2,8 @@ import { createActor, type ActorRefFrom } from 'xstate';
 import { batchMachine } from '../../../../machines/batch/batch.machine.ts';
 import { newBatch, type BatchEffect, type BatchEvent, type FundRequest } from '../../../../machines/batch/batch.ts';
 import type { ChannelData, ChannelFailure } from '../../../../machines/channel/data.ts';
-import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/ending/deadlines.ts';
 import { hasCommitments } from '../../../../machines/channel/lifecycle.ts';
+import { OPENING_TIMEOUT_MS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { highestProposal, withEstimate } from '../../../../machines/channel/updates/fee-exposure.ts';
 import { RunnelError } from '../../../../protocols/errors.ts';
 import { bytesOf } from '../../../../protocols/hex.ts';
@@ -17,7 +17,7 @@ import type { PeerManager } from '../../peers/peer-manager.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import { failureWords } from '../entry-words.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import { isSigningSplice } from '../splicing/own-coins.ts';
+import { isSigningSplice } from '../splicing/own-utxos.ts';
 import { offeredTerms } from './opening-terms.ts';
 
 export class OpenError extends RunnelError {
@@ -288,7 +288,11 @@ export class ChannelOpener {
         return;
       case 'giveUp':
         for (const channelIndex of effect.channels)
-          dispatcher.submit({ to: 'channel', channelIndex, event: { type: 'fundingUnavailable', reason: BATCH_ABORTED } });
+          dispatcher.submit({
+            to: 'channel',
+            channelIndex,
+            event: { type: 'fundingUnavailable', reason: BATCH_ABORTED },
+          });
         return;
       case 'unexpected':
         logger.error({ event: effect.event }, 'a batch open received an unexpected event');

@@ -1,4 +1,4 @@
-import { hasOwnFunds } from '../../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds } from '../../../../machines/channel/dual-funding/funding-views.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { LARGE_CHANNEL_SATOSHIS, type ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
@@ -20,7 +20,14 @@ import type { PeerLog } from '../../peers/peer-log.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { ChannelStore } from '../channel-store.ts';
 import type { LiveChannel } from '../live-channel.ts';
-import { dustLimitOf, reservesUtxos, refused, spliceReference, selectUtxos, withParents } from '../splicing/own-coins.ts';
+import {
+  dustLimitOf,
+  reservesUtxos,
+  refused,
+  spliceReference,
+  selectUtxos,
+  withParents,
+} from '../splicing/own-utxos.ts';
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
 import { ContributionStore } from './contribution-store.ts';
 

@@ -1,6 +1,6 @@
 /** Lists how a channel's splices changed our balance. */
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
-import { feeOf, splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { feeOf, splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { scidToParts } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, toMsat, type DisplayTxid, type Msat, type Sat } from '../../../../protocols/units.ts';

@@ -29,7 +29,7 @@ import type { RiskAccount } from '../../risk/risk-account.ts';
 import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 import type { Contributions } from '../opening/contributions.ts';
-import { refused, SpliceError } from './own-coins.ts';
+import { refused, SpliceError } from './own-utxos.ts';
 
 export interface SpliceCheckerOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;

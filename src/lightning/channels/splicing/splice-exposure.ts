@@ -7,8 +7,8 @@
  */
 import { htlcSums } from '../../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
-import { hasViableSplice } from '../../../../machines/channel/splice/rivals.ts';
+import { hasViableSplice } from '../../../../machines/channel/splice/double-spends.ts';
+import { splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../../common/amounts.ts';

@@ -1,7 +1,7 @@
 /** Computes our contribution to a splice: the change in our balance, and how the fee is paid. */
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
-import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { feeOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { minRbfFeerate } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, OwnInput, Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';

@@ -3,7 +3,7 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { attemptsOf, isOpeningDecided, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
-import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { capacityAfter, confirmedSplice, feeOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { MAX_REPLACEMENTS } from '../../../../machines/channel/splice/rules.ts';
 import type { Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';

@@ -3,7 +3,7 @@ import type { ChannelStateValue } from '../../../../machines/channel/channel.ts'
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
 import { attemptName, attemptsOf, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
-import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { feeOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { requestFault, withdrawableSat } from '../../../../machines/channel/splice/rules.ts';
 import type { Contribution, Splice } from '../../../../machines/channel/splice/splice-data.ts';
 import type { Output } from '../../../../machines/interactive/construction.ts';
@@ -35,7 +35,7 @@ import {
   spliceReference,
   selectUtxos,
   withParents,
-} from './own-coins.ts';
+} from './own-utxos.ts';
 import {
   FUNDING_WEIGHT,
   minFeerateAfter,
@@ -219,7 +219,9 @@ export class Splicer {
     const { feeratePerKw } = order;
     checkFeerate(feeratePerKw);
     if (this.#calls.has(channel.index))
-      throw refused(isDualFundingPending(channel.data) ? UNDER_WAY : 'another splice of this channel is being negotiated');
+      throw refused(
+        isDualFundingPending(channel.data) ? UNDER_WAY : 'another splice of this channel is being negotiated',
+      );
     requireReady(channel);
     const pending = attemptsOf(channel.data).at(-1);
     if (order.kind !== 'replace') requireOpen(channel);

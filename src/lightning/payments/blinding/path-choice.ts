@@ -1,6 +1,6 @@
 /** Selects the channels for blinded paths to this node. See docs/payments/blinded-paths.md for their privacy. */
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
-import type { ChannelDirectory, InboundChannel, OwnChannel } from '../directory.ts';
+import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/directory.ts';
 
 /** The channels of one blinded path, from the introduction node to this node. */
 export interface InboundRoute {

@@ -6,7 +6,7 @@ import { blindPath } from '../../../../protocols/onion/blinding.ts';
 import { encodePadded, type PaymentRelay, type RecipientData } from '../../../../protocols/onion/recipient-data.ts';
 import { MAX_MSAT, maxOf, minOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { RandomBytes } from '../../../common/runtime/clock.ts';
-import type { InboundChannel } from '../directory.ts';
+import type { InboundChannel } from '../switch/directory.ts';
 import { roundedDown, type InboundRoute } from './path-choice.ts';
 
 export interface PathTerms {

@@ -1,11 +1,11 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
-import { chargeOf } from '../budgets.ts';
-import { hashKey } from '../invoice-store.ts';
-import { readPage, type Condition } from '../list-page.ts';
-import type { LivePayment } from '../live-payment.ts';
-import type { StoredPayment } from '../payment-store.ts';
+import { chargeOf } from '../budgets/budgets.ts';
 import type { Page, PaymentStatus } from '../records.ts';
+import type { LivePayment } from '../sending/live-payment.ts';
+import { hashKey } from '../storage/invoice-store.ts';
+import { readPage, type Condition } from '../storage/list-page.ts';
+import type { StoredPayment } from '../storage/payment-store.ts';
 import { Allowances } from './allowances.ts';
 import { placeOf } from './place.ts';
 import { tradeMigrations } from './schema.ts';

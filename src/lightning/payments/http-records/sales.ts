@@ -1,8 +1,8 @@
 import { toMsat, MAX_SATOSHIS, type Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { PaymentError } from '../errors.ts';
-import { readPage, type Condition } from '../list-page.ts';
 import type { Page } from '../records.ts';
+import { readPage, type Condition } from '../storage/list-page.ts';
 import { tradeMigrations } from './schema.ts';
 import { readDays, readSums, type PageOfSums } from './sums.ts';
 

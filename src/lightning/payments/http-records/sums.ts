@@ -1,7 +1,7 @@
 import { localTime } from '../../../common/local-time.ts';
 import type { Database } from '../../../common/storage/database.ts';
-import { all, parametersOf, within, type Condition } from '../list-page.ts';
 import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
+import { all, parametersOf, within, type Condition } from '../storage/list-page.ts';
 
 export interface PageOfSums<Row> {
   /** The number of groups, on all pages. */

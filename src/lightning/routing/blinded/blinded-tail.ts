@@ -6,7 +6,7 @@
 import type { BlindedHop } from '../../../../protocols/onion/blinded-path.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
 import type { ChannelDirection, EdgePolicy } from '../graph/channel.ts';
-import type { Estimate } from '../liquidity/liquidity.ts';
+import type { Estimate } from '../liquidity/mission-control.ts';
 
 /** A tail is a blinded path of an invoice, made ready to be the end of a route. */
 export interface BlindedTail {

@@ -1,5 +1,10 @@
 import type { NodeId } from '../../../../protocols/units.ts';
-import { noBounds, type MissionControl, type LiquidityBounds, type LiquidityListener } from '../liquidity/liquidity.ts';
+import {
+  noBounds,
+  type MissionControl,
+  type LiquidityBounds,
+  type LiquidityListener,
+} from '../liquidity/mission-control.ts';
 import { SearchWorkspace } from '../search/search-workspace.ts';
 import { AdjacencyLists, CAPACITY, CLTV, EDGE, FEE_BASE, FEE_PPM, LEAST, MOST, OTHER } from './adjacency-lists.ts';
 import type { ChannelGraph } from './channel-graph.ts';

@@ -1,4 +1,4 @@
-import type { Estimate } from '../liquidity/liquidity.ts';
+import type { Estimate } from '../liquidity/mission-control.ts';
 import type { ChannelDirection, Direction } from './channel.ts';
 
 /**

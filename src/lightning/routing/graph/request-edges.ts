@@ -1,6 +1,6 @@
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import { edgeOfPath, estimateOfPath, HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
-import type { Estimate } from '../liquidity/liquidity.ts';
+import type { Estimate } from '../liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import { policyOfHint, type RouteRequest } from '../route-request.ts';
 import type { ChannelGraph } from './channel-graph.ts';

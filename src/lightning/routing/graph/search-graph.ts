@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../../protocols/units.ts';
 import { HIDDEN_PAYEE } from '../blinded/blinded-tail.ts';
-import { penalized, type Estimate, type MissionControl } from '../liquidity/liquidity.ts';
+import { penalized, type Estimate, type MissionControl } from '../liquidity/mission-control.ts';
 import { clampMsat, MAX_AMOUNT_MSAT } from '../msat.ts';
 import type { LocalChannel, RouteRequest } from '../route-request.ts';
 import type { SearchWorkspace } from '../search/search-workspace.ts';

@@ -1,7 +1,7 @@
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { ChannelGraph } from '../graph/channel-graph.ts';
 import type { ChannelDirection } from '../graph/channel.ts';
-import type { FailureDetails, MissionControl } from './liquidity.ts';
+import type { FailureDetails, MissionControl } from './mission-control.ts';
 
 /**
  * An attempt taught this about one direction of a channel, or about a node. Findings are plain data that payments

@@ -8,7 +8,7 @@ import { readVerifiedUpdate } from '../graph/verified-update.ts';
 import { htlcsOf } from '../hop-payloads.ts';
 import type { ExcludedDirection, Exclusions, PolicyOverride, RouteRequest } from '../route-request.ts';
 import { ends, FindingRecorder, type Finding, type LearningContext, type RouteEdge } from './findings.ts';
-import type { FailureDetails } from './liquidity.ts';
+import type { FailureDetails } from './mission-control.ts';
 import { heightAhead } from './payee-height.ts';
 
 /** The attempt to send one HTLC along a route had one of these outcomes. */

@@ -3,7 +3,7 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { u64, type Database, type Migration, type StorageError } from '../../../common/storage/database.ts';
 import { WriteBehind } from '../../../common/storage/write-behind.ts';
 import type { ChannelDirection } from '../graph/channel.ts';
-import type { Failure, MissionControl, LiquidityBounds, LiquidityListener } from './liquidity.ts';
+import type { Failure, MissionControl, LiquidityBounds, LiquidityListener } from './mission-control.ts';
 
 /** Times are Unix milliseconds. A bound that is not known is NULL. */
 export const liquidityMigrations: readonly Migration[] = [

@@ -6,8 +6,8 @@ import { formatMsat } from '../../../common/amounts.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { StreamError } from '../errors.ts';
 import { VoucherSigner } from '../voucher-signer.ts';
-import { PendingRequests } from './answers.ts';
 import type { PeerLink } from './peer-link.ts';
+import { PendingRequests } from './pending-requests.ts';
 
 interface Unanswered {
   readonly message: MessageOf<'stream_payment'>;

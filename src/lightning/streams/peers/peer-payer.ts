@@ -17,9 +17,9 @@ import { isLocked, payerAnnounced } from '../payer-steps.ts';
 import type { StreamFunder } from '../stream-funder.ts';
 import type { PayerStream } from '../stream.ts';
 import type { Streams } from '../streams.ts';
-import { PendingRequests } from './answers.ts';
 import { PaidChannel } from './paid-channel.ts';
 import { isNodeId, NO_CHANNEL, type PeerLink } from './peer-link.ts';
+import { PendingRequests } from './pending-requests.ts';
 
 export interface PeerPayerOptions {
   readonly streams: Streams;

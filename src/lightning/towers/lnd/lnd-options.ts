@@ -1,4 +1,4 @@
-import type { LinkOptions } from '../cover-options.ts';
+import type { LinkOptions } from '../client-options.ts';
 import type { SessionStore } from './session-store.ts';
 import type { StateStore } from './state-store.ts';
 

@@ -6,14 +6,17 @@ import {
 } from '../../../../machines/tower/revoked-state.ts';
 import { MAX_SATOSHIS, type Sat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { TowerClientOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../client-options.ts';
 import { StateStore } from './state-store.ts';
 
 /** The delay between two cleanup batches, and the delay after a failed batch. */
 const PAUSE_MS = 10;
 const RETRY_MS = 60_000;
 
-interface RevokedStatesOptions extends Pick<TowerClientOptions, 'database' | 'channels' | 'clock' | 'logger' | 'minGainSat'> {
+interface RevokedStatesOptions extends Pick<
+  TowerClientOptions,
+  'database' | 'channels' | 'clock' | 'logger' | 'minGainSat'
+> {
   /** Whether the node has a tower that needs revoked states. */
   readonly isWanted: () => boolean;
   /** Called after new states for this feerate have been queued on disk. */

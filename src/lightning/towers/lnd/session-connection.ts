@@ -13,7 +13,7 @@ import { decodeOwnMessage, isOwnMessage } from '../../../../protocols/watchtower
 import { printableText } from '../../../../protocols/wire/text.ts';
 import { messageOf } from '../../network/errors.ts';
 import type { TowerConnection } from '../../network/tower-transport.ts';
-import type { LinkOptions } from '../cover-options.ts';
+import type { LinkOptions } from '../client-options.ts';
 import { SESSION_UPDATES, type Session } from './session-store.ts';
 
 /** A failed exchange with a tower. `problem` is printed after the tower's name and a colon. */

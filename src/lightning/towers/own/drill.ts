@@ -9,7 +9,7 @@ import { STANDARD_FLAGS } from '../../../bitcoin/script/flags.ts';
 import { feerateOf, MAX_FEERATE_PER_KW } from '../../../bitcoin/sweep/fee-policy.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { TowerClientOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../client-options.ts';
 
 /** Two backends may be this many blocks apart while a new block spreads. */
 export const LAG_BLOCKS = 2;

@@ -1,10 +1,10 @@
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
-import { basepointsOf } from '../../../../machines/channel/ending/spending.ts';
-import { splicesOf } from '../../../../machines/channel/splice/fundings.ts';
+import { basepointsOf } from '../../../../machines/channel/resolution/spending.ts';
+import { splicesOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { obscuringFactor } from '../../../../machines/commitment/commitment-number.ts';
 import { isSameOutpoint } from '../../../../machines/interactive/construction.ts';
-import { fundingOutputsToCover } from '../../../../machines/tower/covered-fundings.ts';
+import { fundingOutputsToCover } from '../../../../machines/tower/covered-outputs.ts';
 import { newSecrets } from '../../../../machines/tower/revocations.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import {
@@ -14,7 +14,7 @@ import {
   type OwnMessage,
 } from '../../../../protocols/watchtower/own-messages.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
-import type { TowerClientOptions } from '../cover-options.ts';
+import type { TowerClientOptions } from '../client-options.ts';
 
 type KnowledgeOptions = Pick<TowerClientOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
 

@@ -4,7 +4,7 @@ import { isPayeeHidden } from '../../../api/hidden-payee.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import { addressIn } from '../../../common/input/bitcoin-address.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
-import { defaultMaxFeeMsat } from '../../../lightning/payments/fee-limit.ts';
+import { defaultMaxFeeMsat } from '../../../lightning/payments/sending/fee-limit.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { isForeign } from '../api/server.ts';
 import type { Input, NodeClient, Output } from '../api/types.ts';

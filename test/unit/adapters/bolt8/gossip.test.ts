@@ -5,8 +5,8 @@ import type { BytePipe } from '../../../../src/adapters/tcp/byte-pipe.ts';
 import { FrameCodec } from '../../../../src/adapters/tcp/framing.ts';
 import { PeerLink } from '../../../../src/adapters/tcp/peer-link.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { MisbehavingPeers } from '../../../../src/lightning/network/liars.ts';
 import { defaultNetworkLimits } from '../../../../src/lightning/network/limits.ts';
+import { MisbehavingPeers } from '../../../../src/lightning/network/misbehaving-peers.ts';
 import {
   announcement,
   CHAIN_HASH,

@@ -6,7 +6,7 @@ import { CommitFile, commitPathOf, readCommitFile } from '../../../../src/adapte
 import { openNodeDatabase, takeDatabase } from '../../../../src/adapters/sqlite/node-database.ts';
 import { dryRun, type Database } from '../../../../src/common/storage/database.ts';
 import { lastCommitOf } from '../../../../src/common/storage/last-commit.ts';
-import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/unverified-store.ts';
 import { codeOf, count, databaseCompliance, schema } from '../../../compliance/database.ts';
 
 let path: string;

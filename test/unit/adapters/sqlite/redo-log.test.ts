@@ -14,7 +14,7 @@ import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
-import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/unverified-store.ts';
 
 function unpacked(): { folder: string; path: string } {
   const folder = mkdtempSync(join(tmpdir(), 'runnel-redo-'));

@@ -18,7 +18,7 @@ import { adoptCopy, undoHalfAdoption } from '../../../../src/adapters/sqlite/rep
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { forgetDamage, needsWholeCheck, noteDamage } from '../../../../src/adapters/sqlite/start-check.ts';
 import { TableThreads } from '../../../../src/adapters/sqlite/table-threads.ts';
-import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/unverified-store.ts';
 import { fake } from '../../../harness/chain/fakes.ts';
 
 /** Makes a folder with these files, and returns the path of `db` in it. */

@@ -110,7 +110,11 @@ interface Outcome {
 function replay({ blocks, estimates }: Run, most: number): Outcome[] {
   const claim = (sinceHeight: number, deadline: number): Outcome => {
     const wantedAt = (height: number): number =>
-      wantedFeerate(estimates[height] as FeeEstimates, { height, deadline, sinceHeight }, { most, maxForUrgency: most });
+      wantedFeerate(
+        estimates[height] as FeeEstimates,
+        { height, deadline, sinceHeight },
+        { most, maxForUrgency: most },
+      );
     if (deadline > blocks.length) throw new RangeError('the model ends before the deadline');
     const inTime = blocks.slice(sinceHeight + 1, deadline);
     const firstPerKw = wantedAt(sinceHeight);

@@ -32,8 +32,7 @@ describe('a withdrawal on which a deadline depends', () => {
   it('pays up to its budget, by one CPFP transaction that is replaced in its turn', () => {
     const { wallet, send } = sending();
     const { txid } = send(10_000n);
-    const bump = (budgetSat?: bigint) =>
-      wallet.dryRun(() => wallet.bumpTransaction(txid, 2_000, urgently(budgetSat)));
+    const bump = (budgetSat?: bigint) => wallet.dryRun(() => wallet.bumpTransaction(txid, 2_000, urgently(budgetSat)));
     const { feeSat } = bump();
     expect(bump(feeSat).feeSat).toBe(feeSat);
     expect(() => bump(feeSat - 1n)).toThrow(BudgetExceededError);

@@ -2,9 +2,9 @@
 import { address, networks } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { addressToScript } from '../../../../src/bitcoin/wallet/address.ts';
-import { UtxoSet } from '../../../../src/bitcoin/wallet/coins.ts';
 import { Spender } from '../../../../src/bitcoin/wallet/spender.ts';
 import { buildTransaction } from '../../../../src/bitcoin/wallet/transaction-builder.ts';
+import { UtxoSet } from '../../../../src/bitcoin/wallet/utxo-set.ts';
 import { fake, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
 import { foreignScript, scriptOf, signer } from '../../../harness/wallet/fixtures.ts';
 

@@ -5,7 +5,7 @@ import { startInProcess } from '../../../../src/devnet/testing/in-process/mesh.t
 import { START_MS } from '../../../../src/devnet/testing/simulated/chain.ts';
 import { topologyOf } from '../../../../src/devnet/topology/topology.ts';
 import { booksApi } from '../../../../src/features/accounting/api.ts';
-import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
+import { PaymentsReader } from '../../../../src/lightning/payments/storage/payments-reader.ts';
 import { answered } from '../../../harness/books/books.ts';
 import { LINE, pay } from '../../../harness/mesh/test-meshes.ts';
 

@@ -6,7 +6,7 @@ import { accountingMigrations } from '../../../../src/features/accounting/schema
 import { statementOf } from '../../../../src/features/accounting/statement.ts';
 import { buyingMigrations } from '../../../../src/features/buying/schema.ts';
 import { saleMigrations } from '../../../../src/features/selling/sale-store.ts';
-import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
+import { PaymentsReader } from '../../../../src/lightning/payments/storage/payments-reader.ts';
 import { StreamStore } from '../../../../src/lightning/streams/stream-store.ts';
 import { benchWith, type Bench } from '../../../harness/node/bench.ts';
 import { Remote } from '../../../harness/node/remote.ts';

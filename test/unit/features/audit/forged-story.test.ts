@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { HtlcTable } from '../../../../machines/htlc/htlc-table.ts';
-import { outputsOfRevoked } from '../../../../machines/onchain/ending-outputs.ts';
+import { outputsOfRevoked } from '../../../../machines/onchain/commitment-outputs.ts';
 import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';

@@ -5,7 +5,7 @@ import {
   stepClientBreach,
   type ClientBreachData,
   type Justice,
-} from '../../../../machines/tower/guest-match.machine.ts';
+} from '../../../../machines/tower/client-breach.machine.ts';
 
 const txid = new Uint8Array(32);
 const justice = (feeratePerKw: number, outputIndexes = [0]): Justice => ({ feeratePerKw, raw: txid, outputIndexes });

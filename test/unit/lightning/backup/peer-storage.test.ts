@@ -5,9 +5,9 @@ import { decodeMessage } from '../../../../protocols/wire/messages.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { decodePeerBackup, encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
-import { PeerBackupStore } from '../../../../src/lightning/backup/copy-store.ts';
-import { PeerBackupSender } from '../../../../src/lightning/backup/peer-copies.ts';
+import { decodePeerBackup, encodePeerBackup } from '../../../../src/lightning/backup/peer-backup-codec.ts';
+import { PeerBackupSender } from '../../../../src/lightning/backup/peer-backup-sender.ts';
+import { PeerBackupStore } from '../../../../src/lightning/backup/peer-backup-store.ts';
 import { backupChannel, contentOf, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
 import { fake, fakeLogger, filled, type Fake } from '../../../harness/fakes.ts';
 

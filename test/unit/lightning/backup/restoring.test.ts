@@ -7,9 +7,9 @@ import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-cl
 import { encodeBackup } from '../../../../src/lightning/backup/backup-codec.ts';
 import { Backups } from '../../../../src/lightning/backup/backups.ts';
 import { birthdayOf, firstHeightOfSeed } from '../../../../src/lightning/backup/birthday.ts';
-import { encodePeerBackup } from '../../../../src/lightning/backup/copy-codec.ts';
-import { PeerBackupRestorer } from '../../../../src/lightning/backup/copy-restorer.ts';
-import { PeerBackupStore } from '../../../../src/lightning/backup/copy-store.ts';
+import { encodePeerBackup } from '../../../../src/lightning/backup/peer-backup-codec.ts';
+import { PeerBackupRestorer } from '../../../../src/lightning/backup/peer-backup-restorer.ts';
+import { PeerBackupStore } from '../../../../src/lightning/backup/peer-backup-store.ts';
 import { backupChannel, contentOf, FakeBackupFile, nonce, ownerOf } from '../../../harness/backup/fixtures.ts';
 import {
   fake,

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { DisconnectBackoff } from '../../../../src/lightning/channels/hang-ups.ts';
+import { DisconnectBackoff } from '../../../../src/lightning/channels/disconnect-backoff.ts';
 import { QuiescenceWatch } from '../../../../src/lightning/channels/quiescence-watch.ts';
 import { ResumptionWatch } from '../../../../src/lightning/channels/resumption-watch.ts';
 import { fake, fakeAlarms, fakeChannel, fakeChannels, type Fake } from '../../../harness/fakes.ts';
@@ -13,7 +13,14 @@ describe('a channel that asks to disconnect', () => {
     const [clock, alarms, disconnectPeer, takeOffline] = [new VirtualClock(1_000), fakeAlarms(), vi.fn(), vi.fn()];
     const channel = fakeChannel(1, { value: working, data: { localCommitmentNumber: 1 } });
     const channels = fakeChannels([channel, ...others]);
-    const disconnectBackoff = new DisconnectBackoff({ channels, alarms, clock, isNeeded: () => isNeeded, disconnectPeer, takeOffline });
+    const disconnectBackoff = new DisconnectBackoff({
+      channels,
+      alarms,
+      clock,
+      isNeeded: () => isNeeded,
+      disconnectPeer,
+      takeOffline,
+    });
     /** Lets a new connection meet the fault after `afterMs`, and returns how long that connection lasts. */
     const lasts = (afterMs = 0) => {
       const sinceMs = clock.now();

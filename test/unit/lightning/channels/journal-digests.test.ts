@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/stand-in.ts';
+import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/placeholder.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';

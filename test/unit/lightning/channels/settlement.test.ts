@@ -2,7 +2,7 @@ import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
-import { untrackedCpfpOf, withOwnCpfp } from '../../../../src/lightning/channels/anchor-child.ts';
+import { untrackedCpfpOf, withOwnCpfp } from '../../../../src/lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../../../src/lightning/channels/own-fee.ts';
 import { confirmedCommitment, settlementOf, takingOf } from '../../../../src/lightning/channels/settlement.ts';
 import { fake, fakeChannel, filled, htlcRow, type Fake } from '../../../harness/fakes.ts';

@@ -4,8 +4,8 @@ import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { UnverifiedStore } from '../../../../src/lightning/channels/doubt-store.ts';
-import { UnverifiedChannels } from '../../../../src/lightning/channels/doubts.ts';
+import { UnverifiedChannels } from '../../../../src/lightning/channels/unverified-channels.ts';
+import { UnverifiedStore } from '../../../../src/lightning/channels/unverified-store.ts';
 import {
   fake,
   fakeAlarms,
@@ -62,7 +62,19 @@ async function started(stored: Record<number, Fake>, list: Fake[], { repaired, r
   await unverifiedChannels.start();
   const onDisk = () => Object.fromEntries(store.all());
   const alarmed = () => Object.keys(alarms.raised).map((key) => Number(key.split(' ')[1]));
-  return { unverifiedChannels, store, clock, alarms, turn, recover, broadcastChannelTx, update, stateBefore, onDisk, alarmed };
+  return {
+    unverifiedChannels,
+    store,
+    clock,
+    alarms,
+    turn,
+    recover,
+    broadcastChannelTx,
+    update,
+    stateBefore,
+    onDisk,
+    alarmed,
+  };
 }
 
 describe('a start after an unclean stop', () => {
@@ -132,7 +144,10 @@ describe('a start after an unclean stop', () => {
   });
 
   it('gives peers two blocks to object after a crash of the process alone', async () => {
-    const { unverifiedChannels, onDisk } = await started({ 1: 'crashed', 2: 'unconfirmed' }, [channelOf(1), channelOf(2)]);
+    const { unverifiedChannels, onDisk } = await started({ 1: 'crashed', 2: 'unconfirmed' }, [
+      channelOf(1),
+      channelOf(2),
+    ]);
     for (const height of [500, 501]) unverifiedChannels.watch(height);
     expect(onDisk()).toEqual({ 1: 'crashed', 2: 'unconfirmed' });
     unverifiedChannels.watch(502);
@@ -194,7 +209,10 @@ describe('a channel with unverified state', () => {
 
   it('broadcasts the withheld commitment once a reason suffices, and only once', async () => {
     const list = [channelOf(1), channelOf(2)];
-    const { unverifiedChannels, broadcastChannelTx, update, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
+    const { unverifiedChannels, broadcastChannelTx, update, alarmed, onDisk } = await started(
+      { 1: 'suspect', 2: 'suspect' },
+      list,
+    );
     unverifiedChannels.withholds(commitmentOf(1));
     expect(unverifiedChannels.end('ownerCloses')).toEqual([]);
     expect([broadcastChannelTx.mock.calls, update.mock.calls]).toEqual([[], []]);
@@ -206,7 +224,10 @@ describe('a channel with unverified state', () => {
 
   it('drops the withheld commitment when the funding output is spent, and stays unverified until it has closed', async () => {
     const list = [channelOf(1), channelOf(2)];
-    const { unverifiedChannels, broadcastChannelTx, alarmed, onDisk } = await started({ 1: 'suspect', 2: 'suspect' }, list);
+    const { unverifiedChannels, broadcastChannelTx, alarmed, onDisk } = await started(
+      { 1: 'suspect', 2: 'suspect' },
+      list,
+    );
     unverifiedChannels.withholds(commitmentOf(1));
     unverifiedChannels.changed(list[0]);
     expect(alarmed()).toEqual([1, 2]);
@@ -257,7 +278,10 @@ describe('a channel with unverified state', () => {
     unverifiedChannels.heard(channel, message, turn);
     expect(unverifiedChannels.has(channel)).toBe(true);
     turn.commit();
-    expect([unverifiedChannels.has(channel), turn.events.map(({ event }: Fake) => event.type)]).toEqual([stays, events]);
+    expect([unverifiedChannels.has(channel), turn.events.map(({ event }: Fake) => event.type)]).toEqual([
+      stays,
+      events,
+    ]);
   });
 
   it('arises from proof of an old database, unless its peer or a tower has agreed since the start', async () => {

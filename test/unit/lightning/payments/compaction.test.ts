@@ -9,8 +9,8 @@ import type { Logger } from '../../../../src/common/logging.ts';
 import { Tasks } from '../../../../src/common/runtime/tasks.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
-import { compactOldRows } from '../../../../src/lightning/payments/compaction.ts';
-import { PaymentsReader } from '../../../../src/lightning/payments/payments-reader.ts';
+import { compactOldRows } from '../../../../src/lightning/payments/storage/compaction.ts';
+import { PaymentsReader } from '../../../../src/lightning/payments/storage/payments-reader.ts';
 
 const COPIES = 450;
 

@@ -2,23 +2,23 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-import { Circuits } from '../../../../src/lightning/payments/circuits.ts';
 import { PaymentError } from '../../../../src/lightning/payments/errors.ts';
-import { ForwardQueue } from '../../../../src/lightning/payments/forward-queue.ts';
-import { HtlcInterceptor } from '../../../../src/lightning/payments/htlc-keeper.ts';
-import { PaymentService } from '../../../../src/lightning/payments/hub.ts';
-import { InvoiceStore } from '../../../../src/lightning/payments/invoice-store.ts';
-import { InvoiceRegistry } from '../../../../src/lightning/payments/invoices.ts';
-import { Labels } from '../../../../src/lightning/payments/labels.ts';
-import { MaskedFailures } from '../../../../src/lightning/payments/masked-failures.ts';
-import { OnionReplayLog } from '../../../../src/lightning/payments/onions-seen.ts';
-import { IdempotencyKeys } from '../../../../src/lightning/payments/payment-keys.ts';
-import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
-import { PaymentSender } from '../../../../src/lightning/payments/payments.ts';
-import { IncomingHtlcs } from '../../../../src/lightning/payments/receiver.ts';
-import { Refunds } from '../../../../src/lightning/payments/refunds.ts';
+import { Circuits } from '../../../../src/lightning/payments/forwarding/circuits.ts';
+import { ForwardQueue } from '../../../../src/lightning/payments/forwarding/forward-queue.ts';
+import { PaymentService } from '../../../../src/lightning/payments/payment-service.ts';
+import { InvoiceRegistry } from '../../../../src/lightning/payments/receiving/invoice-registry.ts';
+import { IdempotencyKeys } from '../../../../src/lightning/payments/sending/idempotency-keys.ts';
+import { PaymentSender } from '../../../../src/lightning/payments/sending/payment-sender.ts';
+import { Refunds } from '../../../../src/lightning/payments/sending/refunds.ts';
+import { InvoiceStore } from '../../../../src/lightning/payments/storage/invoice-store.ts';
+import { Labels } from '../../../../src/lightning/payments/storage/labels.ts';
+import { PaymentStore } from '../../../../src/lightning/payments/storage/payment-store.ts';
+import { HtlcInterceptor } from '../../../../src/lightning/payments/switch/htlc-interceptor.ts';
+import { HtlcResponder } from '../../../../src/lightning/payments/switch/htlc-responder.ts';
+import { IncomingHtlcs } from '../../../../src/lightning/payments/switch/incoming-htlcs.ts';
+import { MaskedFailures } from '../../../../src/lightning/payments/switch/masked-failures.ts';
+import { OnionReplayLog } from '../../../../src/lightning/payments/switch/onion-replay-log.ts';
 import { Tips } from '../../../../src/lightning/payments/tips/tips.ts';
-import { HtlcResponder } from '../../../../src/lightning/payments/upstream.ts';
 import { fake, fakeTurn, filled, thrownBy, type Fake } from '../../../harness/fakes.ts';
 import { FakeNet } from '../../../harness/payments/fixtures.ts';
 import { after } from '../../../harness/payments/nets.ts';
@@ -157,7 +157,9 @@ describe('a refusal', () => {
     paymentsIn(undefined).mockImplementation(() => {
       throw new PaymentError('payment_in_flight', 'refused');
     });
-    vi.spyOn(hub.inTurnApi, 'plan').mockReturnValue(fake({ paymentHash: filled(1), search: { request: { circular } } }));
+    vi.spyOn(hub.inTurnApi, 'plan').mockReturnValue(
+      fake({ paymentHash: filled(1), search: { request: { circular } } }),
+    );
     const withdraw = vi.spyOn(InvoiceRegistry.prototype, 'withdraw').mockImplementation(() => {});
     expect([await codeOf(hub.pay({ invoice: '' })), withdraw.mock.calls.length]).toEqual([
       'payment_in_flight',

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { decodeInvoice } from '../../../../protocols/invoice/decode.ts';
 import { encodeJson } from '../../../../protocols/json.ts';
 // @module-tag long
-import { PaymentStore } from '../../../../src/lightning/payments/payment-store.ts';
+import { PaymentStore } from '../../../../src/lightning/payments/storage/payment-store.ts';
 import { FakeNet, fates, finish, quietly, revive, run, type FakeNode } from '../../../harness/payments/fixtures.ts';
 
 const BALANCE = 100_000_000n;

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
-import { MissionControl } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../src/lightning/routing/liquidity/mission-control.ts';
 import { explainRoute } from '../../../../src/lightning/routing/router.ts';
 import { findPath } from '../../../../src/lightning/routing/search/find-path.ts';
 import { DEFAULT_WEIGHTS } from '../../../../src/lightning/routing/weights.ts';

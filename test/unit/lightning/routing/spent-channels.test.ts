@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf } from '../../../../src/lightning/routing/graph/channel.ts';
-import { MissionControl } from '../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { RouteRequest } from '../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../src/lightning/routing/router.ts';
 import { connect, localChannel, nodeNamed, policy } from '../../../harness/graph/graph.ts';

@@ -3,7 +3,7 @@ import { parsePurse } from '../../../../protocols/stream/purse.ts';
 import { toMsat, type Sat } from '../../../../protocols/units.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
-import type { Budget } from '../../../../src/lightning/payments/budget.ts';
+import type { Budget } from '../../../../src/lightning/payments/budgets/budget.ts';
 import { streamMigrations, StreamStore } from '../../../../src/lightning/streams/stream-store.ts';
 import { PeerPair } from '../../../harness/streams/peer-pair.ts';
 import { StreamPair, walletSat } from '../../../harness/streams/stream-pair.ts';

@@ -9,7 +9,7 @@ import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts
 import { budgetSat } from '../../../../src/bitcoin/sweep/fee-policy.ts';
 import { outpointKey } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { isBackedUp } from '../../../../src/lightning/streams/backup.ts';
-import { blockEventsOf } from '../../../../src/lightning/streams/block-news.ts';
+import { blockEventsOf } from '../../../../src/lightning/streams/block-events.ts';
 import { claimsOf } from '../../../../src/lightning/streams/claims.ts';
 import { chargeOf, leftMsat, owedMsat, paidMsat, streamTotals } from '../../../../src/lightning/streams/money.ts';
 import {

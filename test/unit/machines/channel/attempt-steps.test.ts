@@ -1,8 +1,8 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { resolutionGuards } from '../../../../machines/channel/ending/rules.ts';
-import { resolutionActions } from '../../../../machines/channel/ending/steps.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+import { resolutionGuards } from '../../../../machines/channel/resolution/rules.ts';
+import { resolutionActions } from '../../../../machines/channel/resolution/steps.ts';
 import { areSameTerms, closeIn } from '../../../../machines/channel/simple-close/rules.ts';
 import { abortingActions } from '../../../../machines/channel/splice/aborting.ts';
 import { hasSigned, isOpeningDecided } from '../../../../machines/channel/splice/attempts.ts';

@@ -2,7 +2,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
 import { and, createActor, not, or, setup } from 'xstate';
-import { kindOfSpend } from '../../../../machines/channel/ending/spending.ts';
+import { kindOfSpend } from '../../../../machines/channel/resolution/spending.ts';
 import { ruledOut } from '../../../../machines/channel/ruled-out.ts';
 import { leadingClose, simpleClosing } from '../../../../machines/channel/simple-close/closes.ts';
 import { claimsOf, unsecuredSat, fundingStake, bumpOf } from '../../../../machines/onchain/claims.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { snapshotOf } from '../../../../machines/channel/channel.ts';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
-import { FULFILMENT_BLOCKS } from '../../../../machines/channel/ending/deadlines.ts';
+import { FULFILMENT_BLOCKS } from '../../../../machines/channel/resolution/deadlines.ts';
 import { buildCommitment } from '../../../../machines/commitment/commitment-transaction.ts';
 import { decodeMessage, type Message } from '../../../../protocols/wire/messages.ts';
 import { preimagesNotGiven } from '../../../../src/features/audit/withheld.ts';

@@ -2,7 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { peerInputFault, termsFault, transactionFault } from '../../../../machines/channel/splice/confirmable.ts';
-import { beforeLastSplice, hasDeferredLock, onSplice } from '../../../../machines/channel/splice/fundings.ts';
+import { hasViableSplice, noteRivalDepth } from '../../../../machines/channel/splice/double-spends.ts';
+import { beforeLastSplice, hasDeferredLock, onSplice } from '../../../../machines/channel/splice/funding-views.ts';
 import { receiveLock } from '../../../../machines/channel/splice/locking.ts';
 import { breaksPeerReserve, receivableMsat } from '../../../../machines/channel/splice/peer-reserve.ts';
 import {
@@ -11,7 +12,6 @@ import {
   nextFundingViolation,
   reestablishingGuards,
 } from '../../../../machines/channel/splice/reestablishing.ts';
-import { hasViableSplice, noteRivalDepth } from '../../../../machines/channel/splice/rivals.ts';
 import {
   proposalFault,
   requestFault,
@@ -178,7 +178,13 @@ describe("the peer's part of a splice", () => {
       { confirmations: 99, isCoinbase: true },
       { confirmations: 100, isCoinbase: true },
     ];
-    expect(outputs.map((output) => peerInputFault('it', output) === undefined)).toEqual([false, false, true, false, true]);
+    expect(outputs.map((output) => peerInputFault('it', output) === undefined)).toEqual([
+      false,
+      false,
+      true,
+      false,
+      true,
+    ]);
   });
 });
 

@@ -12,9 +12,14 @@ import {
   isLostAttempt,
   mayFindFunding,
   switchToFoundFunding,
-} from '../../../../machines/channel/dual-funding/found-fundings.ts';
+} from '../../../../machines/channel/dual-funding/lost-attempts.ts';
 import { switchToOtherOpening } from '../../../../machines/channel/dual-funding/other-openings.ts';
-import { deadlineFailure, deadlineHeight } from '../../../../machines/channel/ending/deadlines.ts';
+import { failureOf, isForgotten, printable } from '../../../../machines/channel/failures.ts';
+import { brokenInvariant } from '../../../../machines/channel/invariants.ts';
+import { awaitsCommitment, dependsOnPeer, hasLostRace, isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
+import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
+import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+import { deadlineFailure, deadlineHeight } from '../../../../machines/channel/resolution/deadlines.ts';
 import {
   forgetFoundSplice,
   noteFoundSplice,
@@ -23,14 +28,9 @@ import {
   candidateFundingOutputs,
   ruleOutOutput,
   rulesOutSplice,
-} from '../../../../machines/channel/ending/found-splices.ts';
-import { lossOf } from '../../../../machines/channel/ending/lost-htlcs.ts';
-import { outputsToFollow } from '../../../../machines/channel/ending/spending.ts';
-import { failureOf, isForgotten, printable } from '../../../../machines/channel/failures.ts';
-import { brokenInvariant } from '../../../../machines/channel/invariants.ts';
-import { awaitsCommitment, dependsOnPeer, hasLostRace, isOwnRevoked } from '../../../../machines/channel/lifecycle.ts';
-import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
-import { defaultPolicy } from '../../../../machines/channel/policy.ts';
+} from '../../../../machines/channel/resolution/found-splices.ts';
+import { lossOf } from '../../../../machines/channel/resolution/lost-htlcs.ts';
+import { outputsToFollow } from '../../../../machines/channel/resolution/spending.ts';
 import { termsAt } from '../../../../machines/channel/simple-close/closes.ts';
 import { lacksClosingSig } from '../../../../machines/channel/simple-close/rules.ts';
 import {

@@ -5,7 +5,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { localCommitment } from '../../../../machines/channel/commitments/requests.ts';
 import { negotiated } from '../../../../machines/channel/context.ts';
 import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
-import { revokedNumberOf } from '../../../../machines/channel/ending/spending.ts';
+import { revokedNumberOf } from '../../../../machines/channel/resolution/spending.ts';
 import type { OutputRow } from '../../../../machines/onchain/output.ts';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { p2wsh } from '../../../../machines/commitment/scripts.ts';
 import { claimVersion, claimWitness } from '../../../../machines/onchain/claim-transaction.ts';
 import { bumpOf, claimsOf, fundingStake, unsecuredSat } from '../../../../machines/onchain/claims.ts';
-import { secondStage } from '../../../../machines/onchain/ending-outputs.ts';
+import { secondStage } from '../../../../machines/onchain/commitment-outputs.ts';
 import { resolve } from '../../../../machines/onchain/resolver.ts';
 import { inputSpending, isOpenOffer, preimageIn, spenderOf } from '../../../../machines/onchain/spend.ts';
 import { hash160, sha256 } from '../../../../protocols/crypto/hash.ts';

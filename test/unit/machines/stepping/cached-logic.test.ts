@@ -1,7 +1,7 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
 import { assign, createActor, createMachine, raise, type AnyStateMachine, type AnyStateNode } from 'xstate';
-import { peerStorageMachine } from '../../../../machines/backup/peer-copy.machine.ts';
+import { peerStorageMachine } from '../../../../machines/backup/peer-storage.machine.ts';
 import { channelMachine } from '../../../../machines/channel/channel.machine.ts';
 import { forwardingMachine } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { htlcMachine } from '../../../../machines/htlc/htlc.machine.ts';

@@ -1,15 +1,15 @@
 // @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { basepointsOf } from '../../../../machines/channel/ending/spending.ts';
+import { basepointsOf } from '../../../../machines/channel/resolution/spending.ts';
 import { obscuringFactor } from '../../../../machines/commitment/commitment-number.ts';
 import { secretStoreOf } from '../../../../machines/commitment/secrets.ts';
-import { fundingOutputsToCover } from '../../../../machines/tower/covered-fundings.ts';
+import { fundingOutputsToCover } from '../../../../machines/tower/covered-outputs.ts';
 import { madeUpCommitment } from '../../../../machines/tower/drill.ts';
 import { addRevocations, newSecrets, secretOf } from '../../../../machines/tower/revocations.ts';
 import { honestSat, penaltyFeerate, signedKit, statesToRevoke } from '../../../../machines/tower/revoked-state.ts';
 import { stepWatchedChannel } from '../../../../machines/tower/watched-channel.machine.ts';
-import { watchedSpendOf, penaltyClaims, withSecret } from '../../../../machines/tower/watched-ending.ts';
+import { watchedSpendOf, penaltyClaims, withSecret } from '../../../../machines/tower/watched-spend.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { channelWith, PAYOUT_SCRIPT, revokingChannel } from '../../../harness/towers/fakes.ts';

@@ -5,8 +5,8 @@ import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { faultsOf, journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { newAlias } from '../../../../src/lightning/channels/opening/aliases.ts';
-import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
-import type { ChannelDirectory } from '../../../../src/lightning/payments/directory.ts';
+import { channelDirectory } from '../../../../src/lightning/payments/switch/channel-directory.ts';
+import type { ChannelDirectory } from '../../../../src/lightning/payments/switch/directory.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 

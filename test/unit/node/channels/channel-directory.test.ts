@@ -3,7 +3,7 @@ import type { Lifecycle } from '../../../../machines/channel/lifecycle.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import type { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';
 import type { ChannelUpdates } from '../../../../src/lightning/gossip/own/channel-updates.ts';
-import { channelDirectory } from '../../../../src/lightning/payments/channel-directory.ts';
+import { channelDirectory } from '../../../../src/lightning/payments/switch/channel-directory.ts';
 import type { ForwardingPolicies } from '../../../../src/lightning/policies/forwarding-policies.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
 import { addHtlc, ChannelPair, crossSign, reachNormal } from '../../../harness/channel/pair.ts';

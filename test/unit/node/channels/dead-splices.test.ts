@@ -8,7 +8,7 @@ import type { Message } from '../../../../protocols/wire/messages.ts';
 import type { Action } from '../../../../src/devnet/testing/hostile/moves.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { journalFaults } from '../../../../src/devnet/testing/simulated/invariants.ts';
-import { nameOf } from '../../../../src/lightning/chain/endings.ts';
+import { nameOf } from '../../../../src/lightning/chain/onchain-resolver.ts';
 import { awaitsSplice } from '../../../../src/lightning/channels/splicing/splice-exposure.ts';
 import { exportOf } from '../../../harness/audit/spliced-channel.ts';
 import { ELSEWHERE } from '../../../harness/channel/splices.ts';

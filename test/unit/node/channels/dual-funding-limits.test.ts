@@ -4,7 +4,7 @@ import { journalFaults } from '../../../../src/devnet/testing/simulated/invarian
 import { COIN_SAT, COINS_PER_NODE } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { drainingTransaction } from '../../../../src/devnet/testing/simulated/wallets.ts';
-import { withParents } from '../../../../src/lightning/channels/splicing/own-coins.ts';
+import { withParents } from '../../../../src/lightning/channels/splicing/own-utxos.ts';
 import { apiOfNode } from '../../../harness/api/api-of.ts';
 import { rewrite, say } from '../../../harness/dishonest/splicing.ts';
 import { channelOf, isClosed, mine, quiet, tell, usable } from '../../../harness/endings/endings.ts';

@@ -1,11 +1,7 @@
 import { expect, it } from 'vitest';
-import { feeOf } from '../../../../machines/channel/splice/fundings.ts';
+import { feeOf } from '../../../../machines/channel/splice/funding-views.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
-import {
-  mayLackRbf,
-  replacementOf,
-  spliceOut,
-} from '../../../../src/lightning/channels/splicing/splice-plans.ts';
+import { mayLackRbf, replacementOf, spliceOut } from '../../../../src/lightning/channels/splicing/splice-plans.ts';
 import { askToSplice, ELSEWHERE, splicingPair } from '../../../harness/channel/splices.ts';
 
 it.each([1_000, 7_500, 100_000])('pays what Core Lightning demands for a splice out at %i sat/kw', (feeratePerKw) => {

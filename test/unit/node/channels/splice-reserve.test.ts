@@ -1,6 +1,6 @@
 /** A peer can keep a splice out of the blocks, so a splice in leaves the confirmed coins that other channels' HTLCs need. */
 import { describe, expect, it } from 'vitest';
-import { nameOf } from '../../../../src/lightning/chain/endings.ts';
+import { nameOf } from '../../../../src/lightning/chain/onchain-resolver.ts';
 import { channelOf, settled } from '../../../harness/endings/endings.ts';
 import { line, openLine, withFewCoins } from '../../../harness/endings/forwarding-line.ts';
 import { splice, SPLICE_IN } from '../../../harness/endings/splices.ts';

@@ -2,7 +2,7 @@
 // @module-tag long
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { RETURN_MS } from '../../../../machines/backup/peer-copy.machine.ts';
+import { RETURN_MS } from '../../../../machines/backup/peer-storage.machine.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../src/devnet/testing/simulated/node.ts';
 import { LossyMesh, statesOf, walletSat } from '../../../harness/backup/lossy-mesh.ts';

@@ -9,7 +9,7 @@ import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
 import type { NodeOptions } from '../../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { FeeReserve, type FeeReserveOptions } from '../../../../src/lightning/fees/fee-reserve.ts';
-import type { AcceptedHtlc } from '../../../../src/lightning/payments/accepted-htlcs.ts';
+import type { AcceptedHtlc } from '../../../../src/lightning/payments/switch/accepted-htlcs.ts';
 import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
 
 const CONFIRMED = { confirmation: { blockHeight: 1 } };

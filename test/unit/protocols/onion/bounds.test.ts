@@ -14,9 +14,9 @@ import {
   encodePayload,
   isCustomType,
 } from '../../../../protocols/onion/payload.ts';
+import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/placeholder.ts';
 import { encodeRecipientData } from '../../../../protocols/onion/recipient-data.ts';
 import { createOnion, peelOnion } from '../../../../protocols/onion/sphinx.ts';
-import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/stand-in.ts';
 import { decode, encode } from '../../../../protocols/wire/codec.ts';
 import { fake, filled, thrownBy } from '../../../harness/fakes.ts';
 

@@ -2,16 +2,16 @@
 import { matchesState, type StateValue } from 'xstate';
 import { quiescenceOf } from '../../../../../machines/channel/channel.ts';
 import { awaitedAnswers } from '../../../../../machines/channel/connection/awaited-answers.ts';
-import { hasOwnFunds, signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { hasOwnFunds, signedOpenings } from '../../../../../machines/channel/dual-funding/funding-views.ts';
+import { lifecycleOf } from '../../../../../machines/channel/lifecycle.ts';
+import { depthNeeded } from '../../../../../machines/channel/opening/maturity.ts';
 import {
   deadlineHeight,
   FUNDING_TIMEOUT_BLOCKS,
   OPENING_TIMEOUT_MS,
-} from '../../../../../machines/channel/ending/deadlines.ts';
-import { lifecycleOf } from '../../../../../machines/channel/lifecycle.ts';
-import { depthNeeded } from '../../../../../machines/channel/opening/maturity.ts';
+} from '../../../../../machines/channel/resolution/deadlines.ts';
 import { listed } from '../../../../common/listed.ts';
-import { STALLED_BLOCKS } from '../../../../lightning/chain/dual-fundings.ts';
+import { STALLED_BLOCKS } from '../../../../lightning/chain/dual-funding-watch.ts';
 import { closingKindOf } from '../../closing/closing-view.ts';
 import { isGivenUp } from '../dual-funding-views.ts';
 import { chainNext } from './on-chain.ts';

@@ -15,7 +15,7 @@ import {
   knowsSplicing,
   spliceNamed,
   splicesOf,
-} from '../../../../../machines/channel/splice/fundings.ts';
+} from '../../../../../machines/channel/splice/funding-views.ts';
 import { contributionIn, feerateIn } from '../../../../../machines/channel/splice/rules.ts';
 import type { Sat } from '../../../../../protocols/units.ts';
 import type { Message, MessageOf } from '../../../../../protocols/wire/messages.ts';

@@ -9,7 +9,7 @@ import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 import { ApiError } from '../../../../api/errors.ts';
 import { kindOf } from '../../../../common/input/payment-code.ts';
 import type { Input, Output } from '../../../../features/all/contract.ts';
-import { defaultMaxFeeMsat } from '../../../../lightning/payments/fee-limit.ts';
+import { defaultMaxFeeMsat } from '../../../../lightning/payments/sending/fee-limit.ts';
 import { ForeignRefusal, type Payment, type PaymentLimits } from '../driver.ts';
 import { pageOf, type Adapter, type Methods } from './adapter.ts';
 

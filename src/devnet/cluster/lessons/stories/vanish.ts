@@ -1,5 +1,5 @@
 /** Tells of a peer that vanishes while it holds an HTLC, so that the payer needs the chain to get its money back. */
-import { GRACE_BLOCKS } from '../../../../../machines/channel/ending/deadlines.ts';
+import { GRACE_BLOCKS } from '../../../../../machines/channel/resolution/deadlines.ts';
 import { toMsat } from '../../../../../protocols/units.ts';
 import type { ChannelPart } from '../../dashboard-route.ts';
 import { balancesOf, closeBooks, openBooks } from '../books.ts';

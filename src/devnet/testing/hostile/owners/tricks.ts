@@ -202,7 +202,9 @@ export class Tricks {
     const isFromWallet = wallet.utxosSpentBy(transaction).every((coin) => coin !== undefined);
     const isFunding =
       (isFromWallet && transaction.outs.some(({ script }) => script.length === PURSE_OUTPUT.length)) ||
-      [...channels.all()].some(({ data }) => isDualFundingPending(data) && attemptWithTxid(data, transaction.getHash()));
+      [...channels.all()].some(
+        ({ data }) => isDualFundingPending(data) && attemptWithTxid(data, transaction.getHash()),
+      );
     const isNew = this.#fundingTransactions.at(-1)?.getId() !== transaction.getId();
     if (isFunding && isNew) this.#fundingTransactions.push(transaction);
     if (!isFunding && !this.#broadcast.has(transaction.getId()))

@@ -1,6 +1,6 @@
 /** Watches for how long peers lock a node's UTXOs in dual-funded opens. */
 import { Transaction } from 'bitcoinjs-lib';
-import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { signedOpenings } from '../../../../../machines/channel/dual-funding/funding-views.ts';
 import { totalSat } from '../../../../../machines/interactive/construction.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';

@@ -2,7 +2,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
-import { feeOf, onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
+import { feeOf, onFirstFunding } from '../../../../../machines/channel/splice/funding-views.ts';
 import type { CommitmentOutput } from '../../../../../machines/commitment/commitment-transaction.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';

@@ -2,7 +2,7 @@
 import { equals } from 'uint8arrays';
 import type { ChannelSnapshot } from '../../../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
-import { splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
+import { splicesOf } from '../../../../../machines/channel/splice/funding-views.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid, hexOf, txidOf } from '../../../../../protocols/hex.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../../../protocols/units.ts';

@@ -1,12 +1,12 @@
 /** Finds what is stuck at an honest node, and tells whether an alarm names it. */
 import { matchesState } from 'xstate';
-import { signedOpenings } from '../../../../../machines/channel/dual-funding/fundings.ts';
+import { signedOpenings } from '../../../../../machines/channel/dual-funding/funding-views.ts';
 import { attemptsOf } from '../../../../../machines/channel/splice/attempts.ts';
 import type { Outpoint } from '../../../../../machines/onchain/claim.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import type { Alarm } from '../../../../common/alarms/alarms.ts';
 import type { LiveChannel } from '../../../../lightning/channels/live-channel.ts';
-import { reservesUtxos } from '../../../../lightning/channels/splicing/own-coins.ts';
+import { reservesUtxos } from '../../../../lightning/channels/splicing/own-utxos.ts';
 import type { Blocks } from '../blocks.ts';
 import type { Owner } from '../owners/owner.ts';
 
@@ -46,7 +46,8 @@ export function waitsForBlocks(owner: Owner, blocks: Blocks): Wait[] {
     if (data.fundingSpend !== undefined || data.toLocalMsat === 0n || lifecycle === 'opening') return [];
     // A replacement begins a new wait.
     const openings = signedOpenings(data);
-    const isLocking = reservesUtxos(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
+    const isLocking =
+      reservesUtxos(channel) && openings.some(({ contribution }) => contribution.inputs.every(isUnspent));
     if (isLocking) return waitOf(owner, channel, `waits for attempt ${openings.length} of its funding transaction`);
     if (!isConfirmed) return data.isZeroConf && !data.isOpener ? waitOf(owner, channel, 'is unconfirmed') : [];
     if (lifecycle === 'failed') return waitOf(owner, channel, 'waits for its commitment');

@@ -1,6 +1,6 @@
 /** Checks the balances that nodes show while transactions still wait for blocks. */
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
-import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/channel/splice/fundings.ts';
+import { beforeLastSplice, onSplice, splicesOf } from '../../../../../machines/channel/splice/funding-views.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { sumOf } from '../../../../../protocols/units.ts';
 import { channelBalances } from '../../../../api/answers/channels/channel-balances.ts';

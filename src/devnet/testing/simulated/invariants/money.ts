@@ -6,7 +6,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import type { ChannelData } from '../../../../../machines/channel/data.ts';
 import { simpleCloseTxids } from '../../../../../machines/channel/simple-close/closes.ts';
-import { onFirstFunding } from '../../../../../machines/channel/splice/fundings.ts';
+import { onFirstFunding } from '../../../../../machines/channel/splice/funding-views.ts';
 import { ANCHOR_SAT } from '../../../../../machines/commitment/fees.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { maxOf, sumOf } from '../../../../../protocols/units.ts';

@@ -2,9 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../../protocols/wire/features.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
-import { dustLimitOf, reservesUtxos } from '../../../../../src/lightning/channels/splicing/own-coins.ts';
 import { ownSplicesOf, splicedMsat } from '../../../../../src/lightning/channels/splicing/own-splices.ts';
-import { SpliceRateLimit } from '../../../../../src/lightning/channels/splicing/splice-allowance.ts';
+import { dustLimitOf, reservesUtxos } from '../../../../../src/lightning/channels/splicing/own-utxos.ts';
 import {
   awaitsSplice,
   exceedsSpliceExposure,
@@ -19,6 +18,7 @@ import {
   spliceOut,
 } from '../../../../../src/lightning/channels/splicing/splice-plans.ts';
 import { spliceProgress, whyNotReplaceable } from '../../../../../src/lightning/channels/splicing/splice-progress.ts';
+import { SpliceRateLimit } from '../../../../../src/lightning/channels/splicing/splice-rate-limit.ts';
 import { fake, fakeChannel, filled, htlcRow, type Fake } from '../../../../harness/fakes.ts';
 
 const attempt = (more = {}) =>

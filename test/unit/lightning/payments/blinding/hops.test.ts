@@ -9,7 +9,7 @@ import { encodeRecipientData, type RecipientData } from '../../../../../protocol
 import { journalFaults } from '../../../../../src/devnet/testing/simulated/invariants.ts';
 import type { Mesh } from '../../../../../src/devnet/testing/simulated/mesh.ts';
 import type { MeshNode } from '../../../../../src/devnet/testing/simulated/node.ts';
-import type { InvoiceRequest } from '../../../../../src/lightning/payments/invoice-maker.ts';
+import type { InvoiceRequest } from '../../../../../src/lightning/payments/receiving/invoice-maker.ts';
 import {
   channelOf,
   hopsOver,

@@ -6,8 +6,12 @@ import { secp256k1 } from '../../../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../../../protocols/invoice/decode.ts';
 import { Seeded } from '../../../../../src/devnet/testing/seeded.ts';
-import type { ChannelDirectory, InboundChannel, OwnChannel } from '../../../../../src/lightning/payments/directory.ts';
-import { makeInvoice, type InvoiceRequest } from '../../../../../src/lightning/payments/invoice-maker.ts';
+import { makeInvoice, type InvoiceRequest } from '../../../../../src/lightning/payments/receiving/invoice-maker.ts';
+import type {
+  ChannelDirectory,
+  InboundChannel,
+  OwnChannel,
+} from '../../../../../src/lightning/payments/switch/directory.ts';
 import { DEFAULT_POLICY } from '../../../../harness/payments/fixtures.ts';
 
 const secretOf = (name: string): Uint8Array => sha256(new TextEncoder().encode(name));

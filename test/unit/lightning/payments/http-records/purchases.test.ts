@@ -3,7 +3,7 @@ import { purchasesApi } from '../../../../../src/api/answers/trade/purchases-api
 import { EventHub, type NodeEvent } from '../../../../../src/api/events.ts';
 import type { Token } from '../../../../../src/api/tokens/token.ts';
 import type { Input } from '../../../../../src/features/all/contract.ts';
-import { periodsMs } from '../../../../../src/lightning/payments/budget.ts';
+import { periodsMs } from '../../../../../src/lightning/payments/budgets/budget.ts';
 import type { PurchaseTerms } from '../../../../../src/lightning/payments/http-records/purchases.ts';
 import { someParts } from '../../../../harness/api/some-parts.ts';
 import { FakeNet, finish, quietly, run, type FakeNode } from '../../../../harness/payments/fixtures.ts';

@@ -4,7 +4,7 @@ import { bytesOf, hexOf } from '../../../../../protocols/hex.ts';
 import type { FailureMessage } from '../../../../../protocols/onion/failures.ts';
 import { encodePayload } from '../../../../../protocols/onion/payload.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
-import { requestBeside } from '../../../../../src/lightning/payments/search-routes.ts';
+import { requestBeside } from '../../../../../src/lightning/payments/sending/search-routes.ts';
 import {
   blindedHopPayloads,
   onionBytesOf,
@@ -15,7 +15,7 @@ import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel
 import type { EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { framed } from '../../../../../src/lightning/routing/hop-payloads.ts';
 import { withAdvice, type AttemptOutcome } from '../../../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../../src/lightning/routing/router.ts';
 import { connect, localChannel, nodeNamed, policy } from '../../../../harness/graph/graph.ts';

@@ -18,7 +18,7 @@ import {
   type AttemptOutcome,
   type RetryAdvice,
 } from '../../../../../src/lightning/routing/liquidity/interpret-outcome.ts';
-import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { PolicyOverride, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { Router } from '../../../../../src/lightning/routing/router.ts';
 import { policy } from '../../../../harness/graph/graph.ts';

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { openDatabase } from '../../../../../src/adapters/sqlite/sqlite-database.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { LiquidityStore } from '../../../../../src/lightning/routing/liquidity/liquidity-store.ts';
-import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import { nodeNamed } from '../../../../harness/graph/graph.ts';
 
 const edge = { shortChannelId: 2n ** 63n + 5n, direction: 1 } as const;

@@ -7,7 +7,7 @@ import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjac
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf, type EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import { findParts, type FoundParts } from '../../../../../src/lightning/routing/parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath } from '../../../../../src/lightning/routing/search/find-path.ts';

@@ -8,7 +8,7 @@ import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjac
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { directionOf, type EdgePolicy } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl, probabilityOf } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath, findPaths, type PathContext } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { nodeNamed, policy } from '../../../../harness/graph/graph.ts';

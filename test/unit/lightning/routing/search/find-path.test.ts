@@ -4,7 +4,7 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { NoRoute } from '../../../../../src/lightning/routing/no-route.ts';
 import { findParts } from '../../../../../src/lightning/routing/parts/find-parts.ts';
 import type { LocalChannel, RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';

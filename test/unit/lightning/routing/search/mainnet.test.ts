@@ -6,7 +6,7 @@ import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { directionOf } from '../../../../../src/lightning/routing/graph/channel.ts';
 import { htlcsOf } from '../../../../../src/lightning/routing/hop-payloads.ts';
-import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import type { RouteRequest } from '../../../../../src/lightning/routing/route-request.ts';
 import { findPath, findPaths } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { mainnetGraph } from '../../../../harness/graph/mainnet.ts';

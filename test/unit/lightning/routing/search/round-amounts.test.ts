@@ -4,7 +4,7 @@ import { HashSeeded } from '../../../../../src/devnet/testing/seeded.ts';
 import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { AdjacencyIndex } from '../../../../../src/lightning/routing/graph/adjacency-index.ts';
 import { ChannelGraph } from '../../../../../src/lightning/routing/graph/channel-graph.ts';
-import { MissionControl } from '../../../../../src/lightning/routing/liquidity/liquidity.ts';
+import { MissionControl } from '../../../../../src/lightning/routing/liquidity/mission-control.ts';
 import { findPath } from '../../../../../src/lightning/routing/search/find-path.ts';
 import { connect, policy } from '../../../../harness/graph/graph.ts';
 import { leastToSend } from '../../../../harness/graph/plain-dijkstra.ts';

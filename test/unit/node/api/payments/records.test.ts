@@ -4,7 +4,7 @@ import { paymentsApi } from '../../../../../src/api/answers/payments/payments-ap
 import type { ApiNode } from '../../../../../src/api/core-parts.ts';
 import { renderInvoice } from '../../../../../src/cli/render/payments.ts';
 import { contract, type Output } from '../../../../../src/features/all/contract.ts';
-import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/custom-records.ts';
+import { MAX_CUSTOM_BYTES } from '../../../../../src/lightning/payments/sending/custom-records.ts';
 import { FakeNet, finish, quietly, type FakeNode } from '../../../../harness/payments/fixtures.ts';
 
 const PODCAST = 7629169;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { bytesOf } from '../../../../../protocols/hex.ts';
 import { findHash } from '../../../../../src/api/answers/refs/find-hash.ts';
-import type { HashMatch } from '../../../../../src/lightning/payments/hash-search.ts';
+import type { HashMatch } from '../../../../../src/lightning/payments/storage/hash-search.ts';
 
 const match = (digits: string, description?: string): HashMatch => ({
   paymentHash: bytesOf(digits.padEnd(64, '0')),

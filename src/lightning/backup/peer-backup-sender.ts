@@ -1,0 +1,208 @@
+import {
+  createPeerStorageActor,
+  type PeerStorageEffect,
+  type PeerStorageEvent,
+  type PeerStorageState,
+} from '../../../machines/backup/peer-storage.machine.ts';
+import type { Unexpected } from '../../../machines/payment/stepping.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { NodeId } from '../../../protocols/units.ts';
+import { hasFeature } from '../../../protocols/wire/features.ts';
+import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import { LiveActor } from '../../common/runtime/live-actor.ts';
+import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
+import type { LightningOptions } from '../options.ts';
+import { NONCE_BYTES } from './backup-codec.ts';
+import type { BackupContent } from './backup-content.ts';
+import {
+  peerBackupFor,
+  decodePeerBackup,
+  digestOf,
+  encodePeerBackup,
+  numChannelsIn,
+  withoutUnfunded,
+} from './peer-backup-codec.ts';
+import type { RestorerParts } from './peer-backup-restorer.ts';
+import type { PeerBackupRecord, PeerBackupStore } from './peer-backup-store.ts';
+
+export interface PeerBackupSenderOptions
+  extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
+  readonly store: PeerBackupStore;
+  /** Called with each backup that a peer returns. Returns whether it has channels that our database lacks. */
+  readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
+  /** Called when a peer returns a newer backup than any that we recorded as sent, which proves our database stale. */
+  readonly onDatabaseOld: () => void;
+  /** Runs a database operation and only logs a failure, since channels work without peer storage. */
+  readonly tried: (use: () => void) => void;
+}
+
+/** The status of our backup at one peer. */
+export interface PeerBackupStatus {
+  readonly nodeId: NodeId;
+  readonly state: 'current' | 'outdated' | 'none' | 'unsupported';
+  readonly record: PeerBackupRecord | undefined;
+  /** The number of channels that do not fit into this peer's backup. */
+  readonly numLeftOut: number;
+}
+
+interface Connection {
+  readonly actor: LiveActor<PeerStorageEvent, PeerStorageEffect | Unexpected, PeerStorageState, undefined>;
+  cancelTimer: () => void;
+  /** Whether the peer has returned our backup on this connection. Further blobs are ignored without decrypting them. */
+  hasReturned: boolean;
+  /** The digest of the full backup at the time when we last brought this peer up to date. */
+  servedDigest?: string | undefined;
+}
+
+/** Rate-limits `peer_storage` messages. By changing its address, one peer could trigger a resend to all other peers. */
+const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
+const MAX_RATED_PEERS = 10_000;
+
+/** Keeps our channel backup up to date at each channel peer that offers `option_provide_storage`. */
+export class PeerBackupSender {
+  readonly #options: PeerBackupSenderOptions;
+  readonly #connections = new Map<NodeId, Connection>();
+  readonly #sends: RateLimiter;
+  /**
+   * The cached content from which each peer's backup is built. Unconfirmed inbound channels do not affect the digest,
+   * so an attacker cannot use them to make us recompress the backup for every peer.
+   */
+  #source: { readonly content: BackupContent; readonly digest: string } | undefined;
+
+  constructor(options: PeerBackupSenderOptions) {
+    this.#options = options;
+    this.#sends = new RateLimiter(options.clock, SENDS, MAX_RATED_PEERS);
+  }
+
+  peerChanged(nodeId: NodeId, isUp: boolean): void {
+    this.#connections.get(nodeId)?.cancelTimer();
+    this.#connections.delete(nodeId);
+    if (!isUp || !this.#offersStorage(nodeId)) return;
+    this.#source = undefined;
+    this.#connections.set(nodeId, {
+      actor: new LiveActor(createPeerStorageActor),
+      cancelTimer: () => {},
+      hasReturned: false,
+    });
+    this.#step(nodeId, { type: 'connected' });
+  }
+
+  /** Handles `peer_storage_retrieval`. The blob is ignored unless we encrypted it for this peer. */
+  returned(nodeId: NodeId, blob: Uint8Array): void {
+    const { backups, store, clock, logger, isNeeded, onDatabaseOld, tried } = this.#options;
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined || connection.hasReturned) return;
+    connection.hasReturned = true;
+    connection.servedDigest = undefined;
+    const content = decodePeerBackup(blob, backups.owner, nodeId);
+    if (content === 'foreign') return;
+    // Treat the backup as needed unless we can verify that we have all its channels.
+    let needed = true;
+    if (content === 'unreadable')
+      logger.warn(
+        { peer: nodeId },
+        'a newer version of Runnel wrote the backup that this peer stores, so it is not overwritten',
+      );
+    else
+      tried(() => {
+        // Only we can encrypt a backup, so a newer one proves that our database is stale. An older one proves nothing,
+        // since the peer may have ignored our updates.
+        if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
+          onDatabaseOld();
+          store.noteSent(nodeId, content.createdAtMs);
+        }
+        needed = isNeeded(nodeId, content, blob);
+        store.record(recordOf(nodeId, content, clock.now()));
+      });
+    this.#step(nodeId, { type: 'returned', isNeeded: needed });
+  }
+
+  restored(nodeId: NodeId): void {
+    this.#step(nodeId, { type: 'restored' });
+  }
+
+  backupChanged(): void {
+    this.#source = undefined;
+    for (const nodeId of this.#connections.keys()) this.#step(nodeId, { type: 'changed' });
+  }
+
+  /** Sends the backup again, since some peers discard a backup that arrives before they consider the channel open. */
+  channelOpened(nodeId: NodeId): void {
+    const { store, tried } = this.#options;
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined) return;
+    connection.servedDigest = undefined;
+    tried(() => store.forget(nodeId));
+    this.#step(nodeId, { type: 'changed' });
+  }
+
+  /** Lists the peers that have channels in the backup or store a backup for us. */
+  status(): PeerBackupStatus[] {
+    const { backups, store, peers } = this.#options;
+    const content = withoutUnfunded(backups.content());
+    const records = new Map(store.records().map((record) => [record.nodeId, record]));
+    const nodeIds = new Set([...content.channels.map(({ remoteNodeId }) => hexOf(remoteNodeId)), ...records.keys()]);
+    return [...nodeIds].map((nodeId): PeerBackupStatus => {
+      const record = records.get(nodeId);
+      if (record === undefined) {
+        const isUnsupported = peers.isUp(nodeId) && !this.#offersStorage(nodeId);
+        return { nodeId, state: isUnsupported ? 'unsupported' : 'none', record, numLeftOut: 0 };
+      }
+      const backup = peerBackupFor(content, nodeId);
+      const state = digestOf(backup) === record.digest ? 'current' : 'outdated';
+      return { nodeId, state, record, numLeftOut: numChannelsIn(content) - numChannelsIn(backup) };
+    });
+  }
+
+  stop(): void {
+    for (const nodeId of this.#connections.keys()) this.peerChanged(nodeId, false);
+  }
+
+  #offersStorage(nodeId: NodeId): boolean {
+    return hasFeature(this.#options.peers.features(nodeId), 'option_provide_storage');
+  }
+
+  #step(nodeId: NodeId, event: PeerStorageEvent): void {
+    const { clock, store, tried } = this.#options;
+    const connection = this.#connections.get(nodeId);
+    if (connection === undefined) return;
+    for (const effect of connection.actor.send(event)) {
+      if (effect.type === 'wait') {
+        connection.cancelTimer();
+        connection.cancelTimer = clock.setTimer(effect.delayMs, () => this.#step(nodeId, { type: 'timer' }));
+      }
+      if (effect.type === 'forget') tried(() => store.forget(nodeId));
+      if (effect.type === 'offer') tried(() => this.#offer(nodeId, connection));
+    }
+  }
+
+  #offer(nodeId: NodeId, connection: Connection): void {
+    const { backups, peers, store, randomBytes } = this.#options;
+    if (!peers.isWanted(nodeId)) return;
+    if (this.#source === undefined) {
+      const funded = withoutUnfunded(backups.content());
+      this.#source = { content: funded, digest: digestOf(funded) };
+    }
+    const { content, digest } = this.#source;
+    if (digest === connection.servedDigest) return;
+    if (!content.channels.some(({ remoteNodeId }) => hexOf(remoteNodeId) === nodeId)) return;
+    if (!this.#sends.take(nodeId)) return this.#step(nodeId, { type: 'changed' });
+    const backup = peerBackupFor(content, nodeId);
+    const record = recordOf(nodeId, backup, undefined);
+    if (record.digest !== store.digestAt(nodeId)) {
+      const blob = encodePeerBackup(backup, backups.owner, nodeId, randomBytes(NONCE_BYTES));
+      store.noteSent(nodeId, backup.createdAtMs);
+      peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
+      store.record(record);
+    }
+    connection.servedDigest = digest;
+  }
+}
+
+const recordOf = (nodeId: NodeId, backup: BackupContent, returnedAtMs: number | undefined): PeerBackupRecord => ({
+  nodeId,
+  digest: digestOf(backup),
+  numChannels: numChannelsIn(backup),
+  madeAtMs: backup.createdAtMs,
+  returnedAtMs,
+});

@@ -1,0 +1,208 @@
+import { Transaction } from 'bitcoinjs-lib';
+import { matchesState } from 'xstate';
+import type { ChannelStateValue } from '../../../machines/channel/channel.ts';
+import { hasOwnFunds, signedOpenings } from '../../../machines/channel/dual-funding/funding-views.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { lifecycleOf } from '../../../machines/channel/lifecycle.ts';
+import { attemptsOf, attemptWithTxid, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
+import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
+import { displayTxid } from '../../../protocols/hex.ts';
+import type { DisplayTxid } from '../../../protocols/units.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { BroadcastRejectedError } from '../../bitcoin/chain/errors.ts';
+import { largestFirst } from '../../bitcoin/wallet/coin-selection.ts';
+import type { Outpoint } from '../../bitcoin/wallet/records.ts';
+import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Tasks } from '../../common/runtime/tasks.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { reservesUtxos, spliceReference } from '../channels/splicing/own-utxos.ts';
+import { SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
+import { CLOSING_TARGET_BLOCKS, estimateFor } from '../fees/feerates.ts';
+import type { Funding } from './funding.ts';
+import { nameOf } from './onchain-resolver.ts';
+import { raiseReclaim, reclaimFees, recordReclaim } from './reclaiming.ts';
+
+/** A funding transaction with inputs from the peer must reach our mempool within this many blocks. */
+export const MISSING_BLOCKS = 6;
+/** A funding transaction with inputs from the peer must confirm within this many blocks. */
+export const STALLED_BLOCKS = 144;
+
+/** The peer's timeout for each phase of the open. A phase is a group of states in the region `funding`. */
+const PHASES = [
+  { states: ['negotiating'], patienceMs: 60_000 },
+  { states: ['signing.awaitingCommitment', 'signing.awaitingSignatures'], patienceMs: SIGNING_MINUTES * 60_000 },
+] as const;
+
+export interface DualFundingWatchOptions {
+  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly wallet: Wallet;
+  readonly chain: Chain;
+  readonly funding: Pick<Funding, 'broadcast'>;
+  readonly tasks: Tasks;
+  readonly logger: Logger;
+  readonly irrevocableDepth: number;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
+}
+
+/**
+ * Prevents a peer from locking up our UTXOs in a dual-funded open (BOLT 2, "Liquidity griefing"). If an attempt stalls
+ * before we have signed, we abort it. If it stalls afterwards, we double-spend one of our inputs.
+ */
+export class DualFundingWatch {
+  readonly #options: DualFundingWatchOptions;
+  /** The current timed phase, if any, of each dual-funded channel whose funding transaction is not locked yet. */
+  readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
+
+  constructor(options: DualFundingWatchOptions) {
+    this.#options = options;
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel, before: ChannelStateValue): void {
+    this.#follow(channel);
+    const hasFailed = channel.lifecycle === 'failed' && lifecycleOf(before) !== 'failed';
+    if (hasFailed) void this.#poll(channel, channel.data.openedAtHeight);
+  }
+
+  #follow(channel: LiveChannel): void {
+    const { index, data, value, lifecycle } = channel;
+    const { tasks, wallet, submit } = this.#options;
+    const isOpening = isDualFundingPending(data) && !channel.isEnded;
+    // Until the channel is stored, the code that opens or accepts it enforces the timeout.
+    if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
+    if (!reservesUtxos(channel)) wallet.release(spliceReference(index));
+    const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
+    const phase = PHASES.find(({ states }) => states.some(isIn));
+    const abort = (): void => submit(index, { type: 'abortSplice', reason: 'the peer did not go on in time' });
+    if (phase === undefined) tasks.cancel(`${index}`);
+    else if (phase !== this.#phases.get(index)) tasks.after(phase.patienceMs, abort, `${index}`);
+    if (isOpening) this.#phases.set(index, phase);
+    else this.#phases.delete(index);
+  }
+
+  /** Must be called when all blocks up to `height` are processed. */
+  async watch(height: number): Promise<void> {
+    for (const channel of [...this.#options.channels.all()].filter(({ data }) => isDualFundingPending(data))) {
+      this.#follow(channel);
+      if (reservesUtxos(channel)) await this.#poll(channel, height);
+      else if (!channel.isConfirmed && isDualFundingPending(channel.data)) this.#giveUp(channel, height);
+    }
+  }
+
+  async #poll(channel: LiveChannel, height: number): Promise<void> {
+    if (channel.isConfirmed || !reservesUtxos(channel)) return;
+    await this.#reclaim(channel, height).catch((error: unknown) =>
+      this.#options.logger.warn(
+        { err: error },
+        `could not yet reclaim our UTXOs from the funding transaction of channel ${nameOf(channel)}`,
+      ),
+    );
+  }
+
+  /**
+   * Abandons a channel whose attempts were all double-spent. If we have funds in it, waits until no reorg can revive an
+   * attempt.
+   */
+  #giveUp({ index, data, lifecycle }: LiveChannel, height: number): void {
+    const { irrevocableDepth, submit } = this.#options;
+    const depth = height + 1 - Math.max(...attemptsOf(data).map(({ rival }) => rival?.blockHeight ?? height));
+    if (!hasOwnFunds(data) || depth >= irrevocableDepth) submit(index, { type: 'fundingDoubleSpent' });
+    else if (lifecycle !== 'failed')
+      submit(index, { type: 'fundingUnavailable', reason: 'another transaction spent the coins of the funding' });
+  }
+
+  /**
+   * Double-spends one of our inputs if the open has stalled. This invalidates all attempts, since each reuses our
+   * inputs from the first. The channel's state is unchanged, because its funding transaction may still confirm.
+   */
+  async #reclaim(channel: LiveChannel, height: number): Promise<void> {
+    const { wallet, chain, funding, logger } = this.#options;
+    const attempt = signedOpenings(channel.data).at(-1);
+    const utxo = attempt && utxosIn(attempt)[0];
+    if (attempt === undefined || utxo === undefined) return;
+    const isLight = chain.light !== undefined;
+    const [spender] = isLight ? [] : await chain.mempoolSpends([utxo]);
+    const isInMempool = isLight || spender !== undefined;
+    const feeratePerKw = (await estimateFor(chain, CLOSING_TARGET_BLOCKS)) ?? attempt.feeratePerKw;
+    if (channel.isConfirmed) return;
+    const fees = reclaimFees(attempt.contribution, height - channel.data.openedAtHeight, feeratePerKw);
+    const reclaim = { wallet, funding, utxo, ...fees };
+    const rival = spender && attemptWithTxid(channel.data, spender.getHash());
+    const waiting = this.#waitingReclaim(utxo);
+    if (waiting !== undefined) {
+      // The lock time is the height at which the transaction was made. A light node cannot tell a pin from a full
+      // block.
+      const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
+      return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
+    }
+    const reason = whyReclaimed(channel, height, isInMempool);
+    const utxos = this.#unspentInputs(channel, attempt);
+    if (reason === undefined || utxos.length === 0) return;
+    const wasInBlock = this.#removedAttempt(channel) !== undefined;
+    // Outbid the attempt that is in the mempool. The latest attempt is no guide, since the peer can propose any fee and
+    // never sign.
+    const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
+    const txid = first.getId();
+    logger.warn(
+      { txid },
+      `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
+    );
+    // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
+    // confirm.
+    if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
+    await funding.broadcast(first).catch(async (error: unknown) => {
+      if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
+      await raiseReclaim(reclaim, first, true);
+      if (wallet.expects(txid)) throw error;
+    });
+  }
+
+  /** Returns the wallet's unconfirmed transaction that spends nothing but this UTXO, to one output. */
+  #waitingReclaim(utxo: Outpoint): Transaction | undefined {
+    const { wallet } = this.#options;
+    const spender = wallet.history.spenderOf(utxo);
+    const found = spender && wallet.unconfirmedTransactions().find((each) => each.getId() === spender);
+    return found && found.ins.length === 1 && found.outs.length === 1 && wallet.isPaidBy(found) ? found : undefined;
+  }
+
+  /** Returns the attempt that was reorged out, if the wallet still counts our UTXOs as spent by it. */
+  #removedAttempt({ data }: LiveChannel): DisplayTxid | undefined {
+    const txids = signedOpenings(data).map(({ funding }) => displayTxid(funding.txid));
+    return txids.find((txid) => this.#options.wallet.expects(txid));
+  }
+
+  /**
+   * Returns our inputs to the attempt, largest first. The list is empty if the wallet has spent any of them or their
+   * change.
+   */
+  #unspentInputs(channel: LiveChannel, attempt: Splice): Outpoint[] {
+    const unspent = new Set(
+      this.#options.wallet.listUnspent().map(({ txid, outputIndex }) => `${txid}:${outputIndex}`),
+    );
+    const utxos = utxosIn(attempt);
+    const removed = this.#removedAttempt(channel);
+    if (removed !== undefined) return this.#options.wallet.isBuiltOn(removed) ? [] : utxos;
+    return utxos.every(({ txid, outputIndex }) => unspent.has(`${txid}:${outputIndex}`)) ? utxos : [];
+  }
+}
+
+function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMempool: boolean): string | undefined {
+  const waited = height - data.openedAtHeight;
+  if (lifecycle === 'failed') return 'the channel has failed';
+  if (!signedOpenings(data).some(hasPeerInputs)) return undefined;
+  if (waited >= STALLED_BLOCKS) return `it has not confirmed within ${STALLED_BLOCKS} blocks`;
+  return isInMempool || waited < MISSING_BLOCKS ? undefined : 'it is not in the mempool';
+}
+
+const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
+  Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
+
+/** Returns our UTXOs in the dual-funded funding transactions that may still confirm. */
+export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
+  [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
+
+/** Returns our UTXOs in the attempt, the largest first. */
+const utxosIn = ({ contribution: { inputs } }: Splice): Outpoint[] =>
+  largestFirst(inputs).map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));

@@ -1,0 +1,352 @@
+/**
+ * Invariants of on-chain resolution. Only the last one is checked at run time. The simulations check the outcome.
+ *
+ * 1. The node's position in the chain is written in the same database transaction as the block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so a restart loses no claim.
+ * 3. A sweep is stored before it is broadcast.
+ * 4. A preimage counts as soon as it appears in a block or in the mempool. A timeout counts only after
+ *    `reasonableDepth` confirmations, and a channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel does not block the claims of other channels.
+ * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
+ */
+import type { Transaction } from 'bitcoinjs-lib';
+import { matchesState } from 'xstate';
+import { channelIdOf } from '../../../machines/channel/context.ts';
+import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
+import { dependsOnPeer, isResolvingOnChain, isForceable, isOwnRevoked } from '../../../machines/channel/lifecycle.ts';
+import { isStuck } from '../../../machines/channel/simple-close/closes.ts';
+import type { Claim, CommitmentBump } from '../../../machines/onchain/claim.ts';
+import { isOpenOffer } from '../../../machines/onchain/spend.ts';
+import { formatScid, scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
+import type { Chain } from '../../bitcoin/chain/chain.ts';
+import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import type { ChannelBump, ChannelClaim, FundingBump, Sweeper, SweepRequest } from '../../bitcoin/sweep/sweeper.ts';
+import { isPenalty } from '../../bitcoin/sweep/worth.ts';
+import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms.ts';
+import type { Logger } from '../../common/logging.ts';
+import type { Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
+import type { ChannelManager } from '../channels/channel-manager.ts';
+import type { LiveChannel } from '../channels/live-channel.ts';
+import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
+import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
+import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.ts';
+
+/**
+ * An alarm is raised if a reorged funding transaction stays unconfirmed for this many blocks. Most reorgs are over by
+ * then.
+ */
+const PATIENCE_BLOCKS = 6;
+
+/**
+ * The interval for polling the mempool and rebroadcasting claims, while a claim has a deadline or an HTLC that we
+ * offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and reveals its
+ * preimage each time.
+ */
+const POLL_INTERVAL_MS = 30_000;
+
+/**
+ * Given an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined if it is not a forward.
+ */
+export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
+
+export interface OnchainResolverOptions {
+  readonly chain: Pick<Chain, 'mempoolSpends' | 'light'>;
+  readonly clock: Clock;
+  readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
+  readonly channels: ChannelManager;
+  readonly seen: SeenCommitments;
+  /** Returns the claims of the stream channels. */
+  readonly streamClaims: () => readonly ChannelClaim[];
+  /** Returns the script to which a channel's penalties pay. */
+  readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
+  /** Returns the payout script for a channel's claims other than penalties, or undefined to pay the wallet. */
+  readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
+  readonly canRelayCommitment: (channel: LiveChannel) => boolean;
+  /** Returns true if the currently spendable UTXOs cover the fee reserve. */
+  readonly hasFeeReserve: () => boolean;
+  readonly sweeper: Pick<Sweeper, 'update' | 'status' | 'takesBalance'>;
+  readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
+  readonly logger: Logger;
+  readonly blockHeight: () => number;
+  /**
+   * Returns true if all blocks are processed. We claim nothing while catching up, since a later block may already spend
+   * the output.
+   */
+  readonly isCurrent: () => boolean;
+  /** Calls back soon, so that all channels that one turn changes share one update. */
+  readonly schedule: (run: () => void) => void;
+}
+
+/** The alarm for each abnormal state of a channel. */
+const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDetails>> = {
+  revoked: {
+    code: 'peer_cheated',
+    message: 'the peer broadcast a revoked commitment: the node is claiming all channel funds as a penalty',
+  },
+  ownRevoked: {
+    code: 'funding_lost',
+    message: 'a commitment that this node had revoked has confirmed: the peer can claim all channel funds as a penalty',
+    advice:
+      'check whether another node is running on an old copy of this data folder, and stop it; otherwise find out who else has the keys',
+  },
+  unknown: {
+    code: 'funding_lost',
+    message: 'an unrecognised transaction has spent the funding output: find out who else has the keys',
+  },
+  ahead: {
+    code: 'state_lost',
+    message:
+      'this node has lost the latest state of the channel: the peer has force closed it, so we recover our balance but no HTLCs in flight',
+    advice:
+      'keep the node running: it sweeps our balance, and this alarm clears when the close is final; never start the node on an old copy of its data folder',
+  },
+  orphaned: {
+    code: 'funding_lost',
+    message:
+      'a reorg has removed the funding transaction, and it has not confirmed again: the channel cannot carry payments, and funds received over it may be lost',
+    advice:
+      'wait: the channel resumes once its funding transaction confirms again; the channel is lost only if the funding inputs were double-spent',
+  },
+  replaced: {
+    code: 'funding_lost',
+    message:
+      'a reorg has confirmed another attempt of the funding transaction, on which this node has no valid commitment: only the peer can close the channel',
+    advice: 'keep the node running, and ask the operator of the peer to force close: the node then sweeps our output',
+  },
+  stuck: {
+    code: 'close_stuck',
+    message: 'the closing transaction of the peer is timelocked or cannot be relayed, so it will not confirm',
+  },
+  unrelayable: {
+    code: 'cannot_broadcast',
+    message:
+      'its commitments have no fee, and this chain backend cannot relay them: the node cannot force close the channel, can lose its HTLCs, and accepts no new ones',
+    advice: 'run the node with Bitcoin Core 29 or later, or close the channel while its peer is online',
+  },
+  fallenBehind: {
+    code: 'state_lost',
+    message: 'this node has lost the latest state of the channel and waits for the peer to close it',
+  },
+};
+
+const FROZEN =
+  'an internal error has frozen the channel until the next start: it cannot carry payments, but still claims its HTLCs on chain and punishes a breach';
+const HALTED =
+  'an internal error has frozen the channel, and its state cannot be stored: it ignores blocks until the next start';
+
+/**
+ * Drives on-chain resolution. After each block, and after each turn that changes a closing channel, it passes all
+ * claims, unconfirmed commitments and unconfirmed funding transactions to the sweeper. These are derived entirely from
+ * the stored channels and from the mempool.
+ */
+export class OnchainResolver {
+  readonly #options: OnchainResolverOptions;
+  #upstreamExpiries: UpstreamExpiries = () => undefined;
+  #isWithheld: (commitment: Transaction) => boolean = () => false;
+  #isScheduled = false;
+  readonly #tasks: Tasks;
+  /** Numbers the mempool queries, so that a slow response cannot override a newer one. */
+  #polls = 0;
+  #lastAnswered = 0;
+
+  constructor(options: OnchainResolverOptions) {
+    this.#options = options;
+    this.#tasks = new Tasks(options.clock);
+  }
+
+  start(upstreamExpiries: UpstreamExpiries, isWithheld: (commitment: Transaction) => boolean): void {
+    this.#isWithheld = isWithheld;
+    this.#upstreamExpiries = upstreamExpiries;
+  }
+
+  /** Must be called when a turn that changed the channel is on disk. */
+  changed(channel: LiveChannel): void {
+    this.#warn(channel);
+    if (isResolvingOnChain(channel.lifecycle)) this.update();
+  }
+
+  /** Must be called after each block and at the start. */
+  update(): void {
+    if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
+    this.#isScheduled = true;
+    this.#options.schedule(() => {
+      this.#isScheduled = false;
+      if (this.#tasks.isStopped) return;
+      for (const channel of this.#options.channels.all()) this.#warn(channel);
+      void this.#poll();
+    });
+  }
+
+  stop(): void {
+    this.#tasks.stop();
+  }
+
+  async #poll(): Promise<void> {
+    const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
+    const poll = ++this.#polls;
+    // The peer of a channel that is still open may have broadcast its commitment without telling us.
+    const open = [...channels.all()].filter(
+      ({ lifecycle, isConfirmed }) => isConfirmed && !isResolvingOnChain(lifecycle),
+    );
+    const watched = [
+      ...this.#closing().flatMap(watchedInMempool),
+      ...(chain.light ? [] : open.flatMap(zeroFeeFundingOutputs)),
+    ];
+    let mempool = new MempoolView();
+    try {
+      const likely = chain.light === undefined ? [] : this.#closing().flatMap(likelyInMempool);
+      if (watched.length > 0) mempool = await MempoolView.of(chain, watched, likely);
+    } catch (error) {
+      if (!(error instanceof ChainUnavailableError))
+        logger.warn(
+          { err: error },
+          `the mempool could not be read, so a peer can pin claims${chain.light ? '' : ': allow gettxspendingprevout in bitcoind'}`,
+        );
+    }
+    if (this.#tasks.isStopped) return;
+    for (const channel of this.#closing()) {
+      for (const { row, paymentPreimage } of mempool.peerClaims(channel))
+        if (row.paymentPreimage === undefined) submit(channel.index, { type: 'preimageSeen', paymentPreimage });
+    }
+    if (poll < this.#lastAnswered || !isCurrent()) return;
+    this.#lastAnswered = poll;
+    try {
+      // Skip this in light mode, where Bitcoin peers can send forged transactions.
+      if (chain.light === undefined) seen.update([...channels.all()], mempool);
+    } catch (error) {
+      logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
+    }
+    const request = this.#request(mempool);
+    void sweeper.update(request);
+    this.#tasks.cancel('poll');
+    const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
+    const hasOpenOffer = this.#closing().some(({ data }) => data.outputs.some(isOpenOffer));
+    if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
+      this.#tasks.after(POLL_INTERVAL_MS, () => this.update(), 'poll');
+  }
+
+  #closing(): LiveChannel[] {
+    return [...this.#options.channels.all()].filter(({ lifecycle }) => isResolvingOnChain(lifecycle));
+  }
+
+  #request(mempool: MempoolView): SweepRequest {
+    const claims: ChannelClaim[] = [];
+    const bumps: ChannelBump[] = [];
+    const fundingBumps: FundingBump[] = [];
+    const { chain, channels, blockHeight, streamClaims, seen } = this.#options;
+    const height = blockHeight();
+    for (const channel of channels.all()) {
+      const { index: channelIndex } = channel;
+      const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
+      try {
+        const funding = fundingBump(channel, upstreamExpiryOf);
+        if (funding !== undefined) fundingBumps.push(funding);
+        if (!isResolvingOnChain(channel.lifecycle)) continue;
+        // Skip HTLCs that the peer is claiming. We now have their preimages, so outbidding the peer would only pay
+        // miners.
+        const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
+        const ours = channel
+          .claimsBeside(upstreamExpiryOf)
+          .filter(({ outpoint }) => !theirs.has(outpointKey(outpoint)));
+        claims.push(...ours.map((claim) => this.#channelClaim(channel, claim)));
+        const evicted = channel.awaitsCommitment ? seen.of(channel) : undefined;
+        const needsBalance = (each: CommitmentBump): boolean => this.#needsBalance(each);
+        const bump = commitmentBump(
+          channel,
+          mempool,
+          { evicted, needsBalance },
+          upstreamExpiryOf,
+          chain.light && height,
+        );
+        const allowed = bump && withoutWithheld(bump, this.#isWithheld);
+        if (allowed !== undefined) bumps.push(this.#keepingCold(channel, allowed));
+      } catch (error) {
+        // A fault in one channel must not block the claims of the other channels.
+        this.#options.logger.error({ err: error, channelIndex }, 'the claims of a channel cannot be determined');
+      }
+    }
+    return { height, claims: [...claims, ...streamClaims()], bumps, fundingBumps };
+  }
+
+  /**
+   * Keeps our balance output out of the CPFP transaction if it is meant for cold storage and not needed for the fee.
+   * The CPFP transaction would send it to the hot wallet.
+   */
+  #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
+    if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
+    return this.#options.sweepScript(channel) ? { ...each, bump: { ...each.bump, balance: undefined } } : each;
+  }
+
+  /**
+   * Returns true if the peer's commitment must be fee-bumped from our balance output, because the wallet cannot pay. An
+   * existing CPFP transaction keeps its source of funds, since that transaction itself distorts the wallet's balance.
+   */
+  #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
+    const { sweeper, hasFeeReserve } = this.#options;
+    return anchor && sweeper.status(anchor.outpoint) ? sweeper.takesBalance(ownTxid) : !hasFeeReserve();
+  }
+
+  #channelClaim(channel: LiveChannel, claim: Claim): ChannelClaim {
+    const { penaltyScript, sweepScript } = this.#options;
+    const payoutScript = isPenalty(claim) ? penaltyScript(channel) : sweepScript(channel);
+    return { channelIndex: channel.index, claim, ...(payoutScript && { payoutScript }) };
+  }
+
+  #warn(channel: LiveChannel): void {
+    const { alarms } = this.#options;
+    const {
+      index,
+      isEnded,
+      value: { lifecycle },
+    } = channel;
+    const state = typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : lifecycle;
+    const closing = state === 'revoked' && isOwnRevoked(channel.data) ? 'ownRevoked' : state;
+    const place = this.#troubleOf(channel) ?? closing;
+    const due = typeof place === 'string' && !isEnded ? alarming[place] : undefined;
+    const key = `channel-${index}`;
+    const fault = isEnded ? undefined : this.#options.channels.faultOf(index);
+    if (fault === undefined) alarms.clear('channel_frozen', key);
+    else {
+      const message = `channel ${nameOf(channel)}: ${fault.isHalted ? HALTED : FROZEN}; the error: ${fault.reason}`;
+      alarms.raise('channel_frozen', key, { message, channelIndex: index });
+    }
+    for (const { code } of Object.values(alarming)) if (code !== due?.code) alarms.clear(code, key);
+    if (due !== undefined)
+      alarms.raise(due.code, key, {
+        message: `channel ${nameOf(channel)}: ${due.message}`,
+        advice: due.advice,
+        channelIndex: index,
+      });
+  }
+
+  #troubleOf(channel: LiveChannel): 'replaced' | 'orphaned' | 'stuck' | 'unrelayable' | undefined {
+    if (channel.isConfirmed && dependsOnPeer(channel.data)) return 'replaced';
+    if (this.#isOrphaned(channel)) return 'orphaned';
+    if (this.#hasOnlyStuckCloses(channel)) return 'stuck';
+    const mayNeedCommitment = isForceable(channel.lifecycle) || channel.awaitsCommitment;
+    return mayNeedCommitment && !this.#options.canRelayCommitment(channel) ? 'unrelayable' : undefined;
+  }
+
+  /**
+   * Returns true if none of the signed `option_simple_close` transactions can confirm soon. We tolerate a lock time a
+   * few blocks in the future, since the peer's chain tip may be ahead of ours.
+   */
+  #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
+    if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;
+    const height = this.#options.blockHeight() + PATIENCE_BLOCKS;
+    return data.simpleClose?.signed?.every((close) => isStuck(data, close, height)) === true;
+  }
+
+  /** Returns true if the funding transaction was reorged out and has not confirmed again within `PATIENCE_BLOCKS`. */
+  #isOrphaned({ isConfirmed, lifecycle, data: { shortChannelId } }: LiveChannel): boolean {
+    if (isConfirmed || shortChannelId === undefined || lifecycle === 'closing') return false;
+    return this.#options.blockHeight() >= scidToParts(shortChannelId).blockHeight + PATIENCE_BLOCKS;
+  }
+}
+
+/** Returns the channel's name for messages. The internal channel index would mean nothing to users. */
+export const nameOf = ({ data }: LiveChannel): string =>
+  data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);

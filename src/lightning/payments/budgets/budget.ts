@@ -1,0 +1,32 @@
+import type { Msat } from '../../../../protocols/units.ts';
+
+/**
+ * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts. The window
+ * slides, since a calendar day would allow spending the budget twice around midnight.
+ */
+export const periodsMs = {
+  hour: 3_600_000,
+  day: 86_400_000,
+  week: 7 * 86_400_000,
+  month: 30 * 86_400_000,
+  total: Infinity,
+} as const;
+
+export type Period = keyof typeof periodsMs;
+
+export interface Budget {
+  readonly amountMsat: Msat;
+  readonly per: Period;
+}
+
+/** The fields of a restricted token that are needed to enforce its budget. */
+export interface Spender {
+  readonly id: number;
+  readonly name: string;
+  readonly budget: Budget | undefined;
+}
+
+export interface Spenders {
+  /** Finds a token by its number. Throws if it has expired or was revoked. */
+  valid(id: number): Spender;
+}

@@ -1,0 +1,161 @@
+import { minOf, type Msat } from '../../../../protocols/units.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import { PaymentError } from '../errors.ts';
+import type { AllowanceRecord } from '../http-records/allowances.ts';
+import { placeOf } from '../http-records/place.ts';
+import type { Buyer, Purchases, PurchaseTerms } from '../http-records/purchases.ts';
+import type { LivePayment } from '../sending/live-payment.ts';
+import type { PaymentStore, StoredPayment } from '../storage/payment-store.ts';
+import { periodsMs, type Spenders, type Spender } from './budget.ts';
+
+/**
+ * Returns the amount that a payment charges to its token's budget. A refund charges nothing, since it is already
+ * limited to the amount that the refunded invoice received.
+ */
+export const chargeOf = (payment: Pick<StoredPayment, 'state' | 'data' | 'search' | 'refundOf'>): Msat =>
+  payment.refundOf === undefined ? costOf(payment) : 0n;
+
+/**
+ * Returns the cost of a payment: the maximum possible cost while in flight, the amount paid after success, and 0 after
+ * failure. A circular rebalance costs only its fees.
+ *
+ * The cost is stored in the payment's row. It is therefore updated atomically with the payment, even if the payment
+ * completes after a restart.
+ */
+export function costOf({ state, data, search }: Pick<StoredPayment, 'state' | 'data' | 'search'>): Msat {
+  const { circular = false, maxFeeMsat } = search.request;
+  if (data.purpose === 'probe' || state === 'failed') return 0n;
+  if (state !== 'succeeded') return maxFeeMsat + (circular ? 0n : data.amountMsat);
+  return data.parts
+    .filter(({ outcome }) => outcome?.kind === 'succeeded')
+    .reduce((sum, { route }) => sum + (circular ? route.totalFeeMsat : route.totalAmountMsat), 0n);
+}
+
+/** Daily spending limits that the paying client sets for itself. */
+export type DayLimits = Pick<PurchaseTerms, 'perDayMsat' | 'perHostDayMsat'>;
+
+export interface BudgetsOptions {
+  readonly tokens: Spenders;
+  readonly purchases: Pick<Purchases, 'buyerOf' | 'chargedSince' | 'allowances'>;
+  readonly store: Pick<PaymentStore, 'charges'>;
+  /** The payments in flight, and those that have ended in the current turn. */
+  readonly live: () => Iterable<LivePayment>;
+  readonly clock: Pick<Clock, 'now'>;
+  /** Returns the amount that a token has locked in stream channels, plus their cost since `sinceMs`. */
+  readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
+}
+
+/** Enforces the budgets of restricted tokens. */
+export class Budgets {
+  readonly #options: BudgetsOptions;
+
+  constructor(options: BudgetsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Throws `PaymentError` `budget_exceeded` if the payment may cost more than its token may spend now, and `TokenError`
+   * if the token is no longer valid. The full-access token has no budget.
+   */
+  check(payment: LivePayment): void {
+    if (payment.tokenId !== undefined) this.#require(payment.tokenId, liveCharge(payment), 'the payment');
+  }
+
+  /** Throws as `check` does if a stream channel would lock more than its token may spend now. */
+  checkLock(tokenId: number, neededMsat: Msat): void {
+    this.#require(tokenId, neededMsat, 'the stream channel');
+  }
+
+  /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when its payment starts. */
+  checkPayout(tokenId: number, neededMsat: Msat): void {
+    this.#require(tokenId, neededMsat, 'the payout');
+  }
+
+  /**
+   * Throws `PaymentError` `budget_exceeded` if the purchase could exceed the payer's daily limits. Like token budgets,
+   * these limits use a sliding window, here of 24 hours.
+   */
+  checkPurchase(payment: LivePayment, terms: PurchaseTerms): void {
+    const neededMsat = liveCharge(payment);
+    this.#take({ tokenId: payment.tokenId, ...placeOf(terms.url) }, terms, 'the purchase', neededMsat, neededMsat);
+  }
+
+  /**
+   * Sets an allowance to the requested amount, capped by the payer's remaining daily limits, and returns the granted
+   * amount. Throws `PaymentError` `budget_exceeded` if less than `minMsat` is available.
+   */
+  allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
+    const { purchases, clock } = this.#options;
+    purchases.allowances.forget(clock.now() - periodsMs.day);
+    const hadMsat = purchases.allowances.amountOf(wanted.tokenId, wanted.id);
+    const what = 'the use of the stream channel';
+    const amountMsat = hadMsat + this.#take(wanted, limits, what, minMsat - hadMsat, wanted.amountMsat - hadMsat);
+    purchases.allowances.set({ ...wanted, amountMsat }, clock.now());
+    return amountMsat;
+  }
+
+  /** Returns `wantedMsat`, capped by the remaining daily limits. Throws if less than `neededMsat` remains. */
+  #take({ tokenId, host }: Buyer, limits: DayLimits, what: string, neededMsat: Msat, wantedMsat: Msat): Msat {
+    let takenMsat = wantedMsat;
+    for (const [limitMsat, only] of [
+      [limits.perDayMsat, undefined],
+      [limits.perHostDayMsat, host],
+    ] as const) {
+      if (limitMsat === undefined) continue;
+      const leftMsat = limitMsat - this.#boughtMsat(tokenId, only);
+      takenMsat = minOf(takenMsat, atLeast0(leftMsat));
+      if (neededMsat <= atLeast0(leftMsat)) continue;
+      throw new PaymentError(
+        'budget_exceeded',
+        `${what} may cost up to ${formatMsat(neededMsat)} including fees, but only ${formatMsat(atLeast0(leftMsat))} is left of the payer's ` +
+          `daily limit of ${formatMsat(limitMsat)} for ${only ?? 'all hosts'}`,
+        { ...(only !== undefined && { host: only }), neededMsat, leftMsat },
+      );
+    }
+    return takenMsat;
+  }
+
+  /** Returns the amount that currently counts against the budget. */
+  spentMsat({ id, budget }: Omit<Spender, 'name'>): Msat {
+    const { store, live, clock, lockedSince } = this.#options;
+    const sinceMs = budget === undefined ? 0 : Math.max(0, clock.now() - periodsMs[budget.per]);
+    let spentMsat = store.charges.since(id, sinceMs) + lockedSince(id, sinceMs);
+    for (const payment of live()) {
+      if (payment.tokenId === id) spentMsat += liveCharge(payment);
+    }
+    return spentMsat;
+  }
+
+  #require(tokenId: number, neededMsat: Msat, what: string): void {
+    const { id, name, budget } = this.#options.tokens.valid(tokenId);
+    const leftMsat = budget === undefined ? 0n : budget.amountMsat - this.spentMsat({ id, budget });
+    if (neededMsat <= leftMsat) return;
+    const left = formatMsat(atLeast0(leftMsat));
+    throw new PaymentError(
+      'budget_exceeded',
+      `${what} may cost up to ${formatMsat(neededMsat)} including fees, but the budget of the token ${name} ` +
+        `has ${left} left`,
+      { token: name, neededMsat, leftMsat },
+    );
+  }
+
+  /** Returns the cost of a token's purchases and allowances in the last 24 hours, optionally for one host. */
+  #boughtMsat(tokenId: number | undefined, host: string | undefined): Msat {
+    const { purchases, live, clock } = this.#options;
+    const sinceMs = clock.now() - periodsMs.day;
+    let boughtMsat =
+      purchases.chargedSince(tokenId, sinceMs, host) + purchases.allowances.since(tokenId, sinceMs, host);
+    for (const payment of live()) {
+      const buyer = purchases.buyerOf(payment);
+      if (buyer === undefined || buyer.tokenId !== tokenId) continue;
+      if (host === undefined || buyer.host === host) boughtMsat += liveCharge(payment);
+    }
+    return boughtMsat;
+  }
+}
+
+const liveCharge = ({ actor: { state, data }, search, refundOf }: LivePayment): Msat =>
+  chargeOf({ state, data, search, refundOf });
+
+const atLeast0 = (amountMsat: Msat): Msat => (amountMsat > 0n ? amountMsat : 0n);

@@ -1,0 +1,400 @@
+import { equals } from 'uint8arrays';
+import type { ReturnCode } from '../../../../machines/channel/effects.ts';
+import { chooseChannel } from '../../../../machines/forwarding/channel-choice.ts';
+import {
+  type CircuitData,
+  type CircuitEffect,
+  type CircuitEvent,
+  type CircuitFailure,
+  type HtlcLocation,
+  type OutgoingHtlc,
+} from '../../../../machines/forwarding/circuit.ts';
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { GIVE_UP_BLOCKS } from '../../../../machines/forwarding/rules.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import type { UnexpectedEvent } from '../records.ts';
+import { forwardRecord, type CircuitStore } from '../storage/circuit-store.ts';
+import type { CurrentTurn } from '../switch/current-turn.ts';
+import type { OwnChannel } from '../switch/directory.ts';
+import { htlcKey } from '../switch/htlc-key.ts';
+import type { HtlcResponder } from '../switch/htlc-responder.ts';
+import type { MaskedFailures } from '../switch/masked-failures.ts';
+import type { NextHop } from '../switch/onion-reader.ts';
+import { lossNotice } from './forward-loss.ts';
+import { ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
+import { HeldForwards } from './held-forwards.ts';
+import { type LaneCounts } from './lanes.ts';
+import { newCircuit, restoredCircuit, storedCircuit, type ForwardRequest, type LiveCircuit } from './live-circuit.ts';
+import { outgoingChannel } from './outgoing-channel.ts';
+import { renewRequest } from './withdrawn-forward.ts';
+
+export interface CircuitsOptions extends ForwardQueueOptions {
+  readonly store: CircuitStore;
+  readonly currentTurn: CurrentTurn;
+  readonly upstream: HtlcResponder;
+  readonly maskedFailures: MaskedFailures;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+const REFERENCE = 'forward/';
+
+/** Manages the unfinished forwarding circuits. Their number is bounded by the HTLCs in our channels. */
+export class Circuits {
+  readonly held: HeldForwards;
+  readonly queue: ForwardQueue;
+  readonly #options: CircuitsOptions;
+  readonly #byIncoming = new Map<string, LiveCircuit>();
+  readonly #byOutgoing = new Map<string, LiveCircuit>();
+  readonly #touched = new Set<LiveCircuit>();
+  /** The circuits that requested an outgoing HTLC. The channel responds within the same turn. */
+  readonly #asking = new Set<LiveCircuit>();
+
+  constructor(options: CircuitsOptions) {
+    this.#options = options;
+    this.queue = new ForwardQueue(options, (key) => this.#resume(key));
+    this.held = new HeldForwards(options, this.queue, this.#send.bind(this), this.#mayForward.bind(this));
+    this.#load();
+  }
+
+  get live(): ReadonlyMap<string, LiveCircuit> {
+    return this.#byIncoming;
+  }
+
+  get laneCounts(): LaneCounts {
+    return this.queue.lanes.counts;
+  }
+
+  /** Returns the expiry of the incoming HTLC that belongs to an outgoing HTLC, even if the circuit has failed. */
+  upstreamExpiry(outgoing: HtlcLocation): number | undefined {
+    const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
+    return (live ?? this.#options.store.failedByOutgoingHtlc(outgoing.channelIndex, outgoing.id))?.data.incoming
+      .cltvExpiry;
+  }
+
+  /** Creates a circuit for an incoming HTLC, and requests the outgoing HTLC from a channel to the next node. */
+  forward(request: ForwardRequest): void {
+    const { directory, clock } = this.#options;
+    const outgoing = outgoingChannel(directory, request.next);
+    const lane = this.queue.laneOf(request.channelIndex, outgoing.channel?.channelIndex);
+    const circuit = newCircuit(request, outgoing, lane, clock.now());
+    this.#byIncoming.set(circuit.key, circuit);
+    if (outgoing.channel === undefined && this.held.wants(request.next)) this.#send(circuit, { type: 'hold' });
+    else this.#admit(circuit, request.next, outgoing.channel);
+  }
+
+  /** Handles an `htlcReceived` notice that is replayed after a restart. Returns false if the HTLC has no circuit. */
+  received(htlc: HtlcLocation, readAgain: () => ForwardRequest | undefined): boolean {
+    const circuit = this.#byIncoming.get(htlcKey(htlc));
+    if (circuit?.actor.state === 'held') circuit.request ??= readAgain();
+    else if (circuit !== undefined) circuit.readAgain = readAgain;
+    return this.#tell(circuit, { type: 'htlcReceived' });
+  }
+
+  /** Handles `htlcOffered` for the request `reference`. Returns false if no circuit made that request. */
+  offered(reference: string, { id }: HtlcDetails): boolean {
+    return this.#tell(this.#byReference(reference), { type: 'htlcOffered', id });
+  }
+
+  refused(reference: string): boolean {
+    const circuit = this.#byReference(reference);
+    if (circuit === undefined) return false;
+    const { request, actor, refusedBy } = circuit;
+    refusedBy.push(actor.data.outgoing.channelIndex ?? -1);
+    if (request === undefined || actor.state !== 'offering') this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
+    return true;
+  }
+
+  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
+    const circuit = this.#byOutgoing.get(htlcKey(htlc)) ?? this.#failedBefore(htlc);
+    return this.#tell(circuit, { type: 'htlcFulfilled', paymentPreimage, attribution });
+  }
+
+  failed(htlc: HtlcLocation, removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>): boolean {
+    return this.#tell(this.#byOutgoing.get(htlcKey(htlc)), { type: 'htlcFailed', removal });
+  }
+
+  returned(htlc: HtlcLocation, code: ReturnCode): boolean {
+    const circuit = this.#byOutgoing.get(htlcKey(htlc));
+    if (circuit === undefined) return false;
+    const mayWait = code === 'temporary_channel_failure' && this.queue.awaitsPeer(htlc.channelIndex);
+    circuit.isWithdrawn = mayWait;
+    const channelUpdate = this.#channelUpdate(circuit.actor.data);
+    return this.#tell(circuit, { type: 'htlcReturned', code, channelUpdate, mayWait });
+  }
+
+  ended(htlc: HtlcLocation, removal: HtlcRemoval): boolean {
+    const isPaid = removal.kind === 'fulfilled';
+    return this.#tell(this.#byIncoming.get(htlcKey(htlc)), { type: 'htlcEnded', isPaid });
+  }
+
+  /**
+   * Fails back incoming HTLCs that are about to expire while their outgoing HTLC is unresolved on chain. This happens
+   * when the outgoing HTLC is too small to be worth the fee of timing it out. Failing back avoids a force close of the
+   * incoming channel too.
+   */
+  blockHeight(height: number): void {
+    const late = [...this.#byIncoming.values()].filter(
+      ({ actor: { state, data } }) => state === 'offered' && height >= data.incoming.cltvExpiry - GIVE_UP_BLOCKS,
+    );
+    if (late.length === 0) return;
+    const isOpen = new Map(
+      Array.from(this.#options.directory.channels(), (each) => [each.channelIndex, !each.isDisabled]),
+    );
+    for (const circuit of late) {
+      const { incoming, outgoing } = circuit.actor.data;
+      const isOutgoingOver = isOpen.get(outgoing.channelIndex ?? -1) === false;
+      if (isOutgoingOver && isOpen.get(incoming.channelIndex) === true)
+        this.#send(circuit, { type: 'incomingExpires' });
+    }
+  }
+
+  /**
+   * Runs at the start of a turn, and resolves HTLC requests from earlier turns that got no response. Each onion is
+   * unique, so its hash shows whether the channel has offered the HTLC.
+   */
+  reconcile(): void {
+    // Iterate over a copy, to skip circuits that make a new request during the loop.
+    const unanswered = [...this.#asking];
+    for (const circuit of unanswered) {
+      const { data } = circuit.actor;
+      const offered = this.#options.directory.offeredHtlcs(data.outgoing.channelIndex ?? -1);
+      const found = offered.find(({ onionRoutingPacket }) => equals(sha256(onionRoutingPacket), circuit.onionHash));
+      if (found === undefined) this.#refuse(circuit);
+      else this.#send(circuit, { type: 'htlcOffered', id: found.id });
+    }
+  }
+
+  /** Repeats the warnings after a restart, since the money is still at risk. */
+  repeatWarnings(): void {
+    for (const circuit of this.#byIncoming.values()) this.#options.currentTurn.afterCommit(() => this.#warn(circuit));
+  }
+
+  persist(): void {
+    const { store, clock } = this.#options;
+    for (const circuit of this.#touched) {
+      const { actor } = circuit;
+      if (actor.isFinished) {
+        circuit.finishedAtMs ??= clock.now();
+        this.#forget(circuit);
+      }
+      if (actor.isChanged) store.save(storedCircuit(circuit));
+      actor.markSaved();
+    }
+    this.#touched.clear();
+  }
+
+  reset(): void {
+    const before = new Map(this.#byIncoming);
+    this.#byIncoming.clear();
+    this.#byOutgoing.clear();
+    this.#touched.clear();
+    this.#asking.clear();
+    this.queue.lanes.clear();
+    this.stop();
+    this.#load();
+    for (const [key, circuit] of this.#byIncoming) if (this.held.has(key)) circuit.request = before.get(key)?.request;
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.queue.stop();
+    this.held.clear();
+  }
+
+  #load(): void {
+    for (const row of this.#options.store.live()) {
+      const { incoming, outgoing } = row.data;
+      const circuit = restoredCircuit(row, this.queue.laneOf(incoming.channelIndex, outgoing.channelIndex));
+      this.#byIncoming.set(circuit.key, circuit);
+      this.#index(circuit);
+      this.queue.moved(circuit, undefined);
+      this.held.moved(circuit, undefined);
+    }
+  }
+
+  /** Selects the best channel to the next node. If there is none, the failure refers to the onion's channel. */
+  #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
+    const { directory } = this.#options;
+    const { actor, refusedBy } = circuit;
+    const { incoming, outgoing } = actor.data;
+    const blockHeight = directory.blockHeight();
+    const isBarred = ({ channelIndex }: OwnChannel): boolean =>
+      this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
+    // lnd avoids a route for a long time after one failure, so a brief restart must not fail any forwards.
+    if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
+    if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
+    const choice =
+      named &&
+      chooseChannel({
+        incoming,
+        outgoing,
+        blockHeight,
+        isBlinded: pathKey !== undefined,
+        named: typeof to === 'bigint' ? named : undefined,
+        toPeer: () => directory.toPeer(named.peer).filter((each) => !isBarred(each)),
+        refusedBy,
+        admissionTo: (channelIndex) => this.queue.admission(circuit, channelIndex),
+      });
+    if (choice === undefined && refusedBy.length > 0) return this.#refuse(circuit);
+    if (actor.state === 'offering') this.#send(circuit, { type: 'channelRefused' });
+    const { channel, admission } = choice ?? { channel: named, admission: 'pass' };
+    this.#send(circuit, {
+      type: 'forward',
+      onionRoutingPacket: onion,
+      pathKey,
+      channel: channel && { channelUpdate: this.#channelUpdate(actor.data, named), ...channel },
+      blockHeight,
+      admission,
+    });
+  }
+
+  /** Returns the outgoing HTLCs that other circuits have requested, but that are not offered yet. */
+  asked(except?: LiveCircuit): OutgoingHtlc[] {
+    return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
+  }
+
+  #mayForward(circuit: LiveCircuit, channelIndex: number): boolean {
+    return this.#options.directory.mayForward(channelIndex, circuit.actor.data, () => this.asked(circuit));
+  }
+
+  #refuse(circuit: LiveCircuit): void {
+    this.#send(circuit, { type: 'htlcRefused', channelUpdate: this.#channelUpdate(circuit.actor.data) });
+  }
+
+  /** Resumes a waiting circuit. Both channels may have changed in the meantime, so all checks run again. */
+  #resume(key: string): void {
+    const circuit = this.#byIncoming.get(key);
+    if (circuit?.actor.state !== 'waiting') return;
+    const { directory } = this.#options;
+    if (circuit.isWithdrawn === true) renewRequest(circuit, directory);
+    const { request, actor } = circuit;
+    if (request === undefined || directory.mustRejectHtlc(request.channelIndex, request.htlc, true))
+      this.#refuse(circuit);
+    else this.#admit(circuit, request.next, this.#named(actor.data));
+  }
+
+  /** Finds a circuit that we already failed, for an outgoing HTLC that was fulfilled after all. */
+  #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
+    const row = this.#options.store.failedByOutgoingHtlc(channelIndex, id);
+    return row && restoredCircuit(row, undefined);
+  }
+
+  #tell(circuit: LiveCircuit | undefined, event: CircuitEvent): boolean {
+    if (circuit === undefined) return false;
+    this.#send(circuit, event);
+    return true;
+  }
+
+  #send(circuit: LiveCircuit, event: CircuitEvent): void {
+    const { currentTurn } = this.#options;
+    if (!this.#touched.has(circuit)) {
+      this.#touched.add(circuit);
+      const before = circuit.actor.state;
+      currentTurn.afterCommit(() => {
+        if (circuit.actor.state !== before) this.#publish(circuit, before);
+      });
+    }
+    const { state } = circuit.actor;
+    const { outgoing } = circuit.actor.data;
+    for (const effect of circuit.actor.send(event)) this.#perform(circuit, effect);
+    if (outgoing.id !== circuit.actor.data.outgoing.id) this.#forgetOutgoing(outgoing);
+    this.#index(circuit);
+    this.held.moved(circuit, state);
+    this.queue.moved(circuit, state);
+  }
+
+  #publish(circuit: LiveCircuit, before: CircuitState): void {
+    const { publish } = this.#options;
+    const forward = forwardRecord(storedCircuit(circuit));
+    publish({ type: 'forward', forward });
+    if (circuit.lane !== undefined) {
+      if (forward.limit === undefined) this.queue.lanes.eased(circuit.lane);
+      else if (before !== 'failing') this.queue.lanes.refused(circuit.lane, forward.limit);
+    }
+    this.#warn(circuit);
+    if (before === 'stranded' && circuit.actor.state === 'failed')
+      publish({ type: 'lossAverted', key: REFERENCE + circuit.key });
+  }
+
+  #warn(circuit: LiveCircuit): void {
+    const notice = lossNotice(circuit, REFERENCE + circuit.key);
+    if (notice !== undefined) this.#options.publish(notice);
+  }
+
+  #perform(circuit: LiveCircuit, effect: CircuitEffect): void {
+    const { currentTurn, upstream, onUnexpected } = this.#options;
+    const { incoming, paymentHash } = circuit.actor.data;
+    switch (effect.type) {
+      case 'offerHtlc': {
+        const { channelIndex, amountMsat, cltvExpiry, onionRoutingPacket, pathKey, extraFeeMsat = 0n } = effect;
+        currentTurn.offerHtlc(channelIndex, {
+          reference: REFERENCE + circuit.key,
+          amountMsat,
+          paymentHash,
+          cltvExpiry,
+          onionRoutingPacket,
+          ...(pathKey && { pathKey }),
+          ...(extraFeeMsat > 0n && { extraFeeMsat }),
+        });
+        return;
+      }
+      case 'fulfillIncoming':
+        upstream.fulfill(incoming, circuit.sharedSecret, effect.paymentPreimage, effect.attribution);
+        return;
+      case 'failIncoming':
+        this.#fail(circuit, effect.failure, effect.attribution);
+        return;
+      case 'unexpected':
+        onUnexpected({ actor: 'forwarding', key: circuit.key, state: circuit.actor.state, event: effect.event });
+    }
+  }
+
+  /**
+   * BOLT 4, "Returning Errors": creates an error packet for a local failure, or wraps a downstream packet. As
+   * introduction node we return `invalid_onion_blinding`. Deeper in a blinded path, the channel masks the failure.
+   */
+  #fail(
+    { actor, sharedSecret, introducedOnionHash }: LiveCircuit,
+    failure: CircuitFailure,
+    attribution?: Uint8Array,
+  ): void {
+    const { upstream, maskedFailures } = this.#options;
+    const { incoming } = actor.data;
+    if (introducedOnionHash !== undefined) maskedFailures.fail(incoming, sharedSecret, introducedOnionHash);
+    else if (failure.by === 'us') upstream.fail(incoming, sharedSecret, failure.failure);
+    else upstream.passFailure(incoming, sharedSecret, failure.reason, attribution);
+  }
+
+  #named({ outgoing }: CircuitData): OwnChannel | undefined {
+    return this.#options.directory.byShortChannelId(outgoing.shortChannelId);
+  }
+
+  /** A failure always carries the update of the channel named in the onion, even if we tried a parallel channel. */
+  #channelUpdate(data: CircuitData, named: OwnChannel | undefined = this.#named(data)): Uint8Array {
+    return named === undefined
+      ? new Uint8Array()
+      : this.#options.directory.channelUpdate(named.channelIndex, data.outgoing.shortChannelId);
+  }
+
+  #byReference(reference: string): LiveCircuit | undefined {
+    return reference.startsWith(REFERENCE) ? this.#byIncoming.get(reference.slice(REFERENCE.length)) : undefined;
+  }
+
+  #index(circuit: LiveCircuit): void {
+    if (circuit.actor.state === 'offering') this.#asking.add(circuit);
+    else this.#asking.delete(circuit);
+    const { channelIndex, id } = circuit.actor.data.outgoing;
+    if (channelIndex !== undefined && id !== undefined) this.#byOutgoing.set(htlcKey({ channelIndex, id }), circuit);
+  }
+
+  #forget(circuit: LiveCircuit): void {
+    this.#byIncoming.delete(circuit.key);
+    this.#forgetOutgoing(circuit.actor.data.outgoing);
+  }
+
+  #forgetOutgoing({ channelIndex, id }: OutgoingHtlc): void {
+    if (channelIndex !== undefined && id !== undefined) this.#byOutgoing.delete(htlcKey({ channelIndex, id }));
+  }
+}

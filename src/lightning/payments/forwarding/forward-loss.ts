@@ -1,0 +1,16 @@
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import type { PaymentsNotice } from '../records.ts';
+import type { LiveCircuit } from './live-circuit.ts';
+
+const LOSSES: Partial<Record<CircuitState, string>> = {
+  stranded: 'the incoming HTLC of a forward was lost on chain while the outgoing HTLC is still in flight',
+  lost: 'the outgoing HTLC of a forward was paid, but the incoming HTLC was not',
+};
+
+/** Returns the notice of money that the forward has lost or may lose, if there is any. */
+export function lossNotice({ actor: { state, data } }: LiveCircuit, key: string): PaymentsNotice | undefined {
+  const reason = LOSSES[state];
+  if (reason === undefined) return undefined;
+  const { paymentHash, outgoing } = data;
+  return { type: 'loss', key, reason, paymentHash, amountMsat: outgoing.amountMsat, isCertain: state === 'lost' };
+}

@@ -1,0 +1,111 @@
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { MAX_WAIT_MS, type Admission } from '../../../../machines/forwarding/peer-share.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
+import type { ChannelDirectory } from '../switch/directory.ts';
+import { Lanes, type Lane, type LanesOptions, type Place } from './lanes.ts';
+import type { LiveCircuit } from './live-circuit.ts';
+
+const PLACES: Partial<Record<CircuitState, Place>> = {
+  waiting: 'waiting',
+  offering: 'passing',
+  offered: 'passing',
+  stranded: 'passing',
+};
+
+/** Returns whether a circuit in this state has an outgoing HTLC, or has asked for one. */
+export const isPassing = (state: CircuitState): boolean => PLACES[state] === 'passing';
+
+export interface ForwardQueueOptions extends LanesOptions {
+  readonly directory: ChannelDirectory;
+  /** Returns whether the node has just started, and the channel's peer has not reconnected yet. Default: never. */
+  readonly awaitsPeer?: (channelIndex: number) => boolean;
+  /** Runs `work` soon, in a separate turn. */
+  readonly later: (work: () => void) => void;
+}
+
+/** Queues forwards by lane (incoming peer and outgoing channel), and resumes them when they may proceed. */
+export class ForwardQueue {
+  readonly lanes: Lanes<LiveCircuit>;
+  readonly awaitsPeer: (channelIndex: number) => boolean;
+  readonly #directory: ChannelDirectory;
+  readonly #clock: ForwardQueueOptions['clock'];
+  readonly #timers: Tasks;
+  /** The lanes whose circuits wait for quiescence to end, or for a peer to reconnect. */
+  readonly #paused = new Set<Lane<LiveCircuit>>();
+  readonly #resume: (key: string) => void;
+
+  /** `resume` gets the key of a waiting circuit once its lane has room, or it has waited for too long. */
+  constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
+    this.lanes = new Lanes(options);
+    this.awaitsPeer = options.awaitsPeer ?? (() => false);
+    this.#directory = options.directory;
+    this.#clock = options.clock;
+    this.#timers = new Tasks(options.clock, options.later);
+    this.#resume = resume;
+  }
+
+  laneOf(incomingIndex: number, outgoingIndex: number | undefined): Lane<LiveCircuit> | undefined {
+    const peer = this.#directory.peerOf(incomingIndex);
+    return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
+  }
+
+  /** Checks the circuit against the incoming peer's share of a channel. It waits while the channel is quiescent. */
+  admission(circuit: LiveCircuit, channelIndex: number): Admission {
+    const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
+    if (lane === undefined) return 'pass';
+    const admission = this.lanes.admission(lane, circuit);
+    if (admission !== 'pass' && admission !== 'wait') return admission;
+    const isPaused = this.#isPaused(channelIndex) || this.awaitsPeer(circuit.actor.data.incoming.channelIndex);
+    if (!isPaused || this.#clock.now() - circuit.createdAtMs >= MAX_WAIT_MS) return admission;
+    this.#paused.add(lane);
+    return 'wait';
+  }
+
+  get waitsForPause(): boolean {
+    return this.#paused.size > 0;
+  }
+
+  /** Resumes the circuits whose channel is no longer quiescent or reconnecting. */
+  continuePaused(): void {
+    // Iterate over a copy, since a lane is added again if its circuits still wait for their incoming channel.
+    const lanes = [...this.#paused];
+    for (const lane of lanes) {
+      if (this.#isPaused(lane.channelIndex)) continue;
+      this.#paused.delete(lane);
+      this.#resumeWaiting(lane);
+    }
+  }
+
+  /** Updates the lanes after a circuit changed state or channel, and gives any freed slot to a waiting circuit. */
+  moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
+    const { lane, key, actor, createdAtMs } = circuit;
+    const [from, to] = [before && PLACES[before], PLACES[actor.state]];
+    if (to === 'waiting') this.#timers.at(key, createdAtMs + MAX_WAIT_MS, () => this.#resume(key));
+    if (lane === undefined) return;
+    const { channelIndex = lane.channelIndex } = actor.data.outgoing;
+    if (from === to && channelIndex === lane.channelIndex) return;
+    if (channelIndex !== lane.channelIndex) circuit.lane = this.lanes.of(lane.peer, channelIndex);
+    this.lanes.move(lane, circuit, from, undefined);
+    this.lanes.move(circuit.lane ?? lane, circuit, undefined, to);
+    if (from === 'passing' && to === 'waiting') this.#paused.add(lane);
+    if (from === 'waiting' && to !== 'waiting') this.#timers.cancel(key);
+    if (from === 'passing') this.#resumeWaiting(lane);
+  }
+
+  #isPaused(channelIndex: number): boolean {
+    return this.#directory.isPaused(channelIndex) || this.awaitsPeer(channelIndex);
+  }
+
+  #resumeWaiting(lane: Lane<LiveCircuit>): void {
+    for (const next of lane.waiting) {
+      if (this.admission(next, lane.channelIndex) === 'wait') break;
+      this.#resume(next.key);
+    }
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#timers.clear();
+    this.#paused.clear();
+  }
+}

@@ -1,0 +1,125 @@
+import type { CircuitData, CircuitEvent } from '../../../../machines/forwarding/circuit.ts';
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { channelFailure } from '../../../../machines/forwarding/rules.ts';
+import type { FailureMessage } from '../../../../protocols/onion/failures.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
+import type { ChannelDirectory } from '../switch/directory.ts';
+import type { NextHop } from '../switch/onion-reader.ts';
+import { isPassing, type ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
+import type { LiveCircuit } from './live-circuit.ts';
+
+/** A part is held for this long (bLIP 52, "4. Payment"). */
+const HOLD_MS = 90_000;
+/** A short channel id that is reserved for a just-in-time channel has no `channel_update`. */
+const NO_UPDATE = new Uint8Array();
+
+/** Implemented by the LSP feature, which controls forwards to just-in-time channels. Always called within a turn. */
+export interface ForwardHolder {
+  /** Returns whether this id is reserved for a just-in-time channel, so that forwards to it must be held. */
+  isReserved(shortChannelId: bigint): boolean;
+  /** Returns whether a channel's opening fee is still unpaid. Such a channel must not carry ordinary forwards. */
+  isUnpaid(channelIndex: number): boolean;
+  partHeld(): void;
+  /** Called when the outgoing HTLC of a forward over this channel is resolved, or is rejected by the channel. */
+  partEnded(channelIndex: number, isPaid: boolean): void;
+}
+
+export interface HeldPart extends CircuitData {
+  readonly key: string;
+}
+
+export interface Release {
+  readonly channelIndex: number;
+  readonly cltvExpiryDelta: number;
+  readonly extraFeeMsat: Msat;
+}
+
+/** Holds the circuits that wait for a just-in-time channel, until the `ForwardHolder` releases or fails them. */
+export class HeldForwards {
+  holder: ForwardHolder | undefined;
+  readonly #circuits = new Map<string, LiveCircuit>();
+  readonly #directory: ChannelDirectory;
+  readonly #queue: ForwardQueue;
+  readonly #timers: Tasks;
+  readonly #send: (circuit: LiveCircuit, event: CircuitEvent) => void;
+  readonly #mayForward: (circuit: LiveCircuit, channelIndex: number) => boolean;
+
+  constructor(
+    options: ForwardQueueOptions,
+    queue: ForwardQueue,
+    send: (circuit: LiveCircuit, event: CircuitEvent) => void,
+    mayForward: (circuit: LiveCircuit, channelIndex: number) => boolean,
+  ) {
+    this.#directory = options.directory;
+    this.#queue = queue;
+    this.#timers = new Tasks(options.clock, options.later);
+    this.#send = send;
+    this.#mayForward = mayForward;
+  }
+
+  get size(): number {
+    return this.#circuits.size;
+  }
+
+  has(key: string): boolean {
+    return this.#circuits.has(key);
+  }
+
+  wants({ to, pathKey }: NextHop): boolean {
+    return typeof to === 'bigint' && pathKey === undefined && this.holder?.isReserved(to) === true;
+  }
+
+  /** Returns the held parts, the oldest first. After a restart, a part is missing until its onion is read again. */
+  parts(): HeldPart[] {
+    return [...this.#circuits.values()].flatMap(({ key, actor, request }) => (request ? [{ key, ...actor.data }] : []));
+  }
+
+  /** Forwards a part without a routing fee, since its route hint names none (bLIP 52, "3. Invoice Generation"). */
+  release(key: string, { channelIndex, cltvExpiryDelta, extraFeeMsat }: Release): void {
+    const circuit = this.#circuits.get(key);
+    if (circuit?.request === undefined) return;
+    const { request } = circuit;
+    circuit.lane = this.#queue.laneOf(request.channelIndex, channelIndex);
+    const isUnpaid = this.holder?.isUnpaid(channelIndex) === true;
+    const admission = isUnpaid ? 'pass' : this.#queue.admission(circuit, channelIndex);
+    // The channel checks its own limits when it is asked for the HTLC.
+    const limits = { htlcMinimumMsat: 0n, htlcMaximumMsat: request.next.amountMsat };
+    const policy = { feeBaseMsat: 0, feeProportionalMillionths: 0, cltvExpiryDelta, ...limits };
+    const isUsable = this.#mayForward(circuit, channelIndex);
+    this.#send(circuit, {
+      type: 'forward',
+      onionRoutingPacket: request.next.onion,
+      channel: { channelIndex, policy, olderFees: [], isDisabled: false, isUsable, channelUpdate: NO_UPDATE },
+      blockHeight: this.#directory.blockHeight(),
+      admission: admission === 'wait' ? 'slots' : admission,
+      extraFeeMsat,
+    });
+    if (circuit.actor.state === 'failing') this.holder?.partEnded(channelIndex, false);
+  }
+
+  fail(key: string, failure: FailureMessage = channelFailure(NO_UPDATE)): void {
+    const circuit = this.#circuits.get(key);
+    if (circuit !== undefined) this.#send(circuit, { type: 'noChannel', failure });
+  }
+
+  /** Must be called when a circuit was loaded or got an event. */
+  moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
+    const { key, actor, createdAtMs } = circuit;
+    if (actor.state === 'held') {
+      this.#circuits.set(key, circuit);
+      this.#timers.at(key, createdAtMs + HOLD_MS, () => this.fail(key));
+      this.holder?.partHeld();
+    } else if (before === 'held') {
+      this.#circuits.delete(key);
+      this.#timers.cancel(key);
+    } else if (before !== undefined && isPassing(before) && !isPassing(actor.state)) {
+      this.holder?.partEnded(actor.data.outgoing.channelIndex ?? -1, actor.data.paymentPreimage !== undefined);
+    }
+  }
+
+  clear(): void {
+    this.#circuits.clear();
+    this.#timers.clear();
+  }
+}

@@ -1,0 +1,171 @@
+import {
+  admission,
+  type Admission,
+  type PeerShares,
+  type PeerUse,
+  type ShareLimit,
+} from '../../../../machines/forwarding/peer-share.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { Clock } from '../../../common/runtime/clock.ts';
+import type { PaymentsNotice } from '../records.ts';
+import type { ChannelDirectory } from '../switch/directory.ts';
+
+/** The fields of a forward that a lane uses. */
+export interface LaneForward {
+  readonly createdAtMs: number;
+  readonly amountMsat: Msat;
+}
+
+/** The forwards that come from one peer and leave over one channel. */
+export class Lane<Forward extends LaneForward> implements PeerUse {
+  /** The queued forwards, oldest first. */
+  readonly waiting = new Set<Forward>();
+  readonly key: string;
+  readonly peer: NodeId;
+  readonly channelIndex: number;
+  amountMsat = 0n;
+  heldMsat = 0n;
+  readonly #young = new Set<Forward>();
+  readonly #held = new Set<Forward>();
+
+  constructor(peer: NodeId, channelIndex: number) {
+    this.key = laneKey(peer, channelIndex);
+    this.peer = peer;
+    this.channelIndex = channelIndex;
+  }
+
+  get count(): number {
+    return this.#young.size + this.#held.size;
+  }
+
+  get heldCount(): number {
+    return this.#held.size;
+  }
+
+  add(forward: Forward): void {
+    this.#young.add(forward);
+    this.amountMsat += forward.amountMsat;
+  }
+
+  remove(forward: Forward): void {
+    this.amountMsat -= forward.amountMsat;
+    if (this.#held.delete(forward)) this.heldMsat -= forward.amountMsat;
+    else this.#young.delete(forward);
+  }
+
+  /**
+   * Marks forwards created at or before `beganByMs` as held. Each is marked once, so the amortized cost is constant.
+   */
+  age(beganByMs: number): this {
+    for (const forward of this.#young) {
+      if (forward.createdAtMs > beganByMs) break;
+      this.#young.delete(forward);
+      this.#held.add(forward);
+      this.heldMsat += forward.amountMsat;
+    }
+    return this;
+  }
+}
+
+const laneKey = (peer: NodeId, channelIndex: number): string => `${peer}/${channelIndex}`;
+
+/** `passing`: the forward has an outgoing HTLC. `waiting`: it is queued. Undefined in all other states. */
+export type Place = 'passing' | 'waiting' | undefined;
+
+/** The numbers for the node's metrics. */
+export interface LaneCounts {
+  readonly waiting: number;
+  readonly heldCount: number;
+  readonly heldMsat: Msat;
+  /** The number of forwards rejected since startup, by the limit that they exceeded. */
+  readonly refused: Readonly<Record<ShareLimit, number>>;
+}
+
+export interface LanesOptions {
+  readonly peerShares: PeerShares;
+  readonly directory: Pick<ChannelDirectory, 'slots' | 'freeMsat'>;
+  readonly clock: Clock;
+  readonly publish: (notice: PaymentsNotice) => void;
+}
+
+/**
+ * Tracks the slots and liquidity that each incoming peer uses in each outgoing channel. The counts are not persisted,
+ * since they are rebuilt from the stored circuits.
+ */
+export class Lanes<Forward extends LaneForward> {
+  readonly #options: LanesOptions;
+  readonly #lanes = new Map<string, Lane<Forward>>();
+  /** The number of forwards in flight, by outgoing channel. */
+  readonly #passing = new Map<number, number>();
+  /** The keys of the lanes that were reported as jammed. */
+  readonly #jammed = new Set<string>();
+  readonly #refused = { slots: 0, liquidity: 0 };
+
+  constructor(options: LanesOptions) {
+    this.#options = options;
+  }
+
+  get counts(): LaneCounts {
+    const counts = { waiting: 0, heldCount: 0, heldMsat: 0n, refused: { ...this.#refused } };
+    for (const lane of this.#lanes.values()) {
+      counts.waiting += lane.waiting.size;
+      counts.heldCount += this.#aged(lane).heldCount;
+      counts.heldMsat += lane.heldMsat;
+    }
+    return counts;
+  }
+
+  /** Gets or creates a lane. Empty lanes are never removed, since there is at most one per pair of channels. */
+  of(peer: NodeId, channelIndex: number): Lane<Forward> {
+    const known = this.#lanes.get(laneKey(peer, channelIndex));
+    if (known !== undefined) return known;
+    const lane = new Lane<Forward>(peer, channelIndex);
+    this.#lanes.set(lane.key, lane);
+    return lane;
+  }
+
+  admission(lane: Lane<Forward>, { createdAtMs }: Forward): Admission {
+    const { peerShares, directory, clock } = this.#options;
+    const { channelIndex } = lane;
+    const room = {
+      slots: directory.slots(channelIndex),
+      othersCount: (this.#passing.get(channelIndex) ?? 0) - lane.count,
+      freeMsat: () => directory.freeMsat(channelIndex),
+    };
+    return admission(peerShares, this.#aged(lane), room, clock.now() - createdAtMs);
+  }
+
+  move(lane: Lane<Forward>, forward: Forward, from: Place, to: Place): void {
+    if (from === 'waiting') lane.waiting.delete(forward);
+    if (from === 'passing') lane.remove(forward);
+    if (to === 'waiting') lane.waiting.add(forward);
+    if (to === 'passing') lane.add(forward);
+    const change = Number(to === 'passing') - Number(from === 'passing');
+    this.#passing.set(lane.channelIndex, (this.#passing.get(lane.channelIndex) ?? 0) + change);
+  }
+
+  /** Reports the lane as jammed. Call this once the rejection of a forward is on disk. */
+  refused(lane: Lane<Forward>, limit: ShareLimit): void {
+    const { key, peer, channelIndex, count, amountMsat } = lane;
+    this.#refused[limit] += 1;
+    this.#jammed.add(key);
+    this.#options.publish({ type: 'jam', key, peer, channelIndex, limit, count, amountMsat });
+  }
+
+  /** Reports the end of a jam, once the lane has no held or queued forwards. */
+  eased(lane: Lane<Forward>): void {
+    if (!this.#jammed.has(lane.key) || lane.waiting.size > 0 || this.#aged(lane).heldCount > 0) return;
+    this.#jammed.delete(lane.key);
+    this.#options.publish({ type: 'jamOver', key: lane.key });
+  }
+
+  clear(): void {
+    this.#lanes.clear();
+    this.#passing.clear();
+  }
+
+  #aged(lane: Lane<Forward>): Lane<Forward> {
+    const { clock, peerShares } = this.#options;
+    return lane.age(clock.now() - 1_000 * peerShares.heldSeconds);
+  }
+}

@@ -1,0 +1,100 @@
+/** A circuit in memory: its actor, and the data needed to store and queue it. */
+import {
+  createCircuit,
+  restoreCircuit,
+  type CircuitData,
+  type CircuitEffect,
+  type CircuitEvent,
+} from '../../../../machines/forwarding/circuit.ts';
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { LiveActor } from '../../../common/runtime/live-actor.ts';
+import { type StoredCircuit } from '../storage/circuit-store.ts';
+import { htlcKey } from '../switch/htlc-key.ts';
+import type { NextHop, ReadOnion } from '../switch/onion-reader.ts';
+import { type Lane, type LaneForward } from './lanes.ts';
+import type { outgoingChannel } from './outgoing-channel.ts';
+
+export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
+  readonly key: string;
+  readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
+  /** Changes with the outgoing channel. Undefined if the incoming or outgoing channel is unknown. */
+  lane: Lane<LiveCircuit> | undefined;
+  /**
+   * The request needed to forward a queued or held circuit later. It is not persisted. After a restart, queued circuits
+   * are failed, and held circuits decode their onion again.
+   */
+  request: ForwardRequest | undefined;
+  /** Reads the onion of a circuit that came from disk, once the incoming channel has reported its HTLC again. */
+  readAgain?: () => ForwardRequest | undefined;
+  /** The outgoing HTLC was still unsigned when the node restarted, and was therefore dropped. */
+  isWithdrawn?: boolean;
+  /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
+  readonly refusedBy: number[];
+  finishedAtMs: number | undefined;
+}
+
+/** An HTLC to be forwarded: the received HTLC, and what its onion asks for. */
+export interface ForwardRequest extends Pick<ReadOnion, 'sharedSecret' | 'introducedOnionHash'> {
+  readonly channelIndex: number;
+  readonly htlc: HtlcDetails;
+  readonly next: NextHop;
+}
+
+/** Creates the circuit for a new incoming HTLC. */
+export function newCircuit(
+  request: ForwardRequest,
+  { shortChannelId, channel }: ReturnType<typeof outgoingChannel>,
+  lane: LiveCircuit['lane'],
+  createdAtMs: number,
+): LiveCircuit {
+  const { channelIndex, htlc, next, sharedSecret, introducedOnionHash } = request;
+  const data: CircuitData = {
+    incoming: { channelIndex, id: htlc.id, amountMsat: htlc.amountMsat, cltvExpiry: htlc.cltvExpiry },
+    outgoing: {
+      shortChannelId,
+      channelIndex: channel?.channelIndex,
+      id: undefined,
+      amountMsat: next.amountMsat,
+      cltvExpiry: next.cltvExpiry,
+    },
+    paymentHash: htlc.paymentHash,
+    paymentPreimage: undefined,
+    failure: undefined,
+  };
+  return {
+    key: htlcKey(data.incoming),
+    actor: new LiveActor((emit) => createCircuit(data, emit)),
+    lane,
+    request,
+    refusedBy: [],
+    amountMsat: next.amountMsat,
+    sharedSecret,
+    onionHash: sha256(next.onion),
+    introducedOnionHash,
+    createdAtMs,
+    finishedAtMs: undefined,
+  };
+}
+
+/** Restores a circuit from its row. */
+export function restoredCircuit({ state, data, ...rest }: StoredCircuit, lane: LiveCircuit['lane']): LiveCircuit {
+  const actor = new LiveActor((emit: (effect: CircuitEffect) => void) => restoreCircuit(state, data, emit));
+  const { amountMsat } = data.outgoing;
+  const key = htlcKey(data.incoming);
+  return { ...rest, lane, amountMsat, request: undefined, refusedBy: [], key, actor: actor.markSaved() };
+}
+
+export function storedCircuit(circuit: LiveCircuit): StoredCircuit {
+  const { actor, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs } = circuit;
+  return {
+    state: actor.state,
+    data: actor.data,
+    sharedSecret,
+    onionHash,
+    introducedOnionHash,
+    createdAtMs,
+    finishedAtMs,
+  };
+}

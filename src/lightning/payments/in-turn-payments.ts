@@ -1,0 +1,38 @@
+import type { CircuitData, HtlcLocation } from '../../../machines/forwarding/circuit.ts';
+import type { Msat } from '../../../protocols/units.ts';
+import type { TurnEvent } from '../../common/runtime/turn.ts';
+import type { HeldForwards } from './forwarding/held-forwards.ts';
+import type { InvoiceRegistry } from './receiving/invoice-registry.ts';
+import type { PaymentPlan, PayRequest } from './sending/payment-request.ts';
+import type { PaymentSender } from './sending/payment-sender.ts';
+
+/**
+ * Notified within the turn that makes a change, so that the listener's own rows are written in the same transaction.
+ */
+export interface PaymentsListener {
+  /** The amount received by a BOLT 12 invoice changed, because it was paid or one of its HTLCs was lost on chain. */
+  received(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
+  /** The payment of a BOLT 12 invoice has ended. `problem` says why, if it failed. */
+  ended(paymentHash: Uint8Array, problem: string | undefined): void;
+}
+
+/** Lets other modules create invoices and payments atomically with changes to their own tables. */
+export interface InTurnPayments {
+  /** Runs `work` in a turn. Resolves and rejects as `Dispatcher.inTurn` does. */
+  command<T>(work: () => T): Promise<T>;
+  /** Like `command`, but with low priority under load. `work` may run twice: see `mayWait`. */
+  begin<T>(work: () => T): Promise<T>;
+  listen(listener: PaymentsListener): void;
+  // The members below work only within a turn.
+  afterCommit(action: () => void): void;
+  dispatch(event: TurnEvent): void;
+  readonly held: HeldForwards;
+  /** Returns the unfinished forward of a received HTLC, if it has one. */
+  forwardOf(incoming: HtlcLocation): CircuitData | undefined;
+  plan(request: PayRequest): PaymentPlan;
+  readonly invoices: Pick<InvoiceRegistry, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;
+  readonly payments: Pick<PaymentSender, 'pay' | 'stateOf' | 'budgets'>;
+}
+
+/** The listener needs only BOLT 12 invoices. This check avoids database queries for all other invoices. */
+export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

@@ -1,0 +1,397 @@
+import { hexOf } from '../../../protocols/hex.ts';
+import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
+import type { Invoice } from '../../../protocols/invoice/invoice.ts';
+import type { Msat, NodeId } from '../../../protocols/units.ts';
+import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
+import type { RouteRequest } from '../routing/route-request.ts';
+import type { Spender } from './budgets/budget.ts';
+import type { DayLimits } from './budgets/budgets.ts';
+import { PaymentError, stillInFlight } from './errors.ts';
+import type { LaneCounts } from './forwarding/lanes.ts';
+import type { AllowanceRecord } from './http-records/allowances.ts';
+import { Purchases } from './http-records/purchases.ts';
+import type { InTurnPayments } from './in-turn-payments.ts';
+import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
+import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
+import type { IdempotencyKey } from './sending/idempotency-keys.ts';
+import { expiryMs, paymentHashOf } from './sending/payable.ts';
+import {
+  planInvoice,
+  planKeysend,
+  routeRequestFor,
+  type FindRouteRequest,
+  type KeysendRequest,
+  type Payer,
+  type PaymentPlan,
+  type PayRequest,
+} from './sending/payment-request.ts';
+import { planProbe, type ProbeRequest } from './sending/probe.ts';
+import { checkRebalancing, planRebalancing, type RebalanceRequest, type OwnNode } from './sending/rebalancing.ts';
+import { Refunds, type RefundRequest } from './sending/refunds.ts';
+import type { StoredPayment } from './storage/payment-store.ts';
+import { PaymentsReader, unknown } from './storage/payments-reader.ts';
+import type { AcceptedHtlc } from './switch/accepted-htlcs.ts';
+import type { InterceptTerms, InterceptedHtlcs } from './switch/htlc-interceptor.ts';
+import { HtlcSwitch, type HtlcSwitchOptions } from './switch/htlc-switch.ts';
+import type { Tip } from './tips/tip-store.ts';
+import type { TipRequest } from './tips/tips.ts';
+
+export type PaymentServiceOptions = Omit<HtlcSwitchOptions, 'stores' | 'labels' | 'purchases' | 'onSettled'> &
+  Pick<Payer, 'nodeId' | 'chainHash'>;
+
+interface Label {
+  /** The owner's name for the invoice or payment. */
+  readonly label?: string;
+}
+
+interface PayOnce {
+  readonly key?: IdempotencyKey;
+  /** The invoice was freshly requested. If we have paid it before, reject it instead of reporting success. */
+  readonly isNew?: boolean;
+}
+
+/**
+ * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to
+ * `HtlcSwitch`. The dispatcher also reaches those actors through this class.
+ */
+export class PaymentService extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
+  readonly purchases: Purchases;
+  readonly inTurnApi: InTurnPayments;
+  readonly #options: PaymentServiceOptions;
+  readonly #payer: Payer;
+  readonly #refunds: Refunds;
+  readonly #actors: HtlcSwitch;
+
+  constructor(options: PaymentServiceOptions) {
+    super(options.database);
+    this.#options = options;
+    const { stores, labels } = this;
+    this.purchases = new Purchases(options.database);
+    this.#payer = {
+      ...options,
+      isOwnInvoice: (hash, text) => stores.invoices.get(hash)?.invoice === text.toLowerCase(),
+    };
+    this.#refunds = new Refunds({
+      payer: this.#payer,
+      ...options,
+      ...stores,
+      live: () => this.#actors.payments.live(),
+      liquidityFeeMsat: (paymentHash) => this.liquidityFeeMsat(paymentHash),
+    });
+    this.#actors = new HtlcSwitch({
+      ...options,
+      stores,
+      labels,
+      purchases: this.purchases,
+      publish: (notice) => options.publish(this.complete(notice)),
+      onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
+    });
+    this.inTurnApi = this.#actors.inTurnApi((request) => planInvoice(request, this.#payer, this.#actors.moment()));
+  }
+
+  /** Must be called once the channels are loaded. */
+  start(): Promise<void> {
+    return this.#actors.start();
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#actors.stop();
+  }
+
+  handle(event: PaymentsEvent, turn: Turn): void {
+    this.#actors.handle(event, turn);
+  }
+
+  endTurn(turn: Turn): void {
+    this.#actors.endTurn(turn);
+  }
+
+  persist(): void {
+    this.#actors.persist();
+  }
+
+  reset(): void {
+    this.#actors.reset();
+  }
+
+  /**
+   * Creates an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
+   * `InvoiceError`. `onMade` runs in the turn that makes it.
+   */
+  createInvoice(
+    { label, ...request }: InvoiceRequest & Label,
+    onMade?: (made: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord> {
+    return this.#actors.begin(() => {
+      if (label !== undefined) this.labels.checkFree(label);
+      const made = this.#actors.invoices.create(request);
+      if (label !== undefined) this.labels.set('invoice', made.paymentHash, label);
+      onMade?.(made);
+      return this.completeInvoice(made);
+    });
+  }
+
+  /** Refreshes the route hints of an unblinded invoice if it is open, and then calls `onDone` in the same turn. */
+  async rewriteInvoice(
+    paymentHash: Uint8Array,
+    jit: JitHint | undefined,
+    onDone: (invoice: InvoiceRecord) => void,
+  ): Promise<InvoiceRecord> {
+    await this.#actors.begin(() => {
+      if (this.#actors.invoices.rewrite(paymentHash, jit)) onDone(this.getInvoice(paymentHash));
+    });
+    return this.getInvoice(paymentHash);
+  }
+
+  /** Cancels an invoice and fails the parts that are held for it. Rejects with `PaymentError`. */
+  cancelInvoice(paymentHash: Uint8Array): Promise<InvoiceRecord> {
+    return this.#actors.command(() => this.completeInvoice(this.#actors.invoices.cancel(paymentHash)));
+  }
+
+  /**
+   * Settles a hold invoice. Idempotent. The preimage may be omitted if this node generated it. `tokenId` is the
+   * caller's restricted token, if any. Rejects with `PaymentError`.
+   */
+  settleInvoice(paymentHash: Uint8Array, preimage?: Uint8Array, tokenId?: number): Promise<InvoiceRecord> {
+    return this.#actors.command(() =>
+      this.completeInvoice(this.#actors.invoices.settle(paymentHash, preimage, tokenId)),
+    );
+  }
+
+  /**
+   * Starts paying an invoice, and resolves with the payment, usually still in flight. If the invoice (even an expired
+   * one) or the idempotency `key` was already paid, it returns that payment. The budget of `tokenId` is charged.
+   * Rejects with `InvoiceError`, `OfferError`, `PaymentError` or `TokenError`, in which case nothing is sent.
+   */
+  async pay(
+    { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
+    tokenId?: number,
+  ): Promise<PaymentRecord> {
+    const once = (): Uint8Array => {
+      const earlier = key && this.#standingOf(key);
+      if (earlier !== undefined) return earlier;
+      let plan: PaymentPlan;
+      try {
+        plan = this.inTurnApi.plan(request);
+      } catch (error) {
+        if (isNew) throw error;
+        return this.#paidBefore(request.invoice, error);
+      }
+      if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
+        throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
+      const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
+      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
+      return paymentHash;
+    };
+    return this.getPayment(await this.#actors.begin(once));
+  }
+
+  /** Returns the payment of an idempotency key, unless there is none or it has failed. Throws `PaymentError`. */
+  paymentOfKey(key: IdempotencyKey): PaymentRecord | undefined {
+    const paymentHash = this.#standingOf(key);
+    return paymentHash && this.getPayment(paymentHash);
+  }
+
+  /** Starts a keysend payment (bLIP 3). Resolves and rejects as `pay` does. */
+  async keysend(
+    { label, key, ...request }: KeysendRequest & Label & Pick<PayOnce, 'key'>,
+    tokenId?: number,
+  ): Promise<PaymentRecord> {
+    const once = (): Uint8Array => {
+      const earlier = key && this.#standingOf(key);
+      if (earlier !== undefined) return earlier;
+      const plan = planKeysend(request, this.#options.randomBytes, this.#actors.moment());
+      if (request.preimage !== undefined && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
+        throw new PaymentError('preimage_used', 'a payment with this preimage has succeeded before');
+      const paymentHash = this.#pay(plan, tokenId, label);
+      if (key !== undefined) this.#actors.keys.set(key, paymentHash);
+      return paymentHash;
+    };
+    return this.getPayment(await this.#actors.begin(once));
+  }
+
+  /** Queues a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */
+  tip(request: TipRequest): Promise<void> {
+    return this.#actors.command(() => this.#actors.tips.add(request));
+  }
+
+  /** Cancels the queued tips for a payee. Payments in flight are not affected. */
+  cancelTips(nodeId: NodeId): Promise<void> {
+    return this.#actors.command(() => this.#actors.tips.cancel(nodeId));
+  }
+
+  /** Lists the tips that wait or are in flight. */
+  listTips(): Tip[] {
+    return this.#actors.tips.list();
+  }
+
+  /**
+   * Starts a full or partial refund of a paid invoice. Resolves as `pay` does. A refund that is in flight or has
+   * succeeded is not made again. Rejects with `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`, and then
+   * nothing is sent.
+   */
+  async refund(request: RefundRequest, tokenId?: number): Promise<PaymentRecord> {
+    const { paymentHash } = request;
+    if (this.stores.invoices.get(paymentHash)?.state === 'settling') await this.#refunds.settled(paymentHash);
+    await this.#actors.command(() => {
+      const plan = this.#refunds.plan(request, tokenId, this.#actors.moment());
+      if (plan !== undefined) this.#actors.payments.pay({ ...plan, tokenId });
+    });
+    return this.getPayment(decodeInvoice(request.invoice).paymentHash);
+  }
+
+  /**
+   * Sets or removes the label of the invoice and the payment with this hash. Usually only one of them exists. Rejects
+   * with `PaymentError` if there is neither, or if another invoice has the label.
+   */
+  setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
+    const { payments, invoices } = this.stores;
+    return this.#actors.command(() => {
+      const isInvoice = invoices.get(paymentHash) !== undefined;
+      const isPayment = payments.get(paymentHash)?.data.purpose === 'payment';
+      if (!isInvoice && !isPayment) throw unknown('payment_unknown', 'invoice or payment', paymentHash);
+      if (isInvoice && label !== undefined) this.labels.checkFree(label, paymentHash);
+      if (isInvoice) this.labels.set('invoice', paymentHash, label);
+      if (isPayment) this.labels.set('payment', paymentHash, label);
+    });
+  }
+
+  /**
+   * Begins a probe: a payment that nobody can settle. Resolves with its initial record. Rejects with `InvoiceError`,
+   * `PaymentError` or `RoutingError`, and then nothing is sent.
+   */
+  async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
+    const { randomBytes } = this.#options;
+    const plan = (): PaymentPlan => planProbe(request, this.#payer, randomBytes, this.#actors.moment());
+    return this.getProbe(await this.#begin(plan, tokenId));
+  }
+
+  /**
+   * Starts a circular rebalance, out over one channel and back over another. Rejects with `PaymentError` if the
+   * channels are unsuitable, in which case nothing is sent.
+   */
+  async rebalance(request: RebalanceRequest, ours: OwnNode, tokenId?: number): Promise<PaymentRecord> {
+    checkRebalancing(request, ours);
+    const plan = (): PaymentPlan => {
+      const { invoice = '' } = this.#actors.invoices.create({
+        amountMsat: request.amountMsat,
+        description: 'rebalance',
+      });
+      return planRebalancing(planInvoice({ ...request, invoice }, this.#payer, this.#actors.moment()), request, ours);
+    };
+    // Create the invoice and start the payment in one turn, so that both are stored atomically.
+    return this.getPayment(await this.#begin(plan, tokenId));
+  }
+
+  /** Builds the router request for a route query, without paying. Throws `PaymentError` or `RoutingError`. */
+  routeRequestFor(request: FindRouteRequest): RouteRequest {
+    return routeRequestFor(request, this.#options.directory.blockHeight());
+  }
+
+  /** Reads an invoice. Throws `InvoiceError`. */
+  decode(text: string): Invoice & { readonly isExpired: boolean } {
+    const invoice = decodeInvoice(text);
+    return { ...invoice, isExpired: this.#options.clock.now() >= expiryMs(invoice) };
+  }
+
+  /** Returns what counts against the budget of a token now. */
+  spentMsat(token: Spender): Msat {
+    return this.#actors.payments.budgets.spentMsat(token);
+  }
+
+  /** Throws `PaymentError` or `TokenError` if a token may not lock `neededMsat` in a stream channel now. */
+  checkLock(tokenId: number, neededMsat: Msat): void {
+    this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
+  }
+
+  /** Sets an allowance within a payer's daily limits, and returns its amount. Throws `PaymentError`. */
+  allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
+    return this.#actors.payments.budgets.allow(wanted, minMsat, limits);
+  }
+
+  /** Makes the node hold incoming HTLCs, to simulate jamming. Only for nodes of a test mesh. */
+  keepHtlcs(terms: InterceptTerms): Promise<InterceptedHtlcs> {
+    return this.#actors.command(() => this.#actors.interceptor.set(terms));
+  }
+
+  acceptedHtlcs(): AcceptedHtlc[] {
+    return this.#actors.acceptedHtlcs();
+  }
+
+  /**
+   * Returns the expiry of the incoming HTLC that belongs to this outgoing HTLC, or undefined if it is not a forward.
+   */
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#actors.upstreamExpiry(channelIndex, id);
+  }
+
+  /** Counts the forwards that are queued, held downstream, or were rejected because the peer exceeded its share. */
+  get laneCounts(): LaneCounts {
+    return this.#actors.laneCounts;
+  }
+
+  /** Counts the actors in memory. */
+  get liveActors(): HtlcSwitch['liveActors'] {
+    return this.#actors.liveActors;
+  }
+
+  /** Returns the fee that an LSP deducted from an invoice's payment, even if that payment was later lost on chain. */
+  liquidityFeeMsat(paymentHash: Uint8Array): Msat {
+    return this.#options.jit?.().feePaidMsat(paymentHash) ?? 0n;
+  }
+
+  protected override completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
+    const completed = super.completeInvoice(invoice);
+    if (invoice.receivedMsat === undefined) return completed;
+    const liquidityFeeMsat = this.liquidityFeeMsat(invoice.paymentHash);
+    return liquidityFeeMsat === 0n ? completed : { liquidityFeeMsat, ...completed };
+  }
+
+  protected override findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
+  }
+
+  /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
+  #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
+    return this.#actors.begin(() => this.#pay(plan(), tokenId, label));
+  }
+
+  #pay(planned: PaymentPlan, tokenId: number | undefined, label: string | undefined): Uint8Array {
+    try {
+      this.#actors.payments.pay({ tokenId, ...planned });
+    } catch (error) {
+      if (planned.search.request.circular === true) this.#actors.invoices.withdraw(planned.paymentHash);
+      throw error;
+    }
+    if (label !== undefined && !this.#isPaidByOther(planned.paymentHash, tokenId))
+      this.labels.set('payment', planned.paymentHash, label);
+    return planned.paymentHash;
+  }
+
+  /**
+   * Handles an invoice that is not payable now. Returns its hash if we paid it earlier. Throws `refusal` only if no
+   * payment succeeded or is in flight, since that error could lead the caller to pay again.
+   */
+  #paidBefore(invoice: string, refusal: unknown): Uint8Array {
+    if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
+    const paymentHash = paymentHashOf(invoice);
+    const state = this.#actors.payments.stateOf(paymentHash);
+    if (state === 'succeeded') return paymentHash;
+    throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
+  }
+
+  /** Returns the payment hash for an idempotency key, if its payment is in flight or has succeeded. */
+  #standingOf(key: IdempotencyKey): Uint8Array | undefined {
+    const paymentHash = this.#actors.keys.paymentOf(key);
+    const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
+    return state === undefined || state === 'failed' ? undefined : paymentHash;
+  }
+
+  /** Returns whether a different token already paid this hash. A restricted token must not relabel such a payment. */
+  #isPaidByOther(paymentHash: Uint8Array, tokenId: number | undefined): boolean {
+    if (tokenId === undefined) return false;
+    const paid = this.stores.payments.get(paymentHash);
+    return paid?.state === 'succeeded' && paid.tokenId !== tokenId;
+  }
+}

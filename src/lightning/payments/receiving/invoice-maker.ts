@@ -1,0 +1,233 @@
+import { MIN_BLOCKS_TO_FULFILL } from '../../../../machines/invoice/rules.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { BLINDED_INVOICE_FEATURES } from '../../../../protocols/invoice/blinded-paths.ts';
+import { encodeInvoice } from '../../../../protocols/invoice/encode.ts';
+import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
+import type { Currency } from '../../../../protocols/invoice/prefix.ts';
+import type { PayablePath } from '../../../../protocols/onion/blinded-path.ts';
+import { MAX_MSAT, type Msat } from '../../../../protocols/units.ts';
+import { encodeFeatures } from '../../../../protocols/wire/features.ts';
+import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { RandomBytes } from '../../../common/runtime/clock.ts';
+import type { Conversion } from '../../rates/rate.ts';
+import { chooseInboundRoutes, type Hiding } from '../blinding/path-choice.ts';
+import { paymentPaths, type PathTerms } from '../blinding/payment-paths.ts';
+import { PaymentError } from '../errors.ts';
+import type { StoredInvoice } from '../storage/invoice-store.ts';
+import type { ChannelDirectory } from '../switch/directory.ts';
+import { secretOfPath } from '../switch/onion-reader.ts';
+import { routeHints } from './route-hints.ts';
+
+export interface InvoiceRequest {
+  /** If left out, the payer chooses the amount. */
+  readonly amountMsat?: Msat;
+  /** The price in another currency from which the amount was converted. */
+  readonly price?: Conversion;
+  readonly description?: string;
+  /** SHA-256 of a description that the payer gets by other means. Only the owner then sees `description`. */
+  readonly descriptionHash?: Uint8Array;
+  /** The default is one hour. */
+  readonly expirySeconds?: number;
+  /** Set for a hold invoice, whose payment is held until the owner settles or cancels it. */
+  readonly hold?: HoldTerms;
+  /** The restricted token that makes the invoice. A restricted token may refund only its own invoices. */
+  readonly tokenId?: number;
+  /** The invoice is deleted some time after its expiry, unless it is paid. */
+  readonly isTemporary?: boolean;
+  /** The invoice has blinded paths in place of this node's id, and can be paid over these alone. */
+  readonly blind?: boolean;
+  /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
+  readonly hiding?: Hiding;
+  readonly jit?: JitHint;
+  /** A custom encoder for an invoice with blinded paths, such as BOLT 12. If it throws, no invoice is created. */
+  readonly write?: (terms: BlindedTerms) => string;
+}
+
+/** An invoice's only route hint, which names a channel that an LSP opens when the payment comes (bLIP 52). */
+export interface JitHint {
+  readonly hop: RouteHint;
+  readonly isOnePart: boolean;
+  /** When the LSP's fee offer expires. The encoded invoice expires no later than that. */
+  readonly expiresAtMs: number;
+}
+
+/** The fields that must be encoded in an invoice with blinded paths. */
+export interface BlindedTerms {
+  readonly paymentHash: Uint8Array;
+  readonly paths: readonly PayablePath[];
+  /** False if one of the paths begins at this node. */
+  readonly isHidden: boolean;
+  /** The invoice was made at this time, in seconds since 1970. */
+  readonly timestamp: number;
+  readonly expirySeconds: number;
+}
+
+export interface HoldTerms {
+  /** The hash of a preimage that the owner keeps. If left out, this node generates and stores the preimage. */
+  readonly paymentHash?: Uint8Array;
+  /** The minimum number of blocks that the owner has to settle or cancel. The default is one day. */
+  readonly blocks?: number;
+}
+
+export interface InvoiceMakerOptions {
+  readonly currency: Currency;
+  readonly signer: Pick<NodeSigner, 'nodeId' | 'signInvoice'>;
+  readonly randomBytes: RandomBytes;
+  readonly directory: ChannelDirectory;
+}
+
+export interface MadeInvoice {
+  readonly text: string;
+  readonly preimage: Uint8Array | undefined;
+  readonly paymentHash: Uint8Array;
+  readonly paymentSecret: Uint8Array;
+  readonly minFinalCltvExpiryDelta: number;
+  readonly expiresAtMs: number;
+  /** Undefined for an invoice without blinded paths. */
+  readonly isHidden: boolean | undefined;
+}
+
+export const DEFAULT_EXPIRY_SECONDS = 3_600;
+/**
+ * BOLT 2, "`cltv_expiry_delta` Selection": the `min_final_cltv_expiry_delta` of our invoices. It exceeds the BOLT 11
+ * default, which is so close to expiry that we would force close to claim the HTLC. It also includes a margin for
+ * blocks that are mined while we wait for the remaining parts of an MPP payment.
+ */
+export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_FULFILL + 3;
+
+export const DEFAULT_HOLD_BLOCKS = 144;
+
+/** BOLT 11, "Feature Bits": this node accepts multi-part payments (MPP). */
+const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
+/**
+ * bLIP 52: MPP is disabled if the LSP does not know the amount, since it could not tell when all parts have arrived.
+ */
+const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
+/** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
+const JIT_OPENING_BLOCKS = 2;
+
+/**
+ * Creates an invoice, with a new preimage unless the request has a payment hash. Throws `PaymentError` or
+ * `InvoiceError` if the request is not valid.
+ */
+export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceRequest, nowMs: number): MadeInvoice {
+  const { currency, randomBytes } = options;
+  const { amountMsat, description, descriptionHash, hold, jit } = request;
+  if (amountMsat !== undefined) checkAmount(amountMsat);
+  const { preimage, paymentHash } = lockOf(hold, randomBytes);
+  const secret = randomBytes(32);
+  const holdBlocks = hold === undefined ? 0 : (hold.blocks ?? DEFAULT_HOLD_BLOCKS);
+  const minFinalCltvExpiryDelta = MIN_FINAL_CLTV_EXPIRY_DELTA + holdBlocks;
+  const timestamp = Math.floor(nowMs / 1_000);
+  const expirySeconds = secondsWithin(jit, timestamp, request.expirySeconds ?? DEFAULT_EXPIRY_SECONDS);
+  const made = { preimage, paymentHash, minFinalCltvExpiryDelta, expiresAtMs: (timestamp + expirySeconds) * 1_000 };
+  const fields = fieldsOf(currency, {
+    timestamp,
+    paymentHash,
+    expirySeconds,
+    amountMsat,
+    description,
+    descriptionHash,
+  });
+  if (request.blind !== true && request.write === undefined) {
+    const text = textWithHints(options, fields, secret, minFinalCltvExpiryDelta, jit);
+    return { text, paymentSecret: secret, isHidden: undefined, ...made };
+  }
+  const { paths, isHidden } = blindedPaths(options, request, {
+    pathId: secret,
+    minFinalCltvExpiryDelta,
+    expirySeconds,
+  });
+  // Sign with an ephemeral key, since the signature would otherwise reveal our node id (bLIP 39).
+  const text =
+    request.write?.({ paymentHash, paths, isHidden, timestamp, expirySeconds }) ??
+    encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
+      secp256k1.signRecoverable(hash, randomBytes(32)),
+    );
+  // Payers never learn this secret, so they cannot identify us by paying the invoice outside its blinded paths.
+  return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
+}
+
+/** Encodes an unblinded invoice again, with up-to-date route hints. */
+export function rewriteInvoice(options: InvoiceMakerOptions, stored: StoredInvoice, jit: JitHint | undefined): string {
+  const { paymentSecret = new Uint8Array(), expiresAtMs = 0, minFinalCltvExpiryDelta } = stored.data;
+  const timestamp = Math.floor(stored.createdAtMs / 1_000);
+  const expirySeconds = secondsWithin(jit, timestamp, expiresAtMs / 1_000 - timestamp);
+  const fields = fieldsOf(options.currency, { ...stored, ...stored.data, timestamp, expirySeconds });
+  return textWithHints(options, fields, paymentSecret, minFinalCltvExpiryDelta, jit);
+}
+
+const secondsWithin = (jit: JitHint | undefined, timestamp: number, wantedSeconds: number): number =>
+  jit === undefined ? wantedSeconds : Math.min(wantedSeconds, Math.floor(jit.expiresAtMs / 1_000) - timestamp);
+
+type Facts = Pick<BlindedTerms, 'timestamp' | 'paymentHash' | 'expirySeconds'> &
+  Pick<StoredInvoice, 'description' | 'descriptionHash'> & { readonly amountMsat: Msat | undefined };
+
+const fieldsOf = (
+  currency: Currency,
+  { timestamp, paymentHash, expirySeconds, amountMsat, description = '', descriptionHash }: Facts,
+) => ({
+  currency,
+  timestamp,
+  paymentHash,
+  expirySeconds,
+  ...(amountMsat === undefined ? {} : { amountMsat }),
+  // BOLT 11 allows exactly one of the fields `d` and `h`.
+  ...(descriptionHash === undefined ? { description } : { descriptionHash }),
+});
+
+function textWithHints(
+  { signer, directory }: InvoiceMakerOptions,
+  fields: ReturnType<typeof fieldsOf>,
+  paymentSecret: Uint8Array,
+  finalDelta: number,
+  jit: JitHint | undefined,
+): string {
+  const hints = jit === undefined ? routeHints(directory).map((hint) => [hint]) : [[jit.hop]];
+  const features = jit?.isOnePart === true ? ONE_PART_FEATURES : FEATURES;
+  const minFinalCltvExpiryDelta = finalDelta + (jit === undefined ? 0 : JIT_OPENING_BLOCKS);
+  return encodeInvoice({ paymentSecret, minFinalCltvExpiryDelta, routeHints: hints, features, ...fields }, (hash) =>
+    signer.signInvoice(hash),
+  );
+}
+
+/** Throws `PaymentError` if hiding is required but impossible, and `chain_old` if our chain tip is stale. */
+function blindedPaths(
+  { signer, directory, randomBytes }: InvoiceMakerOptions,
+  { amountMsat, hiding = 'wanted' }: InvoiceRequest,
+  terms: Pick<PathTerms, 'pathId' | 'minFinalCltvExpiryDelta' | 'expirySeconds'>,
+): Pick<BlindedTerms, 'paths' | 'isHidden'> {
+  const self = hexOf(signer.nodeId);
+  const approaches = chooseInboundRoutes(directory, { self, amountMsat, hiding });
+  if (approaches.length === 0) {
+    const message = 'no blinded path can hide this node: it needs an open channel with a peer that has route blinding';
+    throw new PaymentError('no_blinded_path', message);
+  }
+  return {
+    paths: paymentPaths(
+      approaches,
+      { self, amountMsat, blockHeight: directory.currentHeight(), ...terms },
+      randomBytes,
+    ),
+    isHidden: approaches.every(({ channels }) => channels.length > 0),
+  };
+}
+
+/** Returns the payment hash, and also the preimage if we generate it. */
+function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<MadeInvoice, 'preimage' | 'paymentHash'> {
+  if (hold?.paymentHash !== undefined) return { preimage: undefined, paymentHash: hold.paymentHash };
+  const preimage = randomBytes(32);
+  return { preimage, paymentHash: sha256(preimage) };
+}
+
+/** Throws `PaymentError` unless the amount can be paid. */
+export function checkAmount(amountMsat: Msat): void {
+  if (amountMsat >= 1n && amountMsat <= MAX_MSAT) return;
+  const expected = amountMsat < 1n ? 'more than 0' : `at most ${formatMsat(MAX_MSAT)}`;
+  throw new PaymentError('amount_invalid', `expected an amount of ${expected}, got ${formatMsat(amountMsat)}`, {
+    amountMsat,
+  });
+}

@@ -1,0 +1,47 @@
+import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
+import { heldMsatOf, lateHeightOf } from '../../../../machines/invoice/rules.ts';
+import type { InvoiceRecord, InvoiceStatus } from '../records.ts';
+import type { StoredInvoice } from '../storage/invoice-store.ts';
+
+const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
+  open: 'open',
+  collecting: 'accepted',
+  held: 'accepted',
+  // We have released the preimage, so the invoice counts as paid while its HTLCs are still being removed.
+  settling: 'paid',
+  paid: 'paid',
+  expired: 'expired',
+  cancelled: 'canceled',
+  lost: 'canceled',
+};
+
+/** A hold invoice is reported as accepted only once all parts have arrived, since its owner may then deliver. */
+export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
+  state === 'collecting' && data.isHold ? 'open' : STATUS[state];
+
+/** Returns the invoice as the API and the events show it. */
+export function invoiceRecord(stored: StoredInvoice): InvoiceRecord {
+  const { state, data, preimage, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = stored;
+  const { paymentHash, amountMsat, isHold, parts, expiresAtMs, paidAtMs, receivedMsat } = data;
+  const status = statusOf(stored);
+  return {
+    paymentHash,
+    status,
+    invoice,
+    description,
+    descriptionHash: stored.descriptionHash,
+    tokenId,
+    isTemporary,
+    isHidden: stored.isHidden,
+    customRecords,
+    amountMsat,
+    price: stored.price,
+    isHold,
+    held: state === 'held' ? { amountMsat: heldMsatOf(parts), cancelHeight: lateHeightOf(parts) } : undefined,
+    createdAtMs,
+    expiresAtMs,
+    paidAtMs,
+    receivedMsat,
+    preimage: status === 'paid' ? preimage : undefined,
+  };
+}

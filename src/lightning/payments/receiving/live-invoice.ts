@@ -1,0 +1,144 @@
+import { equals } from 'uint8arrays';
+import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
+import {
+  createInvoiceActor,
+  restoreInvoice,
+  type InvoiceData,
+  type InvoiceEffect,
+  type InvoiceEvent,
+  type InvoicePart,
+} from '../../../../machines/invoice/invoice.ts';
+import { knowsSecret, MIN_BLOCKS_TO_FULFILL } from '../../../../machines/invoice/rules.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import type { FinalPayload } from '../../../../protocols/onion/payload.ts';
+import { LiveActor } from '../../../common/runtime/live-actor.ts';
+import { hashKey, type StoredInvoice } from '../storage/invoice-store.ts';
+import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
+
+/** An invoice in memory: its actor, and the data that the statechart does not need. */
+export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage' | 'invoice'> {
+  readonly key: string;
+  /** The encoded invoice. It changes when the route hints are refreshed. */
+  invoice: string | undefined;
+  readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
+  /** For a hold invoice, the owner may provide the preimage only when settling. */
+  preimage: Uint8Array | undefined;
+  readonly partSecrets: Map<string, Uint8Array>;
+  /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
+  savedParts: readonly InvoicePart[] | undefined;
+}
+
+/** Creates an open invoice. */
+function newInvoice(
+  asked: Pick<
+    InvoiceData,
+    'paymentHash' | 'paymentSecret' | 'amountMsat' | 'minFinalCltvExpiryDelta' | 'isHold' | 'expiresAtMs'
+  >,
+  rest: Omit<StoredInvoice, 'state' | 'data' | 'partSecrets'>,
+): LiveInvoice {
+  const data: InvoiceData = {
+    parts: [],
+    totalMsat: undefined,
+    deadlineMs: undefined,
+    receivedMsat: undefined,
+    paidAtMs: undefined,
+    ...asked,
+  };
+  const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => createInvoiceActor(data, emit));
+  return { key: hashKey(asked.paymentHash), actor, partSecrets: new Map(), savedParts: undefined, ...rest };
+}
+
+export function requestedInvoice(request: InvoiceRequest, made: MadeInvoice, createdAtMs: number): LiveInvoice {
+  const { amountMsat, hold, description, descriptionHash, price, tokenId, isTemporary = false } = request;
+  const { text: invoice, preimage, isHidden, ...terms } = made;
+  const texts = { invoice, description, descriptionHash };
+  return newInvoice(
+    { amountMsat, isHold: hold !== undefined, ...terms },
+    { preimage, price, createdAtMs, tokenId, isTemporary, isHidden, customRecords: [], ...texts },
+  );
+}
+
+/**
+ * Creates the invoice record for a keysend payment (bLIP 3), stored under `recordHash`. Returns undefined if the onion
+ * does not contain the matching preimage.
+ */
+export function spontaneousInvoice(
+  paymentHash: Uint8Array,
+  { keysendPreimage: preimage, customRecords = [] }: Pick<FinalPayload, 'keysendPreimage' | 'customRecords'>,
+  createdAtMs: number,
+  recordHash = paymentHash,
+): LiveInvoice | undefined {
+  if (preimage === undefined || !equals(sha256(preimage), paymentHash)) return undefined;
+  return newInvoice(
+    {
+      paymentHash: recordHash,
+      paymentSecret: undefined,
+      amountMsat: undefined,
+      // A keysend payer has seen no invoice, so require only our minimum CLTV delta.
+      minFinalCltvExpiryDelta: MIN_BLOCKS_TO_FULFILL,
+      isHold: false,
+      expiresAtMs: undefined,
+    },
+    {
+      preimage,
+      invoice: undefined,
+      description: undefined,
+      createdAtMs,
+      tokenId: undefined,
+      isTemporary: false,
+      customRecords,
+    },
+  );
+}
+
+/**
+ * Returns a secret substitute hash for an HTLC that matches a blinded invoice but did not arrive over one of its paths.
+ * The HTLC is looked up and recorded under the substitute, so we behave as if the invoice did not exist.
+ *
+ * Otherwise a payer could reuse the invoice's preimage in keysend payments, and identify us as the only node that
+ * rejects them.
+ */
+export function substituteHash(
+  { isHidden, actor: { data } }: LiveInvoice,
+  payload: FinalPayload,
+): Uint8Array | undefined {
+  if (isHidden === undefined || knowsSecret(data, payload.paymentData)) return undefined;
+  return substituteHashOf(data);
+}
+
+export const substituteHashOf = ({ paymentSecret }: StoredInvoice['data']): Uint8Array | undefined =>
+  paymentSecret && sha256(paymentSecret);
+
+/** Restores an invoice from its row. */
+export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoice {
+  const actor = new LiveActor((emit: (effect: InvoiceEffect) => void) => restoreInvoice(state, data, emit));
+  return {
+    ...rest,
+    key: hashKey(data.paymentHash),
+    actor: actor.markSaved(),
+    partSecrets: new Map(rest.partSecrets),
+    savedParts: data.parts,
+  };
+}
+
+/** Returns the row that is to be saved. */
+export function storedInvoice(live: LiveInvoice): StoredInvoice {
+  const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
+  const { isHidden, descriptionHash, price } = live;
+  const { state, data } = actor;
+  return {
+    state,
+    data,
+    preimage,
+    partSecrets,
+    invoice,
+    description,
+    descriptionHash,
+    price,
+    createdAtMs,
+    tokenId,
+    isTemporary,
+    isHidden,
+    customRecords,
+  };
+}

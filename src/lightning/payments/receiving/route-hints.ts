@@ -1,0 +1,33 @@
+/** Selects an invoice's route hints, for channels that payers cannot find in gossip (BOLT 11, tagged field `r`). */
+import { bytesOf } from '../../../../protocols/hex.ts';
+import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
+import type { ChannelDirectory, OwnChannel } from '../switch/directory.ts';
+
+/** The maximum number of route hints in an invoice: enough that one of them works, and few enough for a QR code. */
+const MAX_ROUTE_HINTS = 4;
+
+export function routeHints(directory: ChannelDirectory): RouteHint[] {
+  const open = [...directory.channels()].filter(({ isDisabled, inbound }) => !isDisabled && inbound !== undefined);
+  const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
+  // lnd re-enables a channel in gossip about 20 minutes after a reconnect, but forwards over it immediately.
+  const disabled = open.filter(({ isAnnounced, isDisabledByPeer }) => isAnnounced && isDisabledByPeer === true);
+  const hinted = [unannounced, disabled].flatMap((channels) => hintedAmong(channels, (channel) => channel));
+  return hinted
+    .slice(0, MAX_ROUTE_HINTS)
+    .flatMap(({ peer, inbound }) => (inbound === undefined ? [] : [{ nodeId: bytesOf(peer), ...inbound }]));
+}
+
+/**
+ * Returns the channels that get a route hint, ordered by inbound liquidity.
+ *
+ * Offline channels and channels without inbound liquidity are included, since both conditions may change before the
+ * invoice is paid. The best online channel always comes first, in case the other peers stay offline.
+ */
+export function hintedAmong<Channel>(
+  channels: readonly Channel[],
+  stateOf: (channel: Channel) => Pick<OwnChannel, 'isUsable' | 'receivableMsat'>,
+): Channel[] {
+  const sorted = channels.toSorted((a, b) => Number(stateOf(b).receivableMsat - stateOf(a).receivableMsat));
+  const here = sorted.filter((channel) => stateOf(channel).isUsable).slice(0, 1);
+  return [...new Set([...here, ...sorted])].slice(0, MAX_ROUTE_HINTS);
+}

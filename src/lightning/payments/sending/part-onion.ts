@@ -1,0 +1,51 @@
+import type { PaymentData } from '../../../../machines/payment/payment.ts';
+import type { Route } from '../../../../machines/payment/route.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { randomSecretKey } from '../../../../protocols/crypto/secret-key.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { encodePayload } from '../../../../protocols/onion/payload.ts';
+import { createOnion } from '../../../../protocols/onion/sphinx.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import type { RandomBytes } from '../../../common/runtime/clock.ts';
+import { blindedHopPayloads, pathKeyOfHtlc } from '../../routing/blinded/blinded-payloads.ts';
+import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
+import { hopPayloads, type HopPayload } from '../../routing/hop-payloads.ts';
+import type { PartSecrets, PaymentSearch } from '../storage/payment-store.ts';
+
+export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
+  readonly packet: Uint8Array;
+  /** The `path_key` for `update_add_htlc`. Set if our peer is already inside the blinded path. */
+  readonly pathKey: Uint8Array | undefined;
+}
+
+/**
+ * Creates the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
+ * Throws `OnionRouteError` if the route does not fit into an onion, `RoutingError` or `CryptoError` if it is not valid.
+ */
+export function makePartOnion(
+  route: Route,
+  search: PaymentSearch,
+  { paymentHash, amountMsat: totalMsat }: PaymentData,
+  randomBytes: RandomBytes,
+): PartOnion {
+  const tail = tailOf(route, search);
+  const hops = partPayloads(route, search, totalMsat).map(({ nodeId, payload }) => ({
+    nodeId: bytesOf(nodeId),
+    payload: encodePayload(payload),
+  }));
+  const { packet, sharedSecrets } = createOnion({
+    sessionKey: randomSecretKey(randomBytes),
+    hops,
+    associatedData: paymentHash,
+  });
+  return { packet, sharedSecrets, onionHash: sha256(packet), pathKey: tail && pathKeyOfHtlc(route, tail) };
+}
+
+/** Returns the onion payload for each hop of a part. */
+export function partPayloads(route: Route, search: PaymentSearch, totalMsat: Msat): HopPayload[] {
+  const tail = tailOf(route, search);
+  return tail ? blindedHopPayloads(route, tail, totalMsat) : hopPayloads(route, { totalMsat, ...search.details });
+}
+
+const tailOf = (route: Route, { request }: PaymentSearch): BlindedTail | undefined =>
+  request.blindedPaths?.find(({ index }) => index === route.blindedPath?.index);

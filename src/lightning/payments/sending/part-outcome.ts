@@ -1,0 +1,159 @@
+import type { ReturnCode } from '../../../../machines/channel/effects.ts';
+import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
+import type { PaymentFailure } from '../../../../machines/payment/payment.ts';
+import type { Route } from '../../../../machines/payment/route.ts';
+import { readHoldTimes } from '../../../../protocols/onion/attribution.ts';
+import { readErrorPacket } from '../../../../protocols/onion/error-packet.ts';
+import {
+  failureCode,
+  failureFlags,
+  failureFromMalformed,
+  PERM,
+  type FailureMessage,
+} from '../../../../protocols/onion/failures.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import { isInBlindedPath } from '../../routing/blinded/path-failure.ts';
+import type { AttemptOutcome } from '../../routing/liquidity/interpret-outcome.ts';
+import { heightAhead, heightOf } from '../../routing/liquidity/payee-height.ts';
+import type { PolicyOverride } from '../../routing/route-request.ts';
+
+/** The result of a failed part: `outcome` is for the router, and `failure` is for the user. */
+export interface PartReport {
+  readonly outcome: AttemptOutcome;
+  readonly failure: PaymentFailure;
+}
+
+/** BOLT 4, "Origin node": reads why a part that was in flight failed. */
+export function readPartFailure(
+  route: Route,
+  sharedSecrets: readonly Uint8Array[],
+  removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>,
+  policyOverrides: readonly PolicyOverride[],
+): PartReport {
+  if (removal.kind === 'malformed')
+    return fromOurPeer(route, failureFromMalformed(removal.failureCode, removal.sha256OfOnion));
+  const read = readErrorPacket(sharedSecrets, removal.reason);
+  const heldMs = removal.attribution && readHoldTimes(sharedSecrets, removal.attribution, removal.reason);
+  if (!read.readable) return { outcome: { type: 'unreadable', route, heldMs }, failure: garbled(route, heldMs) };
+  const { hopIndex, failure } = read;
+  return {
+    outcome: { type: 'failed', route, hopIndex, failure, policyOverrides, heldMs },
+    failure: isInBlindedPath(route, hopIndex, failure)
+      ? inBlindedPath(route, failure)
+      : describe(route, hopIndex, failure),
+  };
+}
+
+/** Decodes the hold times of a successful part. They are skipped for a direct payment, which has no hop to score. */
+export function readPartSuccess(
+  route: Route,
+  sharedSecrets: readonly Uint8Array[],
+  attribution?: Uint8Array,
+): AttemptOutcome {
+  const heldMs = attribution && route.hops.length > 1 ? readHoldTimes(sharedSecrets, attribution) : undefined;
+  return { type: 'settled', route, heldMs };
+}
+
+/** Reports that the HTLC was never sent: our own channel refused or lost it. */
+export function notSent(route: Route, code: string, reason: string): PartReport {
+  return {
+    outcome: { type: 'not_sent', route },
+    failure: withChannel(route, 0, {
+      code,
+      message: `our channel could not add the HTLC: ${reason}`,
+      cause: `this node's channel could not send the payment: ${reason}`,
+      isLocal: true,
+    }),
+  };
+}
+
+const RETURNED: Readonly<Record<ReturnCode, Pick<PaymentFailure, 'message' | 'cause' | 'isLocal'>>> = {
+  temporary_channel_failure: {
+    message: 'our channel lost the connection to its peer before the HTLC was signed',
+    cause: 'the connection to the first node of the route was lost before the payment was sent',
+    isLocal: true,
+  },
+  permanent_channel_failure: {
+    message: 'our channel was closed on chain, and the HTLC was returned to us',
+    cause: "this node's channel was closed, and the payment was returned",
+  },
+};
+
+/**
+ * BOLT 5, "HTLC Output Handling", and BOLT 2, "Message Retransmission": reports that the HTLC failed in our own
+ * channel.
+ */
+export function notTaken(route: Route, code: ReturnCode): PartReport {
+  return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, { code, ...RETURNED[code] }) };
+}
+
+/** The code of BOLT 4's `incorrect_or_unknown_payment_details`, whatever data comes with it. */
+const UNKNOWN_DETAILS = PERM | 15;
+
+/** Whether the payee itself returned `incorrect_or_unknown_payment_details`, which proves that the HTLC arrived. */
+export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
+  outcome.type === 'failed' &&
+  outcome.hopIndex === outcome.route.hops.length - 1 &&
+  failureCode(outcome.failure) === UNKNOWN_DETAILS;
+
+/**
+ * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports that the
+ * peer could not read the onion. The HTLC then went no further. The exception is a peer inside a blinded path, which
+ * reports every failure as malformed.
+ */
+function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
+  if (route.hops.length === 1 && isInBlindedPath(route, -1, failure))
+    return { outcome: { type: 'failed_blinded', route }, failure: inBlindedPath(route, failure) };
+  const code = codeOf(failure);
+  const failed: PaymentFailure = { code, message: `our peer could not read the onion: ${code}`, ...nodeAt(route, 0) };
+  return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, failed) };
+}
+
+/** Names the introduction node to identify the path, although any node in the path may have caused the failure. */
+function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
+  const code = codeOf(failure);
+  const { nodeId } = nodeAt(route, route.hops.length - 1);
+  const number = (route.blindedPath?.index ?? 0) + 1;
+  return { code, message: `blinded path ${number}, which begins at ${nodeId}, says ${code}`, nodeId };
+}
+
+/** Describes an unreadable failure, and names the last hop with valid attribution data, if any. */
+function garbled(route: Route, heldMs: readonly number[] = []): PaymentFailure {
+  const said = (who: string): PaymentFailure => ({
+    code: 'unreadable_failure',
+    message: `received a failure that cannot be decrypted: ${who} has corrupted it`,
+  });
+  if (heldMs.length === 0) return said('a node of the route');
+  const hop = Math.min(heldMs.length, route.hops.length);
+  const { nodeId } = nodeAt(route, hop - 1);
+  return withChannel(route, hop, { nodeId, ...said(`hop ${hop} (${nodeId}) or a node after it`) });
+}
+
+function describe(route: Route, hopIndex: number, failure: FailureMessage): PaymentFailure {
+  const code = codeOf(failure);
+  const isPayee = hopIndex === route.hops.length - 1;
+  const { nodeId } = nodeAt(route, hopIndex);
+  const height = isPayee ? heightAhead(route, failure) : undefined;
+  const behind =
+    height === undefined ? '' : `: it is at block ${height}, and this node's chain is behind, at ${heightOf(route)}`;
+  const said = {
+    code,
+    message: `${isPayee ? 'the payee' : `hop ${hopIndex + 1}`} (${nodeId}) says ${code}${behind}`,
+    nodeId,
+    ...(height !== undefined && {
+      cause: `this node's chain is behind: it is at block ${heightOf(route)}, and the payee at ${height}`,
+    }),
+  };
+  // A failure without the NODE flag concerns the failing node's outgoing channel.
+  return isPayee || failureFlags(failure).node ? said : withChannel(route, hopIndex + 1, said);
+}
+
+const codeOf = (failure: FailureMessage): string =>
+  failure.type === 'unknown' ? `unknown_failure_0x${failure.code.toString(16).padStart(4, '0')}` : failure.type;
+
+const nodeAt = ({ hops }: Route, index: number): { nodeId: NodeId } => ({ nodeId: hops[index]?.nodeId ?? '' });
+
+function withChannel({ hops }: Route, index: number, failure: PaymentFailure): PaymentFailure {
+  const shortChannelId = hops[index]?.shortChannelId;
+  return shortChannelId === undefined ? failure : { ...failure, shortChannelId };
+}

@@ -1,0 +1,71 @@
+import type { Tasks } from '../../../common/runtime/tasks.ts';
+import type { LivePayment } from './live-payment.ts';
+
+/** Bounds the memory used by queued payments. It exceeds the number of concurrent calls that one API stream allows. */
+export const MAX_QUEUED = 5_000;
+
+/** A failed route search is slow, so the retry interval grows with the number of payments that wait for gossip sync. */
+const GRAPH_WAIT = { minMs: 1_000, perPaymentMs: 200 };
+
+/** Queues payments that wait for a free HTLC slot in one of our channels (first in, first out), or for gossip sync. */
+export class PaymentQueue {
+  readonly #timers: Tasks;
+  readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
+  /** The keys are short channel ids. A channel for which no payment waits has no entry. */
+  readonly #byChannel = new Map<bigint, Set<LivePayment>>();
+  readonly #forGraph = new Set<LivePayment>();
+
+  constructor(timers: Tasks, onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void) {
+    this.#timers = timers;
+    this.#onTimeUp = onTimeUp;
+  }
+
+  get hasRoom(): boolean {
+    return [...this.#byChannel.values()].reduce((sum, { size }) => sum + size, 0) < MAX_QUEUED;
+  }
+
+  /** Returns the short channel ids of the channels for which payments wait. */
+  channels(): bigint[] {
+    return [...this.#byChannel.keys()];
+  }
+
+  add(shortChannelId: bigint, payment: LivePayment): void {
+    this.#byChannel.set(shortChannelId, (this.#byChannel.get(shortChannelId) ?? new Set()).add(payment));
+    this.#timers.at(payment.key, payment.actor.data.deadlineMs, () => {
+      if (this.#remove(shortChannelId, payment)) this.#onTimeUp(payment, shortChannelId);
+    });
+  }
+
+  /** Calls `search` after a while, and at the payment's deadline at the latest. */
+  addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
+    const waitMs = Math.max(GRAPH_WAIT.minMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
+    this.#timers.at(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
+      if (this.#forGraph.delete(payment)) search();
+    });
+  }
+
+  /** Dequeues the oldest payment of a channel that is no longer full. */
+  takeNext(fullChannels: readonly bigint[]): LivePayment | undefined {
+    for (const [shortChannelId, [payment]] of this.#byChannel) {
+      if (payment === undefined || fullChannels.includes(shortChannelId)) continue;
+      this.#timers.cancel(payment.key);
+      this.#remove(shortChannelId, payment);
+      return payment;
+    }
+    return undefined;
+  }
+
+  clear(): void {
+    this.#timers.clear();
+    this.#byChannel.clear();
+    this.#forGraph.clear();
+  }
+
+  /** Returns false if the payment was no longer queued for this channel. */
+  #remove(shortChannelId: bigint, payment: LivePayment): boolean {
+    const waiting = this.#byChannel.get(shortChannelId);
+    if (waiting?.delete(payment) !== true) return false;
+    if (waiting.size === 0) this.#byChannel.delete(shortChannelId);
+    return true;
+  }
+}

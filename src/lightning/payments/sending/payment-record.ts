@@ -1,0 +1,58 @@
+import type { PaymentPart } from '../../../../machines/payment/payment.ts';
+import type { Finding } from '../../routing/liquidity/findings.ts';
+import type { AttemptRecord, PaymentRecord, PaymentsNotice, ProbeAttemptRecord, ProbeRecord } from '../records.ts';
+import type { StoredPayment } from '../storage/payment-store.ts';
+
+type Stored = Omit<StoredPayment, 'partSecrets'>;
+
+/** Returns the payment as the API and the events show it. */
+export function paymentRecord(payment: Stored): PaymentRecord {
+  const { state, data, isKeysend, refundOf, learnt, search } = payment;
+  const attempts = data.parts.map((part) => attemptOf(part, learnt.get(part.number)));
+  return {
+    status: state === 'succeeded' || state === 'failed' ? state : 'inFlight',
+    feeMsat: attempts.reduce((sum, { status, route }) => (status === 'failed' ? sum : sum + route.totalFeeMsat), 0n),
+    isKeysend,
+    isBlinded: search.request.blindedPaths !== undefined,
+    refundOf,
+    preimage: data.paymentPreimage,
+    attempts,
+    ...common(payment),
+  };
+}
+
+/** Returns the probe as the API and the events show it. */
+export function probeRecord(probe: Stored): ProbeRecord {
+  const { state, data, learnt } = probe;
+  return {
+    ...common(probe),
+    status: state === 'probed' ? 'arrived' : state === 'failed' ? 'failed' : 'inFlight',
+    attempts: data.parts.map((part) => probeAttemptOf(part, learnt.get(part.number))),
+  };
+}
+
+/** Returns the notice of a changed payment or probe. */
+export const noticeOf = (stored: Stored): PaymentsNotice =>
+  stored.data.purpose === 'probe'
+    ? { type: 'probe', probe: probeRecord(stored) }
+    : { type: 'payment', payment: paymentRecord(stored) };
+
+function common({ data, payee, tokenId, invoice, description, createdAtMs, finishedAtMs }: Stored) {
+  const { paymentHash, amountMsat, failure } = data;
+  return { paymentHash, payee, tokenId, amountMsat, invoice, description, createdAtMs, finishedAtMs, failure };
+}
+
+function attemptOf({ route, outcome }: PaymentPart, learnt: readonly Finding[] = []): AttemptRecord {
+  return {
+    status: outcome === undefined ? 'inFlight' : outcome.kind === 'succeeded' ? 'succeeded' : 'failed',
+    route,
+    failure: outcome?.kind === 'failed' ? outcome.failure : undefined,
+    learnt,
+  };
+}
+
+function probeAttemptOf({ route, htlc, outcome }: PaymentPart, learnt: readonly Finding[] = []): ProbeAttemptRecord {
+  const failure = outcome?.kind === 'failed' ? outcome.failure : undefined;
+  const ended = failure?.isLocal === true ? 'notSent' : failure === undefined ? 'arrived' : 'stopped';
+  return { status: outcome === undefined ? 'inFlight' : ended, route, htlc, failure, learnt };
+}

@@ -1,0 +1,238 @@
+import type { PaymentPurpose } from '../../../../machines/payment/payment.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { secp256k1 } from '../../../../protocols/crypto/secp256k1.ts';
+import { bytesOf } from '../../../../protocols/hex.ts';
+import { minOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
+import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
+import { formatMsat } from '../../../common/amounts.ts';
+import type { RandomBytes } from '../../../common/runtime/clock.ts';
+import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
+import { RoutingError } from '../../routing/errors.ts';
+import { checkNodeId } from '../../routing/graph/channel.ts';
+import { finalPayloadExtraBytes, type PayeeDetails } from '../../routing/hop-payloads.ts';
+import { MAX_HTLC_CLTV, type RouteRequest } from '../../routing/route-request.ts';
+import type { Weights } from '../../routing/weights.ts';
+import { blindedTails, ownInvoice, type PathReader } from '../blinding/blinded-tails.ts';
+import { PaymentError } from '../errors.ts';
+import type { PurchaseTerms } from '../http-records/purchases.ts';
+import { checkAmount } from '../receiving/invoice-maker.ts';
+import type { PaymentSearch } from '../storage/payment-store.ts';
+import { checkCustomRecords } from './custom-records.ts';
+import { defaultMaxFeeMsat } from './fee-limit.ts';
+import { readPayable, type Payable, type PayerNetwork } from './payable.ts';
+
+/** The limits of a payment's fee, time and parts. */
+export interface PaymentLimits {
+  /** The default is 1 % of the amount, and at least 5 sat. */
+  readonly maxFeeMsat?: Msat;
+  /** The maximum number of blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
+  readonly maxCltvExpiryDelta?: number;
+  /** No attempt begins after this time. The default is 60 seconds. */
+  readonly timeoutSeconds?: number;
+  /** The maximum total number of HTLCs to try. Each part counts. */
+  readonly maxAttempts?: number;
+  /** The maximum number of HTLCs in flight at once. The default is 16, or 1 if the payee does not support MPP. */
+  readonly maxParts?: number;
+}
+
+export interface PayRequest extends PaymentLimits {
+  readonly invoice: string;
+  /** Needed if the invoice has no amount. */
+  readonly amountMsat?: Msat;
+}
+
+export interface KeysendRequest extends PaymentLimits {
+  readonly nodeId: NodeId;
+  readonly amountMsat: Msat;
+  /** Custom TLV records for the payee. They must pass `checkCustomRecords`. */
+  readonly customRecords?: readonly RawRecord[];
+  /** The preimage in hex, if the caller chooses it. */
+  readonly preimage?: string;
+}
+
+/** A request to find a route without paying. */
+export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta'> {
+  readonly nodeId: NodeId;
+  readonly amountMsat: Msat;
+  /** Omitted weights default to the node's settings. */
+  readonly weights?: Weights;
+}
+
+/** The plan of a payment or a probe. */
+export interface PaymentPlan {
+  readonly purpose: PaymentPurpose;
+  readonly paymentHash: Uint8Array;
+  readonly amountMsat: Msat;
+  readonly payee: NodeId;
+  /** The restricted token that pays, or undefined for the full-access token. */
+  readonly tokenId?: number | undefined;
+  /** The HTTP resource that this payment buys, if the client specified one. */
+  readonly purchase?: PurchaseTerms | undefined;
+  readonly isKeysend: boolean;
+  /** For a refund, the payment hash of the refunded invoice. */
+  readonly refundOf?: Uint8Array;
+  readonly invoice: string | undefined;
+  readonly description: string | undefined;
+  readonly deadlineMs: number;
+  readonly maxAttempts: number;
+  readonly search: PaymentSearch;
+}
+
+/** The information about our own node that is needed to plan a payment. */
+export interface Payer extends PayerNetwork, PathReader {
+  /** Returns whether this node made the invoice with that hash and text. */
+  readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
+}
+
+/** The time and the height at which a payment begins. */
+export interface Moment {
+  readonly nowMs: number;
+  readonly blockHeight: number;
+}
+
+export const DEFAULT_TIMEOUT_SECONDS = 60;
+const DEFAULT_MAX_ATTEMPTS = 100;
+const DEFAULT_MAX_PARTS = 16;
+/**
+ * The final CLTV delta of a keysend payment, whose payee has not said how many blocks it needs. Eclair refuses fewer
+ * than 30, and Core Lightning sends 42.
+ */
+const KEYSEND_FINAL_CLTV_DELTA = 42;
+
+const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV }: PaymentLimits) => ({
+  maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
+  // BOLT 4, "`max_htlc_cltv` Selection": nodes refuse HTLCs that expire later.
+  maxTotalCltvDelta: Math.min(maxCltvExpiryDelta, MAX_HTLC_CLTV),
+});
+
+/**
+ * Plans the payment of a BOLT 11 or BOLT 12 invoice. Throws `InvoiceError` or `OfferError` if the text is not an
+ * invoice, and `PaymentError` if the invoice cannot be paid.
+ */
+export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHeight }: Moment): PaymentPlan {
+  const invoice = readPayable(request.invoice, payer, nowMs);
+  const { paymentHash, payee, way } = invoice;
+  const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
+  const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
+  const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
+  // A blinded path hides that it ends at this node, so recognize our own invoices by their key or text.
+  if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
+    throw ownInvoice();
+  const { details, ...end } =
+    'paths' in way
+      ? {
+          details: {},
+          finalCltvDelta: 0,
+          expiryMargin: way.expiryMargin,
+          blindedPaths: inPartsIfRequired(invoice, amountMsat, maxParts, blindedTails(way.paths, amountMsat, payer)),
+        }
+      : { finalPayloadExtraBytes: finalPayloadExtraBytes(way.details, amountMsat), ...way };
+  return {
+    purpose: 'payment',
+    paymentHash,
+    amountMsat,
+    payee,
+    isKeysend: false,
+    invoice: request.invoice,
+    description: invoice.description,
+    deadlineMs: Math.min(nowMs + timeoutSeconds * 1_000, invoice.expiresAtMs),
+    maxAttempts,
+    search: {
+      details,
+      maxParts,
+      request: { payee, amountMsat, blockHeight, invoiced: true, ...limitsOf(amountMsat, request), ...end },
+    },
+  };
+}
+
+/** BOLT 12, "Invoice Features": if the payee requires MPP, cap each path below the total amount to force a split. */
+function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: number, tails: readonly BlindedTail[]) {
+  if (parts !== 'required' || amountMsat === 1n) return tails;
+  if (maxParts === 1)
+    throw new PaymentError('parts_required', 'the invoice must be paid in several parts: allow at least 2');
+  return tails.map(({ policy, ...tail }) => ({
+    ...tail,
+    policy: { ...policy, htlcMaximumMsat: minOf(policy.htlcMaximumMsat, amountMsat - 1n) },
+  }));
+}
+
+/**
+ * Plans a keysend payment (bLIP 3): we make the preimage, and it travels in the onion. Throws `PaymentError` or
+ * `RoutingError`.
+ */
+export function planKeysend(
+  request: KeysendRequest,
+  randomBytes: RandomBytes,
+  { nowMs, blockHeight }: Moment,
+): PaymentPlan {
+  const { customRecords = [] } = request;
+  checkCustomRecords(customRecords);
+  const keysendPreimage = request.preimage === undefined ? randomBytes(32) : bytesOf(request.preimage);
+  const details: PayeeDetails = { keysendPreimage, ...(customRecords.length > 0 && { customRecords }) };
+  const unasked = planWithoutInvoice(request, sha256(keysendPreimage), details, { nowMs, blockHeight });
+  return { ...unasked, purpose: 'payment', isKeysend: true };
+}
+
+/** Plans a payment to a payee who made no invoice, in one part. Throws `PaymentError` or `RoutingError`. */
+export function planWithoutInvoice(
+  request: KeysendRequest,
+  paymentHash: Uint8Array,
+  details: PayeeDetails,
+  { nowMs, blockHeight }: Moment,
+): Omit<PaymentPlan, 'purpose' | 'isKeysend'> {
+  const { nodeId, amountMsat, timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
+  return {
+    paymentHash,
+    amountMsat,
+    payee: nodeId,
+    invoice: undefined,
+    description: undefined,
+    deadlineMs: nowMs + timeoutSeconds * 1_000,
+    maxAttempts,
+    search: {
+      details,
+      // MPP needs a payment secret, which only an invoice can provide.
+      maxParts: 1,
+      request: {
+        ...routeRequestFor(request, blockHeight),
+        finalPayloadExtraBytes: finalPayloadExtraBytes(details, amountMsat),
+      },
+    },
+  };
+}
+
+/** Returns the router's request for a payee who made no invoice. Throws `PaymentError` or `RoutingError`. */
+export function routeRequestFor(request: FindRouteRequest, blockHeight: number): RouteRequest {
+  const { nodeId, amountMsat } = request;
+  checkAmount(amountMsat);
+  checkNodeId(nodeId);
+  if (!secp256k1.isPublicKey(bytesOf(nodeId))) {
+    throw new RoutingError('invalid_node_id', `expected a node id that is a public key, got ${nodeId}`);
+  }
+  return {
+    payee: nodeId,
+    amountMsat,
+    blockHeight,
+    ...limitsOf(amountMsat, request),
+    finalCltvDelta: KEYSEND_FINAL_CLTV_DELTA,
+    ...('weights' in request && request.weights !== undefined && { weights: request.weights }),
+  };
+}
+
+function amountOf(asked: Msat | undefined, given: Msat | undefined): Msat {
+  if (asked !== undefined) {
+    if (given === undefined || given === asked) return asked;
+    throw new PaymentError(
+      'amount_not_asked',
+      `expected the amount of the invoice, ${formatMsat(asked)}, got ${formatMsat(given)}`,
+      {
+        asked,
+        given,
+      },
+    );
+  }
+  if (given === undefined)
+    throw new PaymentError('amount_missing', 'the invoice has no amount, so the payer must specify one');
+  checkAmount(given);
+  return given;
+}

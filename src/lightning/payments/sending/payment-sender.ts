@@ -1,0 +1,399 @@
+import { equals } from 'uint8arrays';
+import type { ReturnCode } from '../../../../machines/channel/effects.ts';
+import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
+import type { HtlcDetails, HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
+import { outstanding } from '../../../../machines/payment/payment.machine.ts';
+import type { PaymentEffect, PaymentEvent, PaymentFailure, PaymentPart } from '../../../../machines/payment/payment.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { Tasks } from '../../../common/runtime/tasks.ts';
+import { withAdvice, type AttemptOutcome, type RetryAdvice } from '../../routing/liquidity/interpret-outcome.ts';
+import { Budgets } from '../budgets/budgets.ts';
+import { stillInFlight } from '../errors.ts';
+import { isBolt12 } from '../in-turn-payments.ts';
+import { paymentChange } from '../money-changes.ts';
+import { paymentArchived } from '../storage/archived.ts';
+import { hashKey } from '../storage/invoice-store.ts';
+import type { PartSecrets, StoredPayment } from '../storage/payment-store.ts';
+import { htlcKey } from '../switch/htlc-key.ts';
+import { BusyHops } from './busy-hops.ts';
+import {
+  livePayment,
+  newPayment,
+  referenceOf,
+  sharedSecretsOf,
+  storedPayment,
+  type LivePart,
+  type LivePayment,
+} from './live-payment.ts';
+import { LivePayments } from './live-payments.ts';
+import { makePartOnion } from './part-onion.ts';
+import {
+  isUnknownToPayee,
+  notSent,
+  notTaken,
+  readPartFailure,
+  readPartSuccess,
+  type PartReport,
+} from './part-outcome.ts';
+import { PaymentQueue } from './payment-queue.ts';
+import { noticeOf } from './payment-record.ts';
+import type { PaymentPlan } from './payment-request.ts';
+import { giveUp, searchRoutes } from './search-routes.ts';
+import type { PaymentSenderOptions } from './sender-options.ts';
+
+/** The payments of this node that are in flight. */
+export class PaymentSender {
+  readonly #options: PaymentSenderOptions;
+  readonly #live = new LivePayments();
+  readonly #touched = new Set<LivePayment>();
+  readonly #written = new Map<string, StoredPayment>();
+  readonly #queue: PaymentQueue;
+  readonly #busy: BusyHops;
+  readonly budgets: Budgets;
+
+  constructor(options: PaymentSenderOptions) {
+    this.#options = options;
+    const timers = new Tasks(options.clock, options.later);
+    this.#queue = new PaymentQueue(timers, (payment, channel) =>
+      this.#send(payment, giveUp(options.directory, channel)),
+    );
+    this.#busy = new BusyHops(options.clock, new Tasks(options.clock, options.later));
+    this.budgets = new Budgets({ ...options, live: () => this.live() });
+    this.#load();
+  }
+
+  get size(): number {
+    return this.#live.size;
+  }
+
+  /** Returns the payments in flight, and those that have ended in the current turn. */
+  live(): Iterable<LivePayment> {
+    return this.#live.all();
+  }
+
+  /** Returns a payment from the cache of the last write. The API reads these payments right away for its responses. */
+  justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.#written.get(hashKey(paymentHash));
+  }
+
+  /** Returns the state of a payment as it is in the current turn, or undefined if none has the payment hash. */
+  stateOf(paymentHash: Uint8Array): StoredPayment['state'] | undefined {
+    return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.stateOf(paymentHash);
+  }
+
+  /**
+   * Begins a payment. A payment that succeeded before is not made again, and costs no budget. One that failed before is
+   * replaced. Throws `PaymentError` `payment_in_flight`, `payment_archived` or `budget_exceeded`, and `TokenError`.
+   */
+  pay(plan: PaymentPlan): void {
+    const { paymentHash, purchase } = plan;
+    const key = hashKey(paymentHash);
+    if (this.#live.has(key)) throw stillInFlight(key);
+    const earlier = this.#options.store.get(paymentHash);
+    if (earlier?.state === 'succeeded') return;
+    if (this.#options.store.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
+    const payment = newPayment(plan, this.#options.clock.now(), earlier !== undefined);
+    this.budgets.check(payment);
+    if (purchase !== undefined) {
+      this.budgets.checkPurchase(payment, purchase);
+      this.#options.purchases.begin(payment, purchase);
+    } else if (earlier !== undefined) this.#options.purchases.resume(payment);
+    this.#live.add(payment);
+    this.#send(payment, { type: 'search' });
+  }
+
+  /** Handles `htlcOffered` for the request `reference`. Returns false if no payment made that request. */
+  offered(reference: string, htlc: HtlcLocation): boolean {
+    const found = this.#live.byReference(reference);
+    if (found === undefined) return false;
+    this.#offered(found, htlc);
+    return true;
+  }
+
+  refused(reference: string, code: string, reason: string): boolean {
+    const found = this.#live.byReference(reference);
+    if (found === undefined) return false;
+    this.#failed(found, notSent(found.part.route, code, reason));
+    return true;
+  }
+
+  fulfilled(htlc: HtlcLocation, paymentPreimage: Uint8Array, attribution?: Uint8Array): boolean {
+    const found = this.#live.byHtlc(htlc) ?? this.#failedBefore(htlc, sha256(paymentPreimage));
+    if (found === undefined) return false;
+    const outcome = readPartSuccess(found.part.route, sharedSecretsOf(found), attribution);
+    this.#busy.ended(found, outcome);
+    this.#learn(found, outcome);
+    this.#send(found.payment, { type: 'htlcFulfilled', part: found.part.number, paymentPreimage });
+    return true;
+  }
+
+  failed(htlc: HtlcLocation, removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>): boolean {
+    const found = this.#live.byHtlc(htlc);
+    if (found === undefined) return false;
+    const { payment, part } = found;
+    this.#failed(
+      found,
+      readPartFailure(part.route, sharedSecretsOf(found), removal, payment.search.request.policyOverrides ?? []),
+    );
+    return true;
+  }
+
+  returned(htlc: HtlcLocation, code: ReturnCode): boolean {
+    const found = this.#live.byHtlc(htlc);
+    if (found === undefined) return false;
+    const report = notTaken(found.part.route, code);
+    // A peer that disconnected during a splice will reconnect shortly, so the next attempt may reuse the channel.
+    if (this.#options.directory.isPaused(htlc.channelIndex))
+      this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
+    else this.#failed(found, report);
+    return true;
+  }
+
+  /**
+   * Runs at the start of a turn, and resolves requests from earlier turns that got no response. A route search is
+   * repeated. For an HTLC request, the hash of the unique onion shows whether the channel has offered the HTLC.
+   */
+  reconcile(): void {
+    for (const payment of this.#live.asking()) {
+      if (payment.actor.state === 'routing') this.#send(payment, { type: 'search' });
+      else this.#reconcileParts(payment);
+    }
+  }
+
+  get hasQueued(): boolean {
+    return this.#queue.channels().length > 0 || this.#busy.hasWaiting;
+  }
+
+  /** Continues one payment whose channel is not full any more. Returns false if there is none. */
+  continueQueued(): boolean {
+    const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
+    const payment = queued ?? this.#busy.takeNext();
+    if (payment === undefined) return false;
+    // A part may have ended since the payment was loaded.
+    if (payment.actor.state !== 'queued') return true;
+    // The deadline may have passed before its timer could run.
+    const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
+    this.#send(payment, isLate ? { type: 'giveUp', isRouteBusy: queued === undefined } : { type: 'search' });
+    return true;
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.#queue.clear();
+    this.#busy.clear();
+  }
+
+  persist(): void {
+    const { store, purchases, clock } = this.#options;
+    if (this.#touched.size > 0) this.#written.clear();
+    for (const payment of this.#touched) {
+      const { actor } = payment;
+      if (actor.isFinished) {
+        payment.finishedAtMs ??= clock.now();
+        this.#live.remove(payment);
+      }
+      if (!actor.isChanged) continue;
+      if (payment.saved === undefined && payment.replacesFailed) store.delete(actor.data.paymentHash);
+      const stored = storedPayment(payment);
+      store.save(stored, payment.saved);
+      if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
+      // If a block settles several parts of a failed payment, it is loaded once per part. Report its success once.
+      const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
+      if (change !== undefined) this.#options.onMoney?.(change);
+      payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
+      this.#written.set(payment.key, stored);
+    }
+    this.#touched.clear();
+  }
+
+  reset(): void {
+    this.stop();
+    this.#live.clear();
+    this.#touched.clear();
+    this.#written.clear();
+    this.#options.store.charges.reset();
+    this.#options.purchases.reset();
+    this.#load();
+  }
+
+  #load(): void {
+    const { store, purchases } = this.#options;
+    for (const row of store.inFlight()) {
+      const payment = livePayment(row);
+      purchases.resume(payment);
+      this.#live.add(payment);
+      for (const part of outstanding(row.data)) this.#busy.sent(payment, part);
+      // We do not store which channel was full. The dummy id 0 is never full, so the next turn searches again. After a
+      // restart, no peer is connected by then, and the payment fails.
+      if (row.state === 'queued') this.#queue.add(0n, payment);
+    }
+  }
+
+  /** Finds the part of a payment that we already failed, for an HTLC that was fulfilled after all. */
+  #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
+    const row = this.#options.store.getIfReadable(paymentHash);
+    if (row?.state !== 'failed') return undefined;
+    const part = row.data.parts.find((candidate) => candidate.htlc && htlcKey(candidate.htlc) === htlcKey(htlc));
+    if (part === undefined) return undefined;
+    const payment = livePayment(row);
+    this.#options.purchases.resume(payment);
+    return { payment, part };
+  }
+
+  #send(payment: LivePayment, event: PaymentEvent): void {
+    this.#touch(payment);
+    const before = payment.actor.state;
+    const effects = payment.actor.send(event);
+    if (payment.actor.state !== 'queued') this.#busy.stopWaiting(payment);
+    if (payment.actor.state !== before) this.#notifyCompleted(payment);
+    for (const effect of effects) this.#perform(payment, effect);
+    this.#live.index(payment);
+    const { state, data } = payment.actor;
+    if (state === 'failed' && payment.search.request.circular === true)
+      this.#options.onRebalancingFailed(data.paymentHash);
+  }
+
+  #notifyCompleted({ actor: { state, data }, invoice }: LivePayment): void {
+    if (!isBolt12(invoice)) return;
+    if (state === 'succeeded') this.#options.onEnded(data.paymentHash, undefined);
+    if (state === 'failed') this.#options.onEnded(data.paymentHash, data.failure?.message ?? 'the payment failed');
+  }
+
+  #touch(payment: LivePayment): void {
+    const { currentTurn, publish } = this.#options;
+    if (this.#touched.has(payment)) return;
+    this.#touched.add(payment);
+    const before = payment.actor.isChanged ? undefined : payment.actor.data;
+    currentTurn.afterCommit(() => {
+      if (payment.actor.data !== before) publish(noticeOf(storedPayment(payment)));
+    });
+  }
+
+  #perform(payment: LivePayment, effect: PaymentEffect): void {
+    switch (effect.type) {
+      case 'findRoutes':
+        this.#send(payment, searchRoutes(this.#options, payment, this.#busyChannels(effect.isFirst), this.#busy));
+        return;
+      case 'awaitChannel':
+        if (this.#queue.hasRoom) this.#queue.add(effect.shortChannelId, payment);
+        else this.#send(payment, giveUp(this.#options.directory, effect.shortChannelId));
+        return;
+      case 'awaitRoute':
+        if (!this.#busy.wait(payment)) this.#send(payment, { type: 'giveUp', isRouteBusy: true });
+        return;
+      case 'awaitGraph':
+        this.#queue.addForGraph(payment, this.#options.clock.now(), () => this.#send(payment, { type: 'search' }));
+        return;
+      case 'sendPart':
+        this.#sendPart(payment, effect.part);
+        return;
+      case 'unexpected':
+        this.#options.onUnexpected({
+          actor: 'payment',
+          key: payment.key,
+          state: payment.actor.state,
+          event: effect.event,
+        });
+    }
+  }
+
+  /** Channels with queued payments count as full for a new payment, so that it cannot jump the queue. */
+  #busyChannels(isNew: boolean): readonly bigint[] {
+    const full = this.#options.directory.fullChannels();
+    return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
+  }
+
+  #sendPart(payment: LivePayment, part: PaymentPart): void {
+    if (payment.actor.state !== 'sending') {
+      this.#notSent({ payment, part }, { code: 'not_sent', message: 'another part of the payment failed permanently' });
+      return;
+    }
+    const { currentTurn, directory, randomBytes } = this.#options;
+    const { paymentHash } = payment.actor.data;
+    const { hops, totalAmountMsat: amountMsat, cltvExpiry } = part.route;
+    const channel = directory.byShortChannelId(hops[0]?.shortChannelId ?? 0n);
+    if (channel === undefined) {
+      this.#failed(
+        { payment, part },
+        notSent(part.route, 'channel_unknown', 'the route begins with a channel that no longer exists'),
+      );
+      return;
+    }
+    try {
+      const { channelIndex } = channel;
+      const { packet, pathKey, ...secrets } = makePartOnion(
+        part.route,
+        payment.search,
+        payment.actor.data,
+        randomBytes,
+      );
+      payment.partSecrets.set(part.number, { channelIndex, ...secrets });
+      this.#busy.sent(payment, part);
+      const reference = referenceOf(payment, part);
+      currentTurn.offerHtlc(channelIndex, {
+        reference,
+        amountMsat,
+        paymentHash,
+        cltvExpiry,
+        onionRoutingPacket: packet,
+        ...(pathKey && { pathKey }),
+      });
+    } catch (error) {
+      if (!(error instanceof RunnelError)) throw error;
+      this.#notSent({ payment, part }, error);
+    }
+  }
+
+  #offered({ payment, part }: LivePart, { channelIndex, id }: HtlcLocation): void {
+    this.#send(payment, { type: 'htlcOffered', part: part.number, htlc: { channelIndex, id } });
+  }
+
+  #failed(found: LivePart, { outcome, failure }: PartReport): void {
+    const busyHop = this.#busy.ended(found, outcome);
+    const advice = this.#learn(found, { isBusy: busyHop !== undefined, ...outcome });
+    const { search } = found.payment;
+    if (busyHop === undefined) found.payment.search = { ...search, request: withAdvice(search.request, advice) };
+    else this.#busy.avoid(found, busyHop, advice.exclude);
+    this.#partFailed(found, { failure, mayRetry: advice.retry, isUnknownToPayee: isUnknownToPayee(outcome) });
+  }
+
+  /** Fails a part before its HTLC was requested from a channel. */
+  #notSent(found: LivePart, { code, message }: Pick<PaymentFailure, 'code' | 'message'>): void {
+    this.#partFailed(found, { failure: { code, message, isLocal: true }, mayRetry: false, isUnknownToPayee: false });
+  }
+
+  /**
+   * Gives the part's outcome to the router. A part may have two outcomes, if it is settled after it seemed to have
+   * failed permanently. The findings of both are kept.
+   */
+  #learn({ payment, part }: LivePart, outcome: AttemptOutcome): RetryAdvice {
+    const advice = this.#options.router.reportOutcome(outcome);
+    payment.learnt.set(part.number, [...(payment.learnt.get(part.number) ?? []), ...advice.findings]);
+    return advice;
+  }
+
+  #partFailed(
+    { payment, part }: LivePart,
+    how: Pick<Extract<PaymentEvent, { type: 'partFailed' }>, 'failure' | 'mayRetry' | 'isUnknownToPayee'>,
+  ): void {
+    this.#busy.ended({ payment, part });
+    this.#send(payment, { type: 'partFailed', part: part.number, ...how, nowMs: this.#options.clock.now() });
+  }
+
+  #reconcileParts(payment: LivePayment): void {
+    for (const part of payment.actor.data.parts) {
+      if (part.outcome !== undefined || part.htlc !== undefined) continue;
+      const secrets = payment.partSecrets.get(part.number);
+      const htlc = secrets && this.#findOffered(secrets);
+      if (htlc !== undefined) this.#offered({ payment, part }, htlc);
+      else this.#failed({ payment, part }, notSent(part.route, 'htlc_lost', 'the channel did not respond'));
+    }
+  }
+
+  #findOffered({ channelIndex, onionHash }: PartSecrets): HtlcLocation | undefined {
+    const isOurs = ({ onionRoutingPacket }: HtlcDetails): boolean => equals(sha256(onionRoutingPacket), onionHash);
+    const found = this.#options.directory.offeredHtlcs(channelIndex).find(isOurs);
+    return found && { channelIndex, id: found.id };
+  }
+}

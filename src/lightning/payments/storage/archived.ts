@@ -1,0 +1,95 @@
+/** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
+import { hexOf } from '../../../../protocols/hex.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import type { Database, Migration } from '../../../common/storage/database.ts';
+import { PaymentError } from '../errors.ts';
+
+export const archivedMigration: Migration = {
+  name: 'what remains of archived records',
+  sql: `
+    CREATE TABLE archived_payments (hash_start BLOB PRIMARY KEY) STRICT, WITHOUT ROWID;
+    CREATE TABLE archived_invoices (hash_start BLOB PRIMARY KEY, stand_in_hash BLOB) STRICT, WITHOUT ROWID;
+    CREATE TABLE archived_totals (
+      name TEXT NOT NULL,
+      subject INTEGER NOT NULL,
+      total INTEGER NOT NULL,
+      amount_msat INTEGER NOT NULL,
+      PRIMARY KEY (name, subject)
+    ) STRICT, WITHOUT ROWID;
+  `,
+};
+
+/** A 16-byte prefix is enough. It does not collide by chance, and a collision only gets the second hash rejected. */
+const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
+
+/** `charges` is totaled per token and `forwards settled` per outgoing channel. The other totals have no `subject`. */
+export type TotalName =
+  | `payments ${'succeeded' | 'failed'}`
+  | `forwards ${'settled' | 'failed'}`
+  | 'invoices paid'
+  | 'charges';
+
+export interface ArchivedTotal {
+  readonly total: number;
+  readonly amountMsat: Msat;
+}
+
+/** The location of the archive, for use in error messages. */
+export const IN_ARCHIVE = 'in the folder `archive` of the data folder';
+
+export function paymentArchived(hash: Uint8Array): PaymentError {
+  const paymentHash = hexOf(hash);
+  const message = `the payment ${paymentHash} has succeeded before, and its record is ${IN_ARCHIVE}`;
+  return new PaymentError('payment_archived', message, { paymentHash });
+}
+
+export class Archived {
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  /** Returns whether an archived payment with this hash has succeeded. */
+  hasPayment(paymentHash: Uint8Array): boolean {
+    const sql = 'SELECT 1 AS found FROM archived_payments WHERE hash_start = ?';
+    return this.#database.get(sql, startOf(paymentHash)) !== undefined;
+  }
+
+  addPayment(paymentHash: Uint8Array): void {
+    this.#database.run('INSERT OR IGNORE INTO archived_payments VALUES (?)', startOf(paymentHash));
+  }
+
+  /** Finds an archived invoice whose preimage is public. `substituteHash` is set if it had blinded paths. */
+  invoice(paymentHash: Uint8Array): { readonly substituteHash: Uint8Array | undefined } | undefined {
+    const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
+    const row = this.#database.get<{ stand_in_hash: Uint8Array | null }>(sql, startOf(paymentHash));
+    return row && { substituteHash: row.stand_in_hash ?? undefined };
+  }
+
+  addInvoice(paymentHash: Uint8Array, substituteHash: Uint8Array | undefined): void {
+    this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), substituteHash);
+  }
+
+  /** Returns the archived total for one subject (a token or channel), or for all subjects. */
+  total(name: TotalName, subject?: number): ArchivedTotal {
+    const row = this.#database.get<{ total: number | null; amount_msat: Msat | null }>(
+      `SELECT SUM(total) AS total, SUM(amount_msat) AS amount_msat FROM archived_totals
+         WHERE name = ? AND subject = COALESCE(?, subject)`,
+      name,
+      subject,
+    );
+    return { total: row?.total ?? 0, amountMsat: row?.amount_msat ?? 0n };
+  }
+
+  /** Adds one archived record to a total. */
+  count(name: TotalName, subject = 0, amountMsat: Msat = 0n): void {
+    this.#database.run(
+      `INSERT INTO archived_totals VALUES (?, ?, 1, ?)
+         ON CONFLICT DO UPDATE SET total = total + 1, amount_msat = amount_msat + excluded.amount_msat`,
+      name,
+      subject,
+      amountMsat,
+    );
+  }
+}

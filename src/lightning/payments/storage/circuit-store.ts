@@ -1,0 +1,281 @@
+import type { CircuitData, CircuitFailure } from '../../../../machines/forwarding/circuit.ts';
+import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import { u64, type Database } from '../../../common/storage/database.ts';
+import type { ForwardRecord, ForwardStatus, Page } from '../records.ts';
+import { Archived } from './archived.ts';
+import { all, paidWithin, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
+import { HOUR_MS } from './totals-schema.ts';
+
+/** A circuit's row: the statechart's data, and the secrets and times that the statechart does not need. */
+export interface StoredCircuit {
+  readonly state: CircuitState;
+  readonly data: CircuitData;
+  /** The secret that this node shares with the payment's sender. Error packets are made and wrapped with it. */
+  readonly sharedSecret: Uint8Array;
+  /** SHA-256 of the onion for the next node. Used to find the outgoing HTLC if the HTLC's id is not known. */
+  readonly onionHash: Uint8Array;
+  /** Set if we are the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
+  readonly introducedOnionHash?: Uint8Array | undefined;
+  readonly createdAtMs: number;
+  readonly finishedAtMs: number | undefined;
+}
+
+interface CircuitRow {
+  readonly incoming_channel: number;
+  readonly incoming_htlc_u64: bigint;
+  readonly payment_hash: Uint8Array;
+  readonly state: CircuitState;
+  readonly incoming_msat: Msat;
+  readonly incoming_expiry: number;
+  readonly outgoing_scid_u64: bigint;
+  readonly outgoing_channel: number | null;
+  readonly outgoing_htlc_u64: bigint | null;
+  readonly outgoing_msat: Msat;
+  readonly outgoing_expiry: number;
+  readonly shared_secret: Uint8Array;
+  readonly onion_hash: Uint8Array;
+  readonly introduced_onion_hash: Uint8Array | null;
+  readonly preimage: Uint8Array | null;
+  readonly failure: string | null;
+  readonly created_ms: number;
+  readonly finished_ms: number | null;
+}
+
+/** The totals of all forwards that this node ever made. */
+export interface ForwardTotals {
+  readonly earnedMsat: Msat;
+  /** The amount of the outgoing HTLCs that were paid while the incoming ones were not. */
+  readonly lostMsat: Msat;
+}
+
+export interface ForwardList {
+  readonly total: number;
+  /** The fees that all forwards ever earned, minus the amounts that some of them lost. */
+  readonly feeMsat: Msat;
+  readonly forwards: readonly ForwardRecord[];
+  readonly next: string | undefined;
+}
+
+const WHERE: Readonly<Record<ForwardStatus, string>> = {
+  inFlight: 'finished_ms IS NULL',
+  settled: "state = 'settled'",
+  failed: "state = 'failed'",
+  lost: "state = 'lost'",
+};
+
+const NOTHING = new Uint8Array();
+
+export class CircuitStore {
+  readonly #database: Database;
+  readonly #archived: Archived;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.#archived = new Archived(database);
+  }
+
+  get(incomingChannel: number, incomingId: bigint): StoredCircuit | undefined {
+    const sql = 'SELECT * FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
+    const row = this.#database.get<CircuitRow>(sql, incomingChannel, u64(incomingId));
+    return row && fromRow(row);
+  }
+
+  live(): StoredCircuit[] {
+    return this.#database
+      .all<CircuitRow>('SELECT * FROM circuits WHERE finished_ms IS NULL ORDER BY +rowid')
+      .map(fromRow);
+  }
+
+  /** Finds a failed circuit by its outgoing HTLC. */
+  failedByOutgoingHtlc(outgoingChannel: number, outgoingId: bigint): StoredCircuit | undefined {
+    const row = this.#database.get<CircuitRow>(
+      "SELECT * FROM circuits WHERE state = 'failed' AND outgoing_channel = ? AND outgoing_htlc_u64 = ?",
+      outgoingChannel,
+      u64(outgoingId),
+    );
+    return row && fromRow(row);
+  }
+
+  save({ state, data, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
+    const { incoming, outgoing, paymentHash, paymentPreimage, failure } = data;
+    const progressAndKey = [
+      state,
+      outgoing.id === undefined ? undefined : u64(outgoing.id),
+      paymentPreimage,
+      failure && encodeJson(finishedAtMs === undefined ? failure : withoutReason(failure)),
+      finishedAtMs,
+      // The shared secret and the onion hash are erased once the circuit is finished.
+      finishedAtMs === undefined ? sharedSecret : NOTHING,
+      finishedAtMs === undefined ? onionHash : NOTHING,
+      incoming.channelIndex,
+      u64(incoming.id),
+    ];
+    // Fast path for an unchanged outgoing channel and amount. Assigning the channel would rewrite an index page.
+    const { changes } = this.#database.run(
+      `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
+         shared_secret = ?, onion_hash = ?
+         WHERE incoming_channel = ? AND incoming_htlc_u64 = ? AND outgoing_channel IS ?`,
+      ...progressAndKey,
+      outgoing.channelIndex,
+    );
+    if (changes > 0) return;
+    this.#database.run(
+      `INSERT OR FAIL INTO circuits (state, outgoing_htlc_u64, preimage, failure, finished_ms, shared_secret, onion_hash,
+         incoming_channel, incoming_htlc_u64, payment_hash, incoming_msat, incoming_expiry, outgoing_scid_u64,
+         outgoing_channel, outgoing_msat, outgoing_expiry, introduced_onion_hash, created_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET state = excluded.state, outgoing_htlc_u64 = excluded.outgoing_htlc_u64,
+         preimage = excluded.preimage, failure = excluded.failure, finished_ms = excluded.finished_ms,
+         shared_secret = excluded.shared_secret, onion_hash = excluded.onion_hash,
+         outgoing_channel = excluded.outgoing_channel, outgoing_msat = excluded.outgoing_msat`,
+      ...progressAndKey,
+      paymentHash,
+      incoming.amountMsat,
+      incoming.cltvExpiry,
+      u64(outgoing.shortChannelId),
+      outgoing.channelIndex,
+      outgoing.amountMsat,
+      outgoing.cltvExpiry,
+      introducedOnionHash,
+      createdAtMs,
+    );
+  }
+
+  /** See `PaymentStore.compact`. */
+  compact(after: number, upTo: number): void {
+    const sql = `UPDATE circuits SET rowid = rowid, shared_secret = x'', onion_hash = x''
+      WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL`;
+    this.#database.run(sql, after, upTo);
+  }
+
+  list({ status, ...page }: Page & { readonly status?: ForwardStatus } = {}): ForwardList {
+    const { total, rows, next } = this.#page(status, page);
+    const { earnedMsat, lostMsat } = this.totals();
+    return { total, feeMsat: earnedMsat - lostMsat, forwards: rows.map((row) => forwardRecord(fromRow(row))), next };
+  }
+
+  /** Returns the forwarding fees earned in a period, by one channel or by all. */
+  earnedWithin(limits: Page): Msat {
+    const conditions: Condition[] = [
+      ["state = 'settled'"],
+      ...over(limits),
+      ...within(limits),
+      ...paidWithin(this.#database, 'circuits', limits).conditions,
+    ];
+    const earned = this.#database.get<{ fee_msat: Msat | null }>(
+      `SELECT SUM(incoming_msat - outgoing_msat) AS fee_msat FROM circuits WHERE ${all(conditions)}`,
+      ...parametersOf(conditions),
+    );
+    return earned?.fee_msat ?? 0n;
+  }
+
+  totals(): ForwardTotals {
+    const lost = this.#database.get<{ lost_msat: Msat | null }>(
+      "SELECT SUM(outgoing_msat) AS lost_msat FROM circuits WHERE state = 'lost'",
+    );
+    const archivedMsat = this.#archived.total('forwards settled').amountMsat;
+    return { earnedMsat: this.earnedSince(0) + archivedMsat, lostMsat: lost?.lost_msat ?? 0n };
+  }
+
+  /** Returns the fees of the forwards that were settled since `sinceMs`, without the archived ones. */
+  earnedSince(sinceMs: number): Msat {
+    const wholeHour = Math.ceil(sinceMs / HOUR_MS);
+    const earned = this.#database.get<{ fee_msat: Msat | null }>(
+      `SELECT SUM(fee_msat) AS fee_msat FROM (
+         SELECT fee_msat FROM circuit_totals WHERE state = 'settled' AND hour >= ?
+         UNION ALL
+         SELECT incoming_msat - outgoing_msat FROM circuits WHERE state = 'settled' AND finished_ms >= ? AND finished_ms < ?)`,
+      wholeHour,
+      sinceMs,
+      wholeHour * HOUR_MS,
+    );
+    return earned?.fee_msat ?? 0n;
+  }
+
+  /** Counts the forwards of each status, also the archived ones. */
+  counts(): Readonly<Record<ForwardStatus, number>> {
+    const count = (status: ForwardStatus): number => this.#page(status, { limit: 0 }).total;
+    const ever = (status: 'settled' | 'failed'): number =>
+      count(status) + this.#archived.total(`forwards ${status}`).total;
+    return { inFlight: count('inFlight'), settled: ever('settled'), failed: ever('failed'), lost: count('lost') };
+  }
+
+  #page(status: ForwardStatus | undefined, page: Page): PageOfRows<CircuitRow> {
+    const conditions = [...(status === undefined ? [] : [[WHERE[status]] as const]), ...over(page)];
+    const totals = status === 'inFlight' || page.channelIndex !== undefined ? undefined : 'circuit_totals';
+    return readPage(this.#database, 'circuits', conditions, page, totals);
+  }
+}
+
+/** The unary `+` makes SQLite use the time index, instead of scanning the channel's whole history. */
+function over({ channelIndex, paidSinceMs, paidUntilMs }: Page): Condition[] {
+  if (channelIndex === undefined) return [];
+  const plus = (paidSinceMs ?? paidUntilMs) === undefined ? '' : '+';
+  return [[`(${plus}incoming_channel = ? OR ${plus}outgoing_channel = ?)`, channelIndex, channelIndex]];
+}
+
+/** Returns the circuit as the API and the events show it. */
+export function forwardRecord({ state, data, createdAtMs, finishedAtMs }: StoredCircuit): ForwardRecord {
+  const { incoming, outgoing, paymentHash, failure } = data;
+  return {
+    status: state === 'settled' || state === 'failed' || state === 'lost' ? state : 'inFlight',
+    state,
+    paymentHash,
+    incomingChannelIndex: incoming.channelIndex,
+    incomingHtlcId: incoming.id,
+    incomingMsat: incoming.amountMsat,
+    outgoingShortChannelId: outgoing.shortChannelId,
+    outgoingChannelIndex: outgoing.channelIndex,
+    outgoingHtlcId: outgoing.id,
+    outgoingMsat: outgoing.amountMsat,
+    feeMsat: gainedMsat(state, data),
+    failureCode: failure && (failure.by === 'us' ? failure.failure.type : 'downstream'),
+    limit: failure?.by === 'us' ? failure.limit : undefined,
+    createdAtMs,
+    finishedAtMs,
+  };
+}
+
+function gainedMsat(state: CircuitState, { incoming, outgoing }: CircuitData): Msat {
+  if (state === 'settled') return incoming.amountMsat - outgoing.amountMsat;
+  return state === 'lost' ? -outgoing.amountMsat : 0n;
+}
+
+/**
+ * Drops the error packet of a finished circuit. Only the payment's sender can read it, it has been passed on
+ * irrevocably, and a peer may have made it 64 kB long.
+ */
+function withoutReason(failure: CircuitFailure): CircuitFailure {
+  return failure.by === 'us' ? failure : { by: 'downstream', reason: new Uint8Array() };
+}
+
+function fromRow(row: CircuitRow): StoredCircuit {
+  return {
+    state: row.state,
+    data: {
+      incoming: {
+        channelIndex: row.incoming_channel,
+        id: row.incoming_htlc_u64,
+        amountMsat: row.incoming_msat,
+        cltvExpiry: row.incoming_expiry,
+      },
+      outgoing: {
+        shortChannelId: row.outgoing_scid_u64,
+        channelIndex: row.outgoing_channel ?? undefined,
+        id: row.outgoing_htlc_u64 ?? undefined,
+        amountMsat: row.outgoing_msat,
+        cltvExpiry: row.outgoing_expiry,
+      },
+      paymentHash: row.payment_hash,
+      paymentPreimage: row.preimage ?? undefined,
+      failure: row.failure === null ? undefined : (decodeJson(row.failure) as CircuitFailure),
+    },
+    sharedSecret: row.shared_secret,
+    onionHash: row.onion_hash,
+    introducedOnionHash: row.introduced_onion_hash ?? undefined,
+    createdAtMs: row.created_ms,
+    finishedAtMs: row.finished_ms ?? undefined,
+  };
+}

@@ -1,0 +1,123 @@
+/**
+ * Compact encodings for the long text columns of payments. They omit data that other columns already contain. Each
+ * decoder also accepts the format of earlier versions, and throws `JsonError` for corrupt input.
+ */
+import type { Route, RouteHop } from '../../../../machines/payment/route.ts';
+import { bytesToWords } from '../../../../protocols/invoice/words.ts';
+import { decodeJson, encodeJson, JsonError } from '../../../../protocols/json.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import type { BlindedTail } from '../../routing/blinded/blinded-tail.ts';
+import type { Finding } from '../../routing/liquidity/findings.ts';
+import type { PaymentSearch } from './payment-store.ts';
+
+const BECH32 = new TextEncoder().encode('qpzry9x8gf2tvdw0s3jn54khce6mua7l');
+const spelled = (bytes: Uint8Array): string =>
+  String.fromCharCode(...bytesToWords(bytes).map((word) => BECH32[word] ?? 0));
+
+/** The invoice fields that are also stored in columns of their own. */
+export interface InvoiceSecrets {
+  readonly paymentHash: Uint8Array;
+  readonly paymentSecret?: Uint8Array | undefined;
+}
+
+/** Replaces the payment hash by `*` and the payment secret by `#`. Neither character can occur in an invoice. */
+export function invoiceText(invoice: string | undefined, secrets: InvoiceSecrets): string | undefined {
+  const text = invoice?.replace(spelled(secrets.paymentHash), '*');
+  return secrets.paymentSecret === undefined ? text : text?.replace(spelled(secrets.paymentSecret), '#');
+}
+
+export const readInvoice = (text: string | null, { paymentHash, paymentSecret }: InvoiceSecrets): string | undefined =>
+  text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
+
+/**
+ * Encodes a route as its totals followed by its hops, separated by semicolons. The final hop has only a channel and an
+ * expiry. SQL queries parse the first two totals.
+ */
+export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
+  const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
+  function hopText({ shortChannelId, outgoingCltvExpiry, amountToForwardMsat, feeMsat, nodeId }: RouteHop): string {
+    const isPayee = nodeId === payee && amountToForwardMsat === route.amountMsat && feeMsat === 0n;
+    return `;${shortChannelId} ${outgoingCltvExpiry}${isPayee ? '' : ` ${amountToForwardMsat} ${feeMsat} ${nodeId}`}`;
+  }
+  return `${totals}${path === undefined ? '' : ` ${path.index} ${path.hiddenHops}`}${hops.map(hopText).join('')}`;
+}
+
+const ROUTE = /^\d+(?: \d+){4}(?: \d+ \d+)?(?:;\d+ \d+(?: \d+ \d+ \w+)?)*$/;
+
+export function readRoute(text: string, payee: NodeId): Route {
+  if (text.startsWith('{')) return decodeJson(text) as Route;
+  if (!ROUTE.test(text)) throw new JsonError('json_malformed', 'expected a route');
+  const [totals = [], ...hops] = text.split(';').map((part) => part.split(' '));
+  const [total = '', fee = '', amount = '', expiry, delta, index, hiddenHops] = totals;
+  return {
+    hops: hops.map(([id = '', outgoingExpiry, forwarded = amount, hopFee = '0', nodeId = payee]) => ({
+      nodeId,
+      shortChannelId: BigInt(id),
+      amountToForwardMsat: BigInt(forwarded),
+      outgoingCltvExpiry: Number(outgoingExpiry),
+      feeMsat: BigInt(hopFee),
+    })),
+    amountMsat: BigInt(amount),
+    totalAmountMsat: BigInt(total),
+    totalFeeMsat: BigInt(fee),
+    cltvExpiry: Number(expiry),
+    totalCltvDelta: Number(delta),
+    ...(index !== undefined && { blindedPath: { index: Number(index), hiddenHops: Number(hiddenHops) } }),
+  };
+}
+
+const ofRoute = (field: string, compact: string): string =>
+  `CAST(IIF(route LIKE '{%', route ->> '$.${field}."$n"', ${compact}) AS INTEGER)`;
+/** SQL expressions for the amount of a part's HTLC, and for the routing fees included in that amount. */
+export const PART_MSAT = ofRoute('totalAmountMsat', 'route');
+export const PART_FEE_MSAT = ofRoute('totalFeeMsat', "substr(route, instr(route, ' '))");
+
+/** Encodes findings, with each node id of the route replaced by `@` and its hop index. */
+export function findingsText(findings: readonly Finding[] | undefined, { hops }: Route): string | undefined {
+  if (findings === undefined || findings.length === 0) return undefined;
+  return hops.reduce((text, { nodeId }, hop) => text.replaceAll(`"${nodeId}"`, `"@${hop}"`), encodeJson(findings));
+}
+
+export const readFindings = (text: string, { hops }: Route): Finding[] =>
+  decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
+
+/** The search data kept for a completed payment. For the final hop's TLV records, the API needs only the sizes. */
+interface EndedSearch {
+  readonly secret?: number | undefined;
+  readonly metadata?: number | undefined;
+  readonly preimage?: number | undefined;
+  readonly records?: readonly (readonly [type: bigint, size: number])[] | undefined;
+  readonly circular?: boolean | undefined;
+  /** Only the blinded paths that were tried are kept. */
+  readonly paths?: readonly BlindedTail[] | undefined;
+}
+
+export function endedSearchText({ details, request }: PaymentSearch, routes: readonly Route[]): string {
+  return encodeJson({
+    secret: details.paymentSecret?.length,
+    metadata: details.paymentMetadata?.length,
+    preimage: details.keysendPreimage?.length,
+    records: details.customRecords?.map(({ type, value }) => [type, value.length] as const),
+    circular: request.circular,
+    paths: request.blindedPaths?.filter(({ index }) => routes.some(({ blindedPath }) => blindedPath?.index === index)),
+  } satisfies EndedSearch);
+}
+
+/** Decodes a search. For a completed payment, the final hop's records are zero-filled and all limits are 0. */
+export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
+  const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
+  // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.
+  if ('request' in kept) return { maxParts: 1, ...kept };
+  const { secret, metadata, preimage, records, circular, paths } = kept;
+  const limits = { blockHeight: 0, finalCltvDelta: 0, maxFeeMsat: 0n, maxTotalCltvDelta: 0 };
+  return {
+    maxParts: 1,
+    details: {
+      ...(secret !== undefined && { paymentSecret: new Uint8Array(secret) }),
+      ...(metadata !== undefined && { paymentMetadata: new Uint8Array(metadata) }),
+      ...(preimage !== undefined && { keysendPreimage: new Uint8Array(preimage) }),
+      ...(records && { customRecords: records.map(([type, size]) => ({ type, value: new Uint8Array(size) })) }),
+    },
+    request: { payee, amountMsat, ...limits, ...(circular && { circular }), ...(paths && { blindedPaths: paths }) },
+  };
+}

@@ -1,0 +1,89 @@
+import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
+import type { PartOutcome, PaymentFailure, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
+import { decodeJson } from '../../../../protocols/json.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { readFindings, readInvoice, readRoute, readSearch } from './compact-texts.ts';
+import type { PartSecrets, StoredPayment } from './payment-store.ts';
+
+/** The row types of the tables `payments` and `payment_parts`. */
+export interface PaymentRow {
+  readonly payment_hash: Uint8Array;
+  readonly purpose: PaymentPurpose;
+  readonly state: PaymentState;
+  readonly payee: NodeId;
+  readonly token_id: number | null;
+  readonly refunded_invoice: Uint8Array | null;
+  readonly amount_msat: Msat;
+  readonly is_keysend: number;
+  readonly invoice: string | null;
+  readonly description: string | null;
+  readonly created_ms: number;
+  readonly finished_ms: number | null;
+  readonly deadline_ms: number;
+  readonly max_attempts: number;
+  readonly preimage: Uint8Array | null;
+  readonly failure: string | null;
+  readonly search: string;
+}
+
+export interface PartRow {
+  readonly number: number;
+  readonly route: string;
+  readonly channel_index: number | null;
+  readonly htlc_u64: bigint | null;
+  readonly outcome: string | null;
+  readonly shared_secrets: Uint8Array;
+  readonly onion_hash: Uint8Array;
+  readonly learnt: string | null;
+}
+
+const SECRET_BYTES = 32;
+
+export function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): StoredPayment {
+  const parts = partRows.map((part) => partFromRow(part, row.payee));
+  return {
+    state: row.state,
+    data: {
+      purpose: row.purpose,
+      paymentHash: row.payment_hash,
+      amountMsat: row.amount_msat,
+      maxAttempts: row.max_attempts,
+      deadlineMs: row.deadline_ms,
+      parts,
+      paymentPreimage: row.preimage ?? undefined,
+      failure: row.failure === null ? undefined : (decodeJson(row.failure) as PaymentFailure),
+    },
+    payee: row.payee,
+    tokenId: row.token_id ?? undefined,
+    isKeysend: row.is_keysend === 1,
+    refundOf: row.refunded_invoice ?? undefined,
+    invoice: readInvoice(row.invoice, { paymentHash: row.payment_hash }),
+    description: row.description ?? undefined,
+    createdAtMs: row.created_ms,
+    finishedAtMs: row.finished_ms ?? undefined,
+    search: readSearch(row.search, row.payee, row.amount_msat),
+    partSecrets: new Map(partRows.flatMap((part) => secretsFromRow(part))),
+    learnt: new Map(
+      parts.map(({ number, route }, place) => [number, readFindings(partRows[place]?.learnt ?? '[]', route)]),
+    ),
+  };
+}
+
+function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
+  const { number, channel_index: channelIndex, htlc_u64: id } = row;
+  return {
+    number,
+    route: readRoute(row.route, payee),
+    htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
+    outcome: row.outcome === null ? undefined : (decodeJson(row.outcome) as PartOutcome),
+  };
+}
+
+/** Returns an empty list for a part that failed before its HTLC was requested. */
+function secretsFromRow(row: PartRow): [number, PartSecrets][] {
+  const { number, channel_index: channelIndex, shared_secrets: joined, onion_hash: onionHash } = row;
+  if (channelIndex === null) return [];
+  const count = joined.length / SECRET_BYTES;
+  const secretAt = (index: number): Uint8Array => joined.slice(index * SECRET_BYTES, (index + 1) * SECRET_BYTES);
+  return [[number, { channelIndex, onionHash, sharedSecrets: Array.from({ length: count }, (_, i) => secretAt(i)) }]];
+}

@@ -1,0 +1,375 @@
+import { concat } from 'uint8arrays';
+import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
+import type { PaymentData, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
+import { RunnelError } from '../../../../protocols/errors.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { encodeJson, JsonError } from '../../../../protocols/json.ts';
+import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { u64, type Database, type SqlParameter } from '../../../common/storage/database.ts';
+import type { PayeeDetails } from '../../routing/hop-payloads.ts';
+import type { Finding } from '../../routing/liquidity/findings.ts';
+import type { RouteRequest } from '../../routing/route-request.ts';
+import { chargeOf, costOf } from '../budgets/budgets.ts';
+import { TokenCharges } from '../budgets/token-charges.ts';
+import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from '../records.ts';
+import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
+import { Archived } from './archived.ts';
+import { endedSearchText, findingsText, invoiceText, routeText } from './compact-texts.ts';
+import { readPage, type Condition } from './list-page.ts';
+import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
+import { storedText } from './schema.ts';
+
+/** These secrets are stored with a part until its HTLC ends. */
+export interface PartSecrets {
+  /** The channel that was asked for the part's HTLC. */
+  readonly channelIndex: number;
+  /** One secret for each hop. Error packets are read with them. */
+  readonly sharedSecrets: readonly Uint8Array[];
+  /** SHA-256 of the part's onion. Used to find the HTLC if the HTLC's id is not known. */
+  readonly onionHash: Uint8Array;
+}
+
+/** The payment's request to the router. Failed attempts add exclusions to the request. */
+export interface PaymentSearch {
+  readonly request: RouteRequest;
+  readonly details: PayeeDetails;
+  /** The maximum number of parts in flight at once. */
+  readonly maxParts: number;
+}
+
+/** A payment's row: the statechart's data, and the secrets and times that the statechart does not need. */
+export interface StoredPayment {
+  readonly state: PaymentState;
+  readonly data: PaymentData;
+  readonly payee: NodeId;
+  /** The restricted token that made the payment, or undefined for the full-access token. */
+  readonly tokenId: number | undefined;
+  readonly isKeysend: boolean;
+  /** For a refund, the payment hash of the refunded invoice. */
+  readonly refundOf: Uint8Array | undefined;
+  readonly invoice: string | undefined;
+  readonly description: string | undefined;
+  readonly createdAtMs: number;
+  readonly finishedAtMs: number | undefined;
+  readonly search: PaymentSearch;
+  /** The secrets of the parts, by the parts' numbers. */
+  readonly partSecrets: ReadonlyMap<number, PartSecrets>;
+  /** What the router learned from each part, by part number. Nothing is added after the payment has completed. */
+  readonly learnt: ReadonlyMap<number, readonly Finding[]>;
+}
+
+/** A payment's parts and search as last written to disk. They are written again only if they change. */
+export interface SavedPayment {
+  readonly parts: readonly PaymentPart[];
+  readonly search: PaymentSearch;
+}
+
+export interface PaymentQuery extends Page {
+  readonly status?: PaymentStatus;
+  readonly tokenId?: number;
+}
+
+export interface PaymentList {
+  readonly total: number;
+  readonly payments: readonly PaymentRecord[];
+  readonly next: string | undefined;
+}
+
+export interface ProbeList {
+  readonly total: number;
+  readonly probes: readonly ProbeRecord[];
+}
+
+const IN_FLIGHT = 'finished_ms IS NULL';
+const IS_PAYMENT = 'created_ms = ? AND payment_hash = ?';
+const PART_PROGRESS = `channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?, shared_secrets = ?, onion_hash = ?
+  WHERE ${IS_PAYMENT} AND number = ?`;
+const NOTHING = new Uint8Array();
+
+const WHERE: Readonly<Record<PaymentStatus, string>> = {
+  inFlight: IN_FLIGHT,
+  succeeded: "state = 'succeeded'",
+  failed: "state = 'failed'",
+};
+
+const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
+  inFlight: IN_FLIGHT,
+  arrived: "state = 'probed'",
+  failed: "state = 'failed'",
+};
+
+/**
+ * Matches payments that used a channel. For a successful payment, failed attempts do not count. The unary `+` stops
+ * SQLite from turning this into a join, which would use only one bound of a time range.
+ */
+const USES_CHANNEL = `+EXISTS (
+  SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
+    AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
+
+/** The number of finished probes that are kept. Unlike payments, they are not part of the node's accounts. */
+const PROBES_KEPT = 1_000;
+
+export class PaymentStore {
+  readonly charges: TokenCharges;
+  readonly archived: Archived;
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    this.charges = new TokenCharges(database);
+    this.archived = new Archived(database);
+  }
+
+  /**
+   * Throws `storage_damaged` for a corrupt row, so that the caller does not conclude that the payment was never made.
+   */
+  get(paymentHash: Uint8Array): StoredPayment | undefined {
+    const row = this.#rowOf(paymentHash);
+    const payment = row && this.#fromRow(row);
+    if (row === undefined || payment !== undefined) return payment;
+    // Not a `StorageError`, since that would shut down the node.
+    throw new RunnelError(
+      'storage_damaged',
+      `the record of the payment ${hexOf(paymentHash)} is damaged (check the disk, and ask the payee whether it arrived)`,
+    );
+  }
+
+  /** Like `get`, but returns undefined for a corrupt row. */
+  getIfReadable(paymentHash: Uint8Array): StoredPayment | undefined {
+    const row = this.#rowOf(paymentHash);
+    return row && this.#fromRow(row);
+  }
+
+  /** Unlike `get`, this also knows the archived payments that have succeeded. */
+  stateOf(paymentHash: Uint8Array): PaymentState | undefined {
+    return this.#rowOf(paymentHash)?.state ?? (this.archived.hasPayment(paymentHash) ? 'succeeded' : undefined);
+  }
+
+  /** Omits the payments that cannot be read. */
+  inFlight(): StoredPayment[] {
+    return this.#rowsInFlight().flatMap((row) => this.#fromRow(row) ?? []);
+  }
+
+  /** Returns the payment hashes that `inFlight` leaves out. */
+  damagedInFlight(): Uint8Array[] {
+    return this.#rowsInFlight().flatMap((row) => (this.#fromRow(row) === undefined ? [row.payment_hash] : []));
+  }
+
+  /** Deletes a failed payment that is tried again, an old probe, or a payment that is archived. */
+  delete(paymentHash: Uint8Array): void {
+    this.#database.run(
+      `DELETE FROM payment_parts
+         WHERE (created_ms, payment_hash) = (SELECT created_ms, payment_hash FROM payments WHERE payment_hash = ?)`,
+      paymentHash,
+    );
+    this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
+  }
+
+  /** Inserts a new payment, or writes the changes since the stored state `before`. */
+  save(payment: StoredPayment, before: SavedPayment | undefined): void {
+    const { data, tokenId, finishedAtMs } = payment;
+    if (before === undefined) this.#insert(payment);
+    else this.#update(payment, before);
+    this.#saveSearch(payment, before);
+    for (const part of data.parts) {
+      const saved = before?.parts[part.number];
+      if (saved === undefined) this.#insertPart(payment, part);
+      else if (saved !== part) this.#updatePart(payment, part);
+    }
+    if (finishedAtMs === undefined) return;
+    if (tokenId !== undefined) this.charges.add(tokenId, finishedAtMs, chargeOf(payment));
+    if (data.purpose === 'probe') this.#forgetOldProbes();
+  }
+
+  /**
+   * Rewrites the payments with rowids in (`after`, `upTo`] in the compact format. Assigning the rowid makes SQLite
+   * delete and reinsert each row, which frees unused pages.
+   */
+  compact(after: number, upTo: number): void {
+    const sql = 'SELECT * FROM payments WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL';
+    for (const payment of this.#database.all<PaymentRow>(sql, after, upTo).flatMap((row) => this.#fromRow(row) ?? [])) {
+      const { data, invoice, payee } = payment;
+      this.#database.run(
+        'UPDATE payments SET rowid = rowid, invoice = ?, search = ? WHERE payment_hash = ?',
+        invoiceText(invoice, data),
+        endedSearchOf(payment),
+        data.paymentHash,
+      );
+      for (const part of data.parts) {
+        const values = [routeText(part.route, payee), ...progressAndKeyOf(payment, part)];
+        this.#database.run(`UPDATE payment_parts SET rowid = rowid, route = ?, ${PART_PROGRESS}`, ...values);
+      }
+    }
+  }
+
+  /** Returns the total cost of an invoice's refunds. With `ended`, refunds in flight are excluded. */
+  refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
+    const sums = this.#database.get<{ refunded_msat: Msat }>(
+      `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments
+         WHERE refunded_invoice = ?${which === 'all' ? '' : ' AND finished_ms IS NOT NULL'}`,
+      invoiceHash,
+    );
+    return sums?.refunded_msat ?? 0n;
+  }
+
+  /** Lists payments, optionally filtered by token. */
+  list({ status, ...page }: PaymentQuery = {}): PaymentList {
+    const { total, stored, next } = this.#page('payment', status && WHERE[status], page);
+    return { total, payments: stored.map(paymentRecord), next };
+  }
+
+  listProbes({ status, ...page }: Page & { readonly status?: ProbeStatus } = {}): ProbeList {
+    const { total, stored } = this.#page('probe', status && WHERE_PROBE[status], page);
+    return { total, probes: stored.map(probeRecord) };
+  }
+
+  #page(
+    purpose: PaymentPurpose,
+    status: string | undefined,
+    { tokenId, ...page }: Omit<PaymentQuery, 'status'>,
+  ): { readonly total: number; readonly stored: readonly StoredPayment[]; readonly next: string | undefined } {
+    // Filters by token or by in-flight status match few rows, so the unary `+` makes SQLite use their indexes instead
+    // of the index on `purpose`. A channel filter may match most rows, so it scans by time until the page is full.
+    const areFew = status === IN_FLIGHT || tokenId !== undefined;
+    const conditions: Condition[] = [[`${areFew ? '+' : ''}purpose = '${purpose}'`]];
+    if (status !== undefined) conditions.push([status]);
+    if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
+    if (page.channelIndex !== undefined) conditions.push([USES_CHANNEL, page.channelIndex]);
+    const totals = areFew || page.channelIndex !== undefined ? undefined : 'payment_totals';
+    const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page, totals);
+    return { total, stored: rows.flatMap((row) => this.#fromRow(row) ?? []), next };
+  }
+
+  #forgetOldProbes(): void {
+    const old = this.#database.all<{ payment_hash: Uint8Array }>(
+      "SELECT payment_hash FROM payments WHERE purpose = 'probe' AND finished_ms IS NOT NULL ORDER BY rowid DESC LIMIT -1 OFFSET ?",
+      PROBES_KEPT,
+    );
+    for (const { payment_hash: paymentHash } of old) this.delete(paymentHash);
+  }
+
+  #insert(payment: StoredPayment): void {
+    const { data, payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs } = payment;
+    this.#database.run(
+      `INSERT OR FAIL INTO payments (state, finished_ms, preimage, failure, charged_msat, refunded_msat, payment_hash,
+         purpose, payee, amount_msat, is_keysend, invoice, description,
+         created_ms, deadline_ms, max_attempts, search, token_id, refunded_invoice)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      ...progressOf(payment),
+      data.paymentHash,
+      data.purpose,
+      payee,
+      data.amountMsat,
+      isKeysend,
+      invoiceText(invoice, data),
+      storedText(description),
+      createdAtMs,
+      data.deadlineMs,
+      data.maxAttempts,
+      endedSearchOf(payment) ?? '',
+      tokenId,
+      refundOf,
+    );
+  }
+
+  #update(payment: StoredPayment, before: SavedPayment): void {
+    this.#database.run(
+      `UPDATE OR FAIL payments SET state = ?, finished_ms = ?, preimage = ?, failure = ?, charged_msat = ?, refunded_msat = ?,
+         search = COALESCE(?, search) WHERE payment_hash = ?`,
+      ...progressOf(payment),
+      endedSearchOf(payment) ?? (payment.search === before.search ? undefined : ''),
+      payment.data.paymentHash,
+    );
+  }
+
+  /**
+   * While a payment is in flight, its search is stored in a separate table. Shrinking the payment's own row on
+   * completion would leave unused space in the page permanently.
+   */
+  #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
+    const key = [createdAtMs, data.paymentHash];
+    if (finishedAtMs === undefined) {
+      if (search !== before?.search)
+        this.#database.run('INSERT OR REPLACE INTO payment_searches VALUES (?, ?, ?)', ...key, encodeJson(search));
+    } else if (before !== undefined) this.#database.run(`DELETE FROM payment_searches WHERE ${IS_PAYMENT}`, ...key);
+  }
+
+  #insertPart(payment: StoredPayment, part: PaymentPart): void {
+    this.#database.run(
+      `INSERT INTO payment_parts (route, channel_index, htlc_u64, outcome, learnt, shared_secrets, onion_hash, created_ms,
+         payment_hash, number)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+      routeText(part.route, payment.payee),
+      ...progressAndKeyOf(payment, part),
+    );
+  }
+
+  #updatePart(payment: StoredPayment, part: PaymentPart): void {
+    this.#database.run(`UPDATE payment_parts SET ${PART_PROGRESS}`, ...progressAndKeyOf(payment, part));
+  }
+
+  #rowOf(paymentHash: Uint8Array): PaymentRow | undefined {
+    return this.#database.get<PaymentRow>('SELECT * FROM payments WHERE payment_hash = ?', paymentHash);
+  }
+
+  #rowsInFlight(): PaymentRow[] {
+    return this.#database.all<PaymentRow>('SELECT * FROM payments WHERE finished_ms IS NULL ORDER BY +rowid');
+  }
+
+  /** Returns undefined if the payment's rows are damaged. */
+  #fromRow(row: PaymentRow): StoredPayment | undefined {
+    const key = [row.created_ms, row.payment_hash];
+    const parts = this.#database.all<PartRow>(
+      `SELECT * FROM payment_parts WHERE ${IS_PAYMENT} ORDER BY number`,
+      ...key,
+    );
+    const sql = `SELECT search FROM payment_searches WHERE ${IS_PAYMENT}`;
+    const live = row.search === '' ? this.#database.get<Pick<PaymentRow, 'search'>>(sql, ...key) : undefined;
+    try {
+      return paymentFromRows({ ...row, ...live }, parts);
+    } catch (error) {
+      if (error instanceof JsonError) return undefined;
+      throw error;
+    }
+  }
+}
+
+/** Returns the values of the columns that change while a payment is in flight. */
+function progressOf(payment: StoredPayment): SqlParameter[] {
+  const { state, data, finishedAtMs, tokenId, refundOf } = payment;
+  const chargedMsat = tokenId === undefined ? 0n : chargeOf(payment);
+  const refundedMsat = refundOf === undefined ? 0n : costOf(payment);
+  return [
+    state,
+    finishedAtMs,
+    data.paymentPreimage,
+    data.failure && encodeJson(data.failure),
+    chargedMsat,
+    refundedMsat,
+  ];
+}
+
+const endedSearchOf = ({ finishedAtMs, search, data }: StoredPayment): string | undefined =>
+  finishedAtMs === undefined
+    ? undefined
+    : endedSearchText(
+        search,
+        data.parts.map(({ route }) => route),
+      );
+
+/** The shared secrets are erased once the part has an outcome, and the onion hash once its HTLC id is known. */
+function progressAndKeyOf(payment: StoredPayment, { number, route, htlc, outcome }: PaymentPart): SqlParameter[] {
+  const secrets = payment.partSecrets.get(number);
+  const needed = outcome === undefined ? secrets : undefined;
+  return [
+    secrets?.channelIndex,
+    htlc && u64(htlc.id),
+    outcome && encodeJson(outcome),
+    findingsText(payment.learnt.get(number), route),
+    needed === undefined ? NOTHING : concat([...needed.sharedSecrets]),
+    needed === undefined || htlc !== undefined ? NOTHING : needed.onionHash,
+    payment.createdAtMs,
+    payment.data.paymentHash,
+    number,
+  ];
+}

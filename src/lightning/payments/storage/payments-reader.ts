@@ -1,0 +1,203 @@
+import type { Msat } from '../../../../protocols/units.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import type { HopPayload } from '../../routing/hop-payloads.ts';
+import { SuccessActions } from '../addresses/success-actions.ts';
+import { PaymentError } from '../errors.ts';
+import { invoiceRecord } from '../receiving/invoice-record.ts';
+import type {
+  ForwardStatus,
+  InvoiceRecord,
+  Page,
+  PaymentRecord,
+  PaymentsNotice,
+  ProbeRecord,
+  ProbeStatus,
+} from '../records.ts';
+import { partPayloads } from '../sending/part-onion.ts';
+import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
+import { Archived, IN_ARCHIVE, paymentArchived } from './archived.ts';
+import { CircuitStore, type ForwardList, type ForwardTotals } from './circuit-store.ts';
+import { searchHashes, type Hashed, type HashMatch } from './hash-search.ts';
+import { htlcPeriods, type HtlcPeriod } from './htlc-periods.ts';
+import { hashKey, InvoiceStore, type InvoiceList, type InvoiceQuery } from './invoice-store.ts';
+import { Labels, type Labelled } from './labels.ts';
+import {
+  PaymentStore,
+  type PaymentList,
+  type PaymentQuery,
+  type ProbeList,
+  type StoredPayment,
+} from './payment-store.ts';
+import { paymentsMigrations } from './schema.ts';
+
+export interface PaymentStores {
+  readonly payments: PaymentStore;
+  readonly invoices: InvoiceStore;
+  readonly circuits: CircuitStore;
+}
+
+/** Reads payments, probes, invoices and forwards from disk, with their labels. It changes nothing. */
+export class PaymentsReader {
+  readonly successActions: SuccessActions;
+  readonly archived: Archived;
+  protected readonly stores: PaymentStores;
+  protected readonly labels: Labels;
+  readonly #database: Database;
+
+  constructor(database: Database) {
+    this.#database = database;
+    database.migrate('payments', paymentsMigrations);
+    this.stores = {
+      payments: new PaymentStore(database),
+      invoices: new InvoiceStore(database),
+      circuits: new CircuitStore(database),
+    };
+    this.archived = new Archived(database);
+    this.labels = new Labels(database);
+    this.successActions = new SuccessActions(database);
+  }
+
+  /** Returns the hashes of the payments in flight whose rows cannot be read. */
+  damagedPayments(): Uint8Array[] {
+    return this.stores.payments.damagedInFlight();
+  }
+
+  /** Throws `PaymentError` `payment_unknown`, or `payment_archived` for a successful payment that was archived. */
+  getPayment(paymentHash: Uint8Array): PaymentRecord {
+    const payment = this.findPayment(paymentHash);
+    if (payment === undefined && this.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
+    if (payment?.data.purpose !== 'payment') throw unknown('payment_unknown', 'payment', paymentHash);
+    return this.#completePayment(paymentRecord(payment));
+  }
+
+  /** Returns the payloads of a part's onion, or none if no onion was made for it. */
+  onionPayloads(paymentHash: Uint8Array, number: number): HopPayload[] {
+    const payment = this.findPayment(paymentHash);
+    const part = payment?.data.parts[number];
+    return part && payment.partSecrets.has(number)
+      ? partPayloads(part.route, payment.search, payment.data.amountMsat)
+      : [];
+  }
+
+  /** See `InvoiceStore.openMsat`. */
+  openInvoicesMsat(largestMsat: Msat, except?: Uint8Array): Msat {
+    return this.stores.invoices.openMsat(largestMsat, except);
+  }
+
+  isTemporary(paymentHash: Uint8Array): boolean {
+    return this.stores.invoices.get(paymentHash)?.isTemporary === true;
+  }
+
+  /** Throws `PaymentError` `probe_unknown`. */
+  getProbe(paymentHash: Uint8Array): ProbeRecord {
+    const probe = this.stores.payments.get(paymentHash);
+    if (probe?.data.purpose !== 'probe') throw unknown('probe_unknown', 'probe', paymentHash);
+    return probeRecord(probe);
+  }
+
+  /** Throws `PaymentError` `invoice_unknown`. */
+  getInvoice(paymentHash: Uint8Array): InvoiceRecord {
+    const invoice = this.stores.invoices.get(paymentHash);
+    if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
+    if (this.archived.invoice(paymentHash) === undefined) throw unknown('invoice_unknown', 'invoice', paymentHash);
+    const key = hashKey(paymentHash);
+    const message = `the invoice ${key} was paid, and its record is ${IN_ARCHIVE}`;
+    throw new PaymentError('invoice_unknown', message, { paymentHash: key, archived: true });
+  }
+
+  /** Returns the invoice with this label, if there is one. */
+  invoiceLabelled(label: string): InvoiceRecord | undefined {
+    const paymentHash = this.labels.invoice(label);
+    return paymentHash && this.getInvoice(paymentHash);
+  }
+
+  /** Returns what is known of the payment hashes that begin with these hex digits. See `searchHashes`. */
+  searchHashes(kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
+    return searchHashes(this.#database, kind, digits, tokenId);
+  }
+
+  /** Returns the periods in which these channels had HTLCs with this payment hash. */
+  htlcPeriods(paymentHash: Uint8Array, channelIndexes: readonly number[]): HtlcPeriod[] {
+    return htlcPeriods(this.#database, paymentHash, channelIndexes);
+  }
+
+  listPayments(query?: PaymentQuery): PaymentList {
+    const { payments, ...page } = this.stores.payments.list(query);
+    return { ...page, payments: payments.map((payment) => this.#completePayment(payment)) };
+  }
+
+  listProbes(query?: Page & { readonly status?: ProbeStatus }): ProbeList {
+    return this.stores.payments.listProbes(query);
+  }
+
+  listInvoices(query?: InvoiceQuery): InvoiceList {
+    const { invoices, ...page } = this.stores.invoices.list(query);
+    return { ...page, invoices: invoices.map((invoice) => this.completeInvoice(invoice)) };
+  }
+
+  listForwards(query?: Page & { readonly status?: ForwardStatus }): ForwardList {
+    return this.stores.circuits.list(query);
+  }
+
+  /** Returns the all-time earnings and losses from forwarding. */
+  forwardTotals(): ForwardTotals {
+    return this.stores.circuits.totals();
+  }
+
+  /** Returns the forwarding fees earned in a period, by one channel or by all. */
+  earnedWithin(limits: Page): Msat {
+    return this.stores.circuits.earnedWithin(limits);
+  }
+
+  /** Returns what forwarding has earned since `sinceMs`. */
+  earnedSince(sinceMs: number): Msat {
+    return this.stores.circuits.earnedSince(sinceMs);
+  }
+
+  countForwards(): Readonly<Record<ForwardStatus, number>> {
+    return this.stores.circuits.counts();
+  }
+
+  protected findPayment(paymentHash: Uint8Array): StoredPayment | undefined {
+    return this.stores.payments.get(paymentHash);
+  }
+
+  /** Adds the owner's label, if there is one. */
+  protected withLabel<T extends InvoiceRecord | PaymentRecord>(kind: Labelled, record: T): T {
+    const label = this.labels.get(kind, record.paymentHash);
+    return label === undefined ? record : { ...record, label };
+  }
+
+  /** Adds the owner's label and the refunded amount. */
+  protected completeInvoice(invoice: InvoiceRecord): InvoiceRecord {
+    const labelled = this.withLabel('invoice', invoice);
+    if (invoice.receivedMsat === undefined) return labelled;
+    const refundedMsat = this.stores.payments.refundedMsat(invoice.paymentHash, 'all');
+    return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
+  }
+
+  /** Adds the separately stored fields, such as the label, to the record in a notice. */
+  protected complete(notice: PaymentsNotice): PaymentsNotice {
+    if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
+    if (notice.type === 'payment') return { ...notice, payment: this.#completePayment(notice.payment) };
+    return notice;
+  }
+
+  /** Adds the owner's label and, for a successful payment, the LNURL success action. */
+  #completePayment(payment: PaymentRecord): PaymentRecord {
+    const { paymentHash, status, preimage } = payment;
+    const labelled = this.withLabel('payment', payment);
+    const successAction = status === 'succeeded' && preimage && this.successActions.get(paymentHash, preimage);
+    return successAction ? { successAction, ...labelled } : labelled;
+  }
+}
+
+/** Creates the error for a payment hash of which nothing is known. */
+export function unknown(
+  code: 'payment_unknown' | 'probe_unknown' | 'invoice_unknown',
+  what: string,
+  paymentHash: Uint8Array,
+): PaymentError {
+  const key = hashKey(paymentHash);
+  return new PaymentError(code, `no ${what} has the payment hash ${key}`, { paymentHash: key });
+}

@@ -1,0 +1,72 @@
+import type { Migration } from '../../../common/storage/database.ts';
+
+export const HOUR_MS = 3_600_000;
+
+/** Returns the triggers that maintain a table's totals. `add` builds the SQL that adds or subtracts one row. */
+function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => string): string {
+  return `
+    CREATE TRIGGER ${table}_inserted AFTER INSERT ON ${table} BEGIN ${add('NEW', 1)}; END;
+    CREATE TRIGGER ${table}_deleted AFTER DELETE ON ${table} BEGIN ${add('OLD', -1)}; END;
+    CREATE TRIGGER ${table}_updated AFTER UPDATE OF state ON ${table} BEGIN ${add('OLD', -1)}; ${add('NEW', 1)}; END;
+  `;
+}
+
+/**
+ * The overview, the metrics and the first page of a list show totals of the whole history. SQLite can only count row by
+ * row, so triggers keep these totals in the transaction that changes the rows.
+ *
+ * The stores write these tables with `OR FAIL`. Otherwise SQLite would copy each page that a statement with triggers
+ * touches, to undo that statement alone. An error discards the whole turn anyway.
+ */
+export const totalsMigration: Migration = {
+  name: 'totals of payments, invoices and forwards',
+  sql: `
+    CREATE TABLE payment_totals (
+      purpose TEXT NOT NULL,
+      state TEXT NOT NULL,
+      total INTEGER NOT NULL,
+      PRIMARY KEY (purpose, state)
+    ) STRICT, WITHOUT ROWID;
+    INSERT INTO payment_totals SELECT purpose, state, COUNT(*) FROM payments GROUP BY 1, 2;
+    ${triggers(
+      'payments',
+      (row, sign) => `INSERT INTO payment_totals VALUES (${row}.purpose, ${row}.state, ${sign})
+        ON CONFLICT DO UPDATE SET total = total + excluded.total`,
+    )}
+
+    CREATE TABLE invoice_totals (
+      state TEXT NOT NULL,
+      is_hold INTEGER NOT NULL,
+      total INTEGER NOT NULL,
+      PRIMARY KEY (state, is_hold)
+    ) STRICT, WITHOUT ROWID;
+    INSERT INTO invoice_totals SELECT state, is_hold, COUNT(*) FROM invoices GROUP BY 1, 2;
+    ${triggers(
+      'invoices',
+      (row, sign) => `INSERT INTO invoice_totals VALUES (${row}.state, ${row}.is_hold, ${sign})
+        ON CONFLICT DO UPDATE SET total = total + excluded.total`,
+    )}
+
+    -- Forwards count in the hour in which they ended, and in hour 0 until then.
+    CREATE TABLE circuit_totals (
+      state TEXT NOT NULL,
+      hour INTEGER NOT NULL,
+      total INTEGER NOT NULL,
+      fee_msat INTEGER NOT NULL,
+      PRIMARY KEY (state, hour)
+    ) STRICT, WITHOUT ROWID;
+    INSERT INTO circuit_totals
+      SELECT state, COALESCE(finished_ms, 0) / ${HOUR_MS}, COUNT(*),
+        SUM(IIF(state = 'settled', incoming_msat - outgoing_msat, 0))
+      FROM circuits GROUP BY 1, 2;
+    ${triggers(
+      'circuits',
+      (row, sign) => `INSERT INTO circuit_totals
+        VALUES (${row}.state, COALESCE(${row}.finished_ms, 0) / ${HOUR_MS}, ${sign},
+          ${sign} * IIF(${row}.state = 'settled', ${row}.incoming_msat - ${row}.outgoing_msat, 0))
+        ON CONFLICT DO UPDATE SET total = total + excluded.total, fee_msat = fee_msat + excluded.fee_msat`,
+    )}
+    DROP INDEX circuits_settled;
+    CREATE INDEX circuits_failed_by_time ON circuits (created_ms) WHERE state = 'failed';
+  `,
+};

@@ -1,0 +1,150 @@
+import { answersTo, inboundIdOf, ownIdOf } from '../../../../machines/channel/announcement/short-ids.ts';
+import { affordableMsat, isFull, spendableMsat } from '../../../../machines/channel/commitments/balances.ts';
+import { negotiated } from '../../../../machines/channel/context.ts';
+import type { ChannelPolicy } from '../../../../machines/channel/policy.ts';
+import { lossOf } from '../../../../machines/channel/resolution/lost-htlcs.ts';
+import { breaksPeerReserve, receivableMsat } from '../../../../machines/channel/splice/peer-reserve.ts';
+import { exceedsDustExposure } from '../../../../machines/channel/updates/dust.ts';
+import { isNearExposureLimit } from '../../../../machines/channel/updates/fee-exposure.ts';
+import { toMsat, type Msat, type NodeId } from '../../../../protocols/units.ts';
+import { hasFeature } from '../../../../protocols/wire/features.ts';
+import type { ChannelManager } from '../../channels/channel-manager.ts';
+import type { LiveChannel } from '../../channels/live-channel.ts';
+import type { ChannelUpdates } from '../../gossip/own/channel-updates.ts';
+import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+import type { RiskAccount } from '../../risk/risk-account.ts';
+import { channelsInto, type ChannelGraph } from '../../routing/graph/channel-graph.ts';
+import type { ChannelDirectory, OwnChannel } from './directory.ts';
+
+export interface DirectoryOptions {
+  readonly channels: ChannelManager;
+  readonly policies: ForwardingPolicies;
+  readonly updates: ChannelUpdates;
+  readonly graph: ChannelGraph;
+  readonly channelPolicy: ChannelPolicy;
+  readonly risk: Pick<RiskAccount, 'isCrowdedOut' | 'mayAccept' | 'mayForward'>;
+  /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
+  readonly featuresOf: (nodeId: NodeId) => Uint8Array;
+  readonly blockHeight: () => number;
+  /** Sends a `channel_update` that disables the channel, if it cannot carry HTLCs now. */
+  readonly announceUnusable: (channel: LiveChannel) => void;
+  /** Whether our chain tip is stale, meaning that blocks above `blockHeight` must exist. */
+  readonly isChainOld: () => boolean;
+  /** See `Waking.currentHeight`. */
+  readonly currentHeight: () => number;
+}
+
+const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
+
+export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
+  const { channels, policies, updates, channelPolicy, blockHeight, announceUnusable, isChainOld } = options;
+  const view = (channel: LiveChannel): OwnChannel[] => {
+    const { data, lifecycle, htlcs } = channel;
+    const { remote } = data;
+    // A channel has its alias from the beginning, but is unknown to payers until it is funded.
+    if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
+    const peer = channel.nodeId;
+    const capacityMsat = toMsat(data.fundingSatoshis);
+    const allowedMsat = remote.maxHtlcValueInFlightMsat;
+    const theirs = updates.theirs(channel);
+    const shortChannelId = inboundIdOf(channel);
+    return [
+      {
+        channelIndex: channel.index,
+        peer,
+        policy: {
+          htlcMinimumMsat: remote.htlcMinimumMsat,
+          htlcMaximumMsat: allowedMsat < capacityMsat ? allowedMsat : capacityMsat,
+          ...policies.of(channel.index),
+        },
+        olderFees: policies.olderFees(channel.index),
+        // A closing channel's `channel_update` disables it, so failures must report it as disabled, not unknown.
+        isDisabled: lifecycle !== 'normal',
+        isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
+        isOffline: channel.value.connection !== 'online',
+        isAnnounced: channel.value.announcement === 'announced',
+        isDisabledByPeer: theirs?.disabled === true,
+        receivableMsat:
+          lifecycle === 'normal' && channel.isFunded ? receivableMsat(negotiated(data), htlcs, channelPolicy) : 0n,
+        inbound:
+          shortChannelId === undefined
+            ? undefined
+            : theirs && {
+                shortChannelId,
+                feeBaseMsat: theirs.feeBaseMsat,
+                feeProportionalMillionths: theirs.feeProportionalMillionths,
+                cltvExpiryDelta: theirs.cltvExpiryDelta,
+              },
+        inboundLimits: theirs && { htlcMinimumMsat: theirs.htlcMinimumMsat, htlcMaximumMsat: theirs.htlcMaximumMsat },
+      },
+    ];
+  };
+  const usableTo = (peer: NodeId): LiveChannel[] =>
+    channels
+      .ofPeer(peer)
+      .filter(({ takesPayments }) => takesPayments)
+      .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+  return {
+    blockHeight,
+    isChainOld,
+    currentHeight: options.currentHeight,
+    byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
+    byPeer(peer) {
+      const [best] = usableTo(peer);
+      const [channel] = best === undefined ? [] : view(best);
+      return channel && { shortChannelId: (best && ownIdOf(best.data)) ?? 0n, channel };
+    },
+    toPeer: (peer) => usableTo(peer).flatMap(view),
+    hasRouteBlinding: (nodeId) => hasFeature(options.featuresOf(nodeId), 'option_route_blinding'),
+    channelsInto: (nodeId) => channelsInto(options.graph, nodeId),
+    channels: () => [...channels.all()].flatMap(view),
+    peerOf: (channelIndex) => channels.get(channelIndex)?.nodeId,
+    isPaused: (channelIndex) => channels.get(channelIndex)?.isBrieflyUnavailable === true,
+    mayForward(channelIndex, forward, asked) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined || options.risk.mayForward(channel, forward, asked);
+    },
+    slots: (channelIndex) => channels.get(channelIndex)?.data.remote?.maxAcceptedHtlcs ?? 0,
+    freeMsat(channelIndex) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
+    },
+    fullChannels() {
+      // An HTLC whose expiry is based on a stale tip may already have expired, which would cause a force close.
+      const isOld = isChainOld();
+      return [...channels.all()]
+        .filter((each) =>
+          each.isUsable && !isOld ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments,
+        )
+        .flatMap(({ data }) => ownIdOf(data) ?? []);
+    },
+    channelUpdate(channelIndex, scid) {
+      const own = channels.get(channelIndex);
+      if (own !== undefined && !own.isUsable && !own.isPaused) announceUnusable(own);
+      return (own && updates.ours(own, scid)) ?? new Uint8Array();
+    },
+    isCrowdedOut(channelIndex, htlc) {
+      const channel = channels.get(channelIndex);
+      return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
+    },
+    mustRejectHtlc(channelIndex, htlc, isForward, asked) {
+      // With a stale tip, an expired HTLC looks valid. Its sender could time it out after we paid the next node.
+      if (isChainOld()) return true;
+      const channel = channels.get(channelIndex);
+      if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;
+      if (isNearExposureLimit(negotiated(channel.data), channelPolicy, channel.htlcs)) return true;
+      if (exceedsDustExposure(negotiated(channel.data), channel.htlcs, htlc, channelPolicy.maxDustHtlcExposureMsat))
+        return true;
+      if (breaksPeerReserve(negotiated(channel.data), channel.htlcs, htlc, channelPolicy)) return true;
+      return !options.risk.mayAccept(channel, htlc, isForward, asked);
+    },
+    lossOf({ channelIndex, id }) {
+      const channel = channels.get(channelIndex);
+      return channel === undefined ? 'confirmed' : lossOf(channel, id);
+    },
+    offeredHtlcs: (channelIndex) =>
+      [...(channels.get(channelIndex)?.htlcs.rows() ?? [])]
+        .map(({ details }) => details)
+        .filter(({ direction }) => direction === 'offered'),
+  };
+}

@@ -1,0 +1,297 @@
+import type { HtlcNotice } from '../../../../machines/channel/effects.ts';
+import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
+import type { Dispatcher } from '../../../common/runtime/dispatcher.ts';
+import type { PaymentsEvent, Turn, TurnParticipant } from '../../../common/runtime/turn.ts';
+import type { Database } from '../../../common/storage/database.ts';
+import type { Spenders } from '../budgets/budget.ts';
+import { Circuits } from '../forwarding/circuits.ts';
+import type { ForwardQueueOptions } from '../forwarding/forward-queue.ts';
+import type { LaneCounts } from '../forwarding/lanes.ts';
+import type { Purchases } from '../http-records/purchases.ts';
+import type { InTurnPayments, PaymentsListener } from '../in-turn-payments.ts';
+import type { InvoiceMakerOptions } from '../receiving/invoice-maker.ts';
+import { InvoiceRegistry, type InvoiceRegistryOptions } from '../receiving/invoice-registry.ts';
+import type { PaymentsNotice, UnexpectedEvent } from '../records.ts';
+import { IdempotencyKeys } from '../sending/idempotency-keys.ts';
+import { planKeysend, type Moment } from '../sending/payment-request.ts';
+import { PaymentSender } from '../sending/payment-sender.ts';
+import type { PaymentSenderOptions } from '../sending/sender-options.ts';
+import type { Labels } from '../storage/labels.ts';
+import type { PaymentStores } from '../storage/payments-reader.ts';
+import { TipStore } from '../tips/tip-store.ts';
+import { Tips } from '../tips/tips.ts';
+import { acceptedHtlcs, type AcceptedHtlc } from './accepted-htlcs.ts';
+import { CurrentTurn } from './current-turn.ts';
+import { HtlcInterceptor } from './htlc-interceptor.ts';
+import { htlcKey } from './htlc-key.ts';
+import { HtlcResponder } from './htlc-responder.ts';
+import { IncomingHtlcs } from './incoming-htlcs.ts';
+import { MaskedFailures } from './masked-failures.ts';
+import { OnionReplayLog } from './onion-replay-log.ts';
+
+export interface HtlcSwitchOptions
+  extends
+    Omit<InvoiceMakerOptions, 'signer'>,
+    Pick<PaymentSenderOptions, 'router' | 'clock' | 'lockedSince' | 'isGraphLoading'>,
+    Pick<InvoiceRegistryOptions, 'onSettled' | 'onMoney' | 'jit'>,
+    Pick<ForwardQueueOptions, 'peerShares' | 'awaitsPeer'> {
+  readonly stores: PaymentStores;
+  readonly labels: Labels;
+  readonly purchases: Purchases;
+  readonly database: Database;
+  readonly tokens: Spenders;
+  readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId' | 'signInvoice'>;
+  /**
+   * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the
+   * turn is discarded.
+   */
+  readonly inTurn: Dispatcher['inTurn'];
+  /** Publishes a notice once its turn is on disk. It must not throw. */
+  readonly publish: (notice: PaymentsNotice) => void;
+  readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
+}
+
+/**
+ * Connects payments, invoices and forwards to the dispatcher. It routes HTLC notices from channels to their actors,
+ * performs the actors' effects within the turn, and persists them. Only actors with HTLCs are kept in memory.
+ */
+export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
+  readonly payments: PaymentSender;
+  readonly invoices: InvoiceRegistry;
+  readonly tips: Tips;
+  readonly keys: IdempotencyKeys;
+  readonly interceptor: HtlcInterceptor;
+  readonly #options: HtlcSwitchOptions;
+  readonly #currentTurn = new CurrentTurn();
+  readonly #upstream: HtlcResponder;
+  readonly #circuits: Circuits;
+  readonly #maskedFailures: MaskedFailures;
+  readonly #replayLog: OnionReplayLog;
+  readonly #receiver: IncomingHtlcs;
+  /** The latest turn that the actors took part in. */
+  #turn: Turn | undefined;
+  #listener: PaymentsListener | undefined;
+
+  constructor(options: HtlcSwitchOptions) {
+    this.#options = options;
+    const { stores, labels } = options;
+    this.#upstream = new HtlcResponder(this.#currentTurn, options.clock);
+    const common = {
+      ...options,
+      currentTurn: this.#currentTurn,
+      upstream: this.#upstream,
+      later: (work: () => void) => this.#later(work),
+    };
+    this.payments = new PaymentSender({
+      ...common,
+      store: stores.payments,
+      onEnded: (paymentHash, problem) => this.#listener?.ended(paymentHash, problem),
+      onRebalancingFailed: (paymentHash) => this.invoices.withdraw(paymentHash),
+    });
+    this.#maskedFailures = new MaskedFailures(common);
+    this.#circuits = new Circuits({ ...common, store: stores.circuits, maskedFailures: this.#maskedFailures });
+    this.invoices = new InvoiceRegistry({
+      ...common,
+      store: stores.invoices,
+      onSettled: options.onSettled,
+      onReceived: (paymentHash, beforeMsat, nowMsat) => this.#listener?.received(paymentHash, beforeMsat, nowMsat),
+      onDeleted: (paymentHash) => labels.set('invoice', paymentHash, undefined),
+    });
+    this.tips = new Tips({
+      ...common,
+      store: new TipStore(options.database),
+      payments: stores.payments,
+      plan: (request) => planKeysend(request, options.randomBytes, this.moment()),
+      pay: (plan) => this.payments.pay(plan),
+    });
+    this.keys = new IdempotencyKeys(options.database);
+    this.#replayLog = new OnionReplayLog(options.database);
+    this.interceptor = new HtlcInterceptor(common);
+    this.#receiver = new IncomingHtlcs({
+      clock: options.clock,
+      interceptor: this.interceptor,
+      jit: options.jit,
+      command: (work) => this.command(work),
+      signer: options.signer,
+      replayLog: this.#replayLog,
+      circuits: this.#circuits,
+      invoices: this.invoices,
+      currentTurn: this.#currentTurn,
+      upstream: this.#upstream,
+      maskedFailures: this.#maskedFailures,
+      directory: options.directory,
+    });
+  }
+
+  /**
+   * Must be called once the channels are loaded. It runs a turn, which resolves the HTLC requests that were pending
+   * when the node stopped.
+   */
+  start(): Promise<void> {
+    return this.command(() => this.#circuits.repeatWarnings());
+  }
+
+  /** Stops all timers. */
+  stop(): void {
+    this.payments.stop();
+    this.invoices.stop();
+    this.tips.stop();
+    this.#maskedFailures.stop();
+    this.#circuits.stop();
+    this.interceptor.stop();
+    this.#receiver.stop();
+  }
+
+  acceptedHtlcs(): AcceptedHtlc[] {
+    return acceptedHtlcs(this.#circuits.live.values(), this.invoices.live.values());
+  }
+
+  upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
+    return this.#circuits.upstreamExpiry({ channelIndex, id });
+  }
+
+  handle(event: PaymentsEvent, turn: Turn): void {
+    this.#within(turn, () => {
+      switch (event.type) {
+        case 'htlcNotice':
+          this.#notice(event.channelIndex, event.notice);
+          return;
+        case 'continueQueued':
+          this.#circuits.queue.continuePaused();
+          // Queue the event again after this payment's HTLC, so that the next payment sees the updated channel.
+          if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
+          return;
+        case 'blockHeight':
+          this.#replayLog.blockHeight(event.height);
+          this.#circuits.blockHeight(event.height);
+          this.invoices.blockHeight(event.height);
+          this.interceptor.blockHeight(event.height);
+      }
+    });
+  }
+
+  endTurn(turn: Turn): void {
+    if (this.payments.hasQueued || this.#circuits.queue.waitsForPause)
+      turn.dispatch({ to: 'payments', event: { type: 'continueQueued' } });
+  }
+
+  persist(): void {
+    for (const part of this.#stored) part.persist();
+  }
+
+  reset(): void {
+    for (const part of this.#stored) part.reset();
+    this.#maskedFailures.reset();
+    this.interceptor.reset();
+  }
+
+  /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
+  command<T>(work: () => T): Promise<T> {
+    return this.#options.inTurn((turn) => this.#within(turn, work));
+  }
+
+  /** Like `command`, but with low priority under load. Used for new payments and invoices. */
+  begin<T>(work: () => T): Promise<T> {
+    return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
+  }
+
+  /** Returns the interface through which other modules use the actors. */
+  inTurnApi(plan: InTurnPayments['plan']): InTurnPayments {
+    return {
+      command: (work) => this.command(work),
+      begin: (work) => this.begin(work),
+      listen: (listener) => void (this.#listener = listener),
+      afterCommit: (action) => this.#currentTurn.afterCommit(action),
+      dispatch: (event) => this.#currentTurn.dispatch(event),
+      held: this.#circuits.held,
+      forwardOf: (incoming) => this.#circuits.live.get(htlcKey(incoming))?.actor.data,
+      plan,
+      invoices: this.invoices,
+      payments: this.payments,
+    };
+  }
+
+  /** Returns the current time and block height, for planning a payment. */
+  moment(): Moment {
+    return { nowMs: this.#options.clock.now(), blockHeight: this.#options.directory.blockHeight() };
+  }
+
+  /** Counts the actors in memory. */
+  get liveActors(): { readonly payments: number; readonly invoices: number; readonly circuits: number } {
+    return { payments: this.payments.size, invoices: this.invoices.live.size, circuits: this.#circuits.live.size };
+  }
+
+  get laneCounts(): LaneCounts {
+    return this.#circuits.laneCounts;
+  }
+
+  get #stored(): readonly { persist(): void; reset(): void }[] {
+    return [this.#replayLog, this.#circuits, this.invoices, this.payments, this.tips, this.keys, this.#options.labels];
+  }
+
+  /**
+   * Runs `work` in a turn. HTLC requests left over from earlier turns are resolved first, since a channel responds only
+   * within the turn of the request.
+   */
+  #within<T>(turn: Turn, work: () => T): T {
+    return this.#currentTurn.within(turn, () => {
+      if (this.#turn !== turn) {
+        this.#turn = turn;
+        this.#circuits.reconcile();
+        this.payments.reconcile();
+      }
+      return work();
+    });
+  }
+
+  /** Runs a timer's callback in a turn. Errors are ignored, since timers are set again after a reset or a restart. */
+  #later(work: () => void): void {
+    this.command(work).catch(() => {});
+  }
+
+  /**
+   * Routes a channel's notice to the actor that owns the HTLC. If there is none, the HTLC is already resolved and the
+   * notice is a replay after a restart.
+   */
+  #notice(channelIndex: number, notice: HtlcNotice): void {
+    const circuits = this.#circuits;
+    const payments = this.payments;
+    switch (notice.type) {
+      case 'htlcReceived':
+        this.#receiver.receive(channelIndex, notice.htlc);
+        return;
+      case 'htlcOffered': {
+        const { reference, htlc } = notice;
+        if (!circuits.offered(reference, htlc)) payments.offered(reference, { channelIndex, id: htlc.id });
+        return;
+      }
+      case 'htlcRefused':
+        if (!circuits.refused(notice.reference)) payments.refused(notice.reference, notice.code, notice.reason);
+        return;
+      case 'htlcFulfilled': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        const { paymentPreimage, attribution } = notice;
+        if (!circuits.fulfilled(htlc, paymentPreimage, attribution))
+          payments.fulfilled(htlc, paymentPreimage, attribution);
+        return;
+      }
+      case 'htlcFailed': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        if (!circuits.failed(htlc, notice.removal)) payments.failed(htlc, notice.removal);
+        return;
+      }
+      case 'htlcReturned': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        if (!circuits.returned(htlc, notice.code)) payments.returned(htlc, notice.code);
+        return;
+      }
+      case 'htlcEnded': {
+        const htlc = { channelIndex, id: notice.htlc.id };
+        this.#upstream.ended(htlc);
+        this.interceptor.ended(htlc);
+        this.#receiver.ended(htlc);
+        if (!circuits.ended(htlc, notice.removal)) this.invoices.ended(htlc, notice.removal);
+      }
+    }
+  }
+}

@@ -1,0 +1,137 @@
+/** Decodes the onion of an incoming HTLC, with or without route blinding. */
+import { isAllowed, relayed } from '../../../../machines/forwarding/blinded-relay.ts';
+import { MAX_HTLC_CLTV, type HtlcTerms } from '../../../../machines/forwarding/rules.ts';
+import type { HtlcDetails } from '../../../../machines/htlc/htlc.machine.ts';
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import { hexOf } from '../../../../protocols/hex.ts';
+import { unblind, type Unblinding } from '../../../../protocols/onion/blinding.ts';
+import { OnionError, OnionPayloadError } from '../../../../protocols/onion/errors.ts';
+import type { FailureMessage } from '../../../../protocols/onion/failures.ts';
+import {
+  currentPathKeyOf,
+  decodeBlindedFinalPayload,
+  decodeBlindedForwardPayload,
+  decodeFinalPayload,
+  decodeForwardPayload,
+  type FinalPayload,
+} from '../../../../protocols/onion/payload.ts';
+import { peelOnion, type PeeledOnion } from '../../../../protocols/onion/sphinx.ts';
+import type { NodeId } from '../../../../protocols/units.ts';
+import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
+
+/** The outgoing HTLC that an onion asks us to offer. */
+export interface NextHop extends HtlcTerms {
+  /** The outgoing short channel id, or the next node's id, which a blinded path may give instead. */
+  readonly to: bigint | NodeId;
+  readonly onion: Uint8Array;
+  /** The next node needs this key if it is inside a blinded path. */
+  readonly pathKey?: Uint8Array;
+}
+
+export type Instruction =
+  | { readonly type: 'forward'; readonly next: NextHop }
+  | { readonly type: 'receive'; readonly payload: FinalPayload }
+  | { readonly type: 'fail'; readonly failure: FailureMessage }
+  /** We are the payee of an AMP payment from lnd, which we do not support. */
+  | { readonly type: 'amp' };
+
+export interface ReadOnion {
+  readonly instruction: Instruction;
+  readonly sharedSecret: Uint8Array;
+  /** Set if we forward as the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
+  readonly introducedOnionHash?: Uint8Array | undefined;
+  /** The highest HTLC expiry with which this onion could be replayed. */
+  readonly lastExpiry: number;
+}
+
+const AMP_RECORD = 14n;
+
+type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
+
+/**
+ * Derives an invoice's payment secret from a blinded path's `path_id`. Because this is a hash, a payer cannot forge a
+ * blinded path from the public payment secret of an ordinary invoice (BOLT 4, "Route Blinding").
+ */
+export const secretOfPath = (pathId: Uint8Array): Uint8Array => sha256(pathId);
+
+/** Decodes an HTLC's onion. Throws `OnionError` if it is malformed, in which case no error packet can be encrypted. */
+export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
+  const ecdh = (publicKey: Uint8Array): Uint8Array => signer.ecdh(publicKey);
+  const inside = htlc.pathKey && unblind(htlc.pathKey, ecdh);
+  const onion = peelOnion(htlc.onionRoutingPacket, htlc.paymentHash, inside?.onionEcdh ?? ecdh);
+  const { sharedSecret } = onion;
+  try {
+    if (inside !== undefined) return { sharedSecret, ...readBlinded(htlc, onion, inside, signer) };
+    const pathKey = currentPathKeyOf(onion.payload);
+    if (pathKey === undefined) return { instruction: readUnblinded(onion), sharedSecret, lastExpiry: htlc.cltvExpiry };
+    const introducedOnionHash = onion.next && sha256(htlc.onionRoutingPacket);
+    return { sharedSecret, introducedOnionHash, ...readBlinded(htlc, onion, unblind(pathKey, ecdh), signer) };
+  } catch (error) {
+    if (!(error instanceof OnionPayloadError)) throw error;
+    const { failure } = error;
+    const isAmp = onion.next === undefined && failure.tlvType === AMP_RECORD;
+    return {
+      instruction: isAmp ? { type: 'amp' } : { type: 'fail', failure },
+      sharedSecret,
+      lastExpiry: htlc.cltvExpiry,
+    };
+  }
+}
+
+function readUnblinded({ payload, next: onion }: PeeledOnion): Instruction {
+  if (onion === undefined) return { type: 'receive', payload: decodeFinalPayload(payload) };
+  const { amtToForwardMsat, outgoingCltvValue, shortChannelId } = decodeForwardPayload(payload);
+  const next = { amountMsat: amtToForwardMsat, cltvExpiry: outgoingCltvValue, to: shortChannelId, onion };
+  return { type: 'forward', next };
+}
+
+type Reading = Pick<ReadOnion, 'instruction' | 'lastExpiry'>;
+
+/** Decodes our hop of a blinded path, and any dummy hop after it. Every error becomes `invalid_onion_blinding`. */
+function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, signer: Signer): Reading {
+  try {
+    const first = readHop(htlc, onion, keys, htlc.pathKey === undefined);
+    let instruction = first?.instruction;
+    // Our paths have at most one dummy hop. A path that starts at this node has none, since the incoming channel would
+    // not mask the dummy hop's failures.
+    if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
+      instruction = readDummy(instruction.next, htlc.paymentHash, signer);
+    if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };
+  } catch (error) {
+    if (!(error instanceof OnionPayloadError || error instanceof OnionError)) throw error;
+  }
+  const failure = { type: 'invalid_onion_blinding', sha256OfOnion: sha256(htlc.onionRoutingPacket) } as const;
+  return { instruction: { type: 'fail', failure }, lastExpiry: htlc.cltvExpiry };
+}
+
+function readDummy(hop: NextHop, paymentHash: Uint8Array, signer: Signer): Instruction | undefined {
+  const keys = hop.pathKey && unblind(hop.pathKey, (publicKey) => signer.ecdh(publicKey));
+  return keys && readHop(hop, peelOnion(hop.onion, paymentHash, keys.onionEcdh), keys, false)?.instruction;
+}
+
+/** Returns undefined where BOLT 4, "`payload` format", says that the reader must return an error. */
+function readHop(htlc: HtlcTerms, onion: PeeledOnion, keys: Unblinding, isFirst: boolean): Reading | undefined {
+  const final = onion.next === undefined ? decodeBlindedFinalPayload(onion.payload) : undefined;
+  const { encryptedRecipientData, currentPathKey } = final ?? decodeBlindedForwardPayload(onion.payload);
+  const data = keys.decrypt(encryptedRecipientData);
+  if (data === undefined || !isAllowed(htlc, data) || (currentPathKey !== undefined && !isFirst)) return undefined;
+  const { pathId, paymentRelay, paymentConstraints, shortChannelId, nextNodeId } = data;
+  // A blinded payload has no expiry, so the onion can be replayed until its path expires. Cap that height, so that a
+  // path without an expiry cannot stay in our replay log forever.
+  const lastExpiry = Math.min(paymentConstraints?.maxCltvExpiry ?? Infinity, htlc.cltvExpiry + MAX_HTLC_CLTV);
+
+  if (final !== undefined && pathId !== undefined) {
+    const { amtToForwardMsat, outgoingCltvValue, totalAmountMsat: totalMsat } = final;
+    const paymentData = { paymentSecret: secretOfPath(pathId), totalMsat };
+    return {
+      instruction: { type: 'receive', payload: { amtToForwardMsat, outgoingCltvValue, paymentData } },
+      lastExpiry,
+    };
+  }
+  const to = shortChannelId ?? (nextNodeId && hexOf(nextNodeId));
+  if (onion.next === undefined || to === undefined || paymentRelay === undefined) return undefined;
+  const next = { to, onion: onion.next, pathKey: keys.nextPathKey(data), ...relayed(htlc, paymentRelay) };
+  return next.amountMsat > 0n && next.cltvExpiry > 0
+    ? { instruction: { type: 'forward', next }, lastExpiry }
+    : undefined;
+}

@@ -1,0 +1,32 @@
+/** The handshake with the owner's tower: we authenticate with the node key, send `hello`, and receive `standing`. */
+import { fromString } from 'uint8arrays';
+import type { StaticKey } from '../../../../protocols/noise/handshake.ts';
+import {
+  MAX_WATCHED_CHANNELS,
+  type ChannelStanding,
+  type OwnMessage,
+  type OwnMessageOf,
+} from '../../../../protocols/watchtower/own-messages.ts';
+import { WireError } from '../../../../protocols/wire/errors.ts';
+import type { TowerClientOptions } from '../client-options.ts';
+
+/** We authenticate with the node key, so that the tower still recognizes us after a restore from seed. */
+export const nodeKeyOf = ({ signer: { node } }: Pick<TowerClientOptions, 'signer'>): StaticKey => ({
+  publicKey: node.nodeId,
+  ecdh: (publicKey) => node.ecdh(publicKey),
+});
+
+export const helloOf = ({ chainHash, alias }: Pick<TowerClientOptions, 'chainHash' | 'alias'>): OwnMessage => ({
+  type: 'hello',
+  chainHash,
+  alias: fromString(alias),
+});
+
+/**
+ * Appends a message's channels to the list, and returns whether it is complete. Throws `WireError` if it is too long.
+ */
+export function addStandings(standings: ChannelStanding[], { channels, isLast }: OwnMessageOf<'standing'>): boolean {
+  standings.push(...channels);
+  if (standings.length > MAX_WATCHED_CHANNELS) throw new WireError('wire_too_long', 'it names too many channels');
+  return isLast;
+}

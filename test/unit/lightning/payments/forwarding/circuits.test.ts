@@ -1,0 +1,442 @@
+import { describe, expect, it, vi } from 'vitest';
+import { DEFAULT_PEER_SHARES } from '../../../../../machines/forwarding/peer-share.ts';
+import { VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
+import { Circuits } from '../../../../../src/lightning/payments/forwarding/circuits.ts';
+import { acceptedHtlcs } from '../../../../../src/lightning/payments/switch/accepted-htlcs.ts';
+import { htlcKey } from '../../../../../src/lightning/payments/switch/htlc-key.ts';
+import { fake, fakeRows, fakeTurn, filled, type Fake } from '../../../../harness/fakes.ts';
+import { DEFAULT_POLICY } from '../../../../harness/payments/fixtures.ts';
+
+const preimage = filled(9);
+const incoming = (id: number) => ({ channelIndex: 1, id: BigInt(id) });
+const outgoing = (id: number, channelIndex = 2) => ({ channelIndex, id: BigInt(id) });
+const failed = fake({ kind: 'failed', reason: filled(1) });
+const fulfilled = fake({ kind: 'fulfilled' });
+const requestOf = (id: number, next = {}) =>
+  fake({
+    channelIndex: 1,
+    sharedSecret: filled(3),
+    htlc: { id: BigInt(id), amountMsat: 102_000n, cltvExpiry: 700, paymentHash: filled(4) },
+    next: { to: 2n, amountMsat: 100_000n, cltvExpiry: 600, onion: filled(id), ...next },
+  });
+
+/** HTLCs come over channel 1. The channels 2 and 3 lead to the next node, and each has the id of its index. */
+function setUp(slots = 483) {
+  const [clock, turn] = [new VirtualClock(1_000), fakeTurn()];
+  const channels: Fake[] = ['up', 'next', 'next'].map((peer, at) => ({
+    channelIndex: at + 1,
+    peer,
+    policy: DEFAULT_POLICY,
+    olderFees: [],
+    isDisabled: false,
+    isUsable: true,
+  }));
+  const world = fake({ paused: [], awaited: [], barred: [], offered: [], mustRejectHtlc: false });
+  const [done, notices]: [string[], Fake[]] = [[], []];
+  const store = fakeRows(({ data }) => htlcKey(data.incoming));
+  store.live = () => store.inStates('offering', 'offered', 'waiting', 'held', 'failing', 'settling', 'stranded');
+  store.failedByOutgoingHtlc = (_: number, id: bigint) =>
+    store.inStates('failed').find(({ data }: Fake) => data.outgoing.id === id);
+  const offers: Fake[] = [];
+  const circuits = new Circuits(
+    fake({
+      clock,
+      store,
+      peerShares: DEFAULT_PEER_SHARES,
+      later: (work) => work(),
+      publish: (notice) => notices.push(notice),
+      onUnexpected: ({ event }) => done.push(`unexpected ${event}`),
+      awaitsPeer: (index) => world.awaited.includes(index),
+      currentTurn: {
+        afterCommit: turn.afterCommit,
+        offerHtlc(index: number, offer: Fake) {
+          offers.push(offer);
+          done.push(`offer ${offer.onionRoutingPacket[0]} to ${index}`);
+        },
+      },
+      upstream: {
+        fulfill: ({ id }) => done.push(`fulfill ${id}`),
+        fail: ({ id }, _secret, { type }) => done.push(`fail ${id} ${type}`),
+        passFailure: ({ id }) => done.push(`pass failure ${id}`),
+      },
+      maskedFailures: { fail: ({ id }) => done.push(`mask ${id}`) },
+      directory: {
+        blockHeight: () => 500,
+        channels: () => channels,
+        byShortChannelId: (id) => channels[Number(id) - 1],
+        toPeer: (peer) => channels.filter((each) => each.peer === peer && each.isUsable),
+        peerOf: (index) => channels[index - 1]?.peer,
+        hasRouteBlinding: () => true,
+        isPaused: (index) => world.paused.includes(index),
+        mayForward: (index) => !world.barred.includes(index),
+        mustRejectHtlc: (_index, _htlc, isForward) => isForward && world.mustRejectHtlc,
+        slots: () => slots,
+        freeMsat: () => 10n ** 9n,
+        channelUpdate: () => filled(0, 0),
+        offeredHtlcs: () => world.offered,
+      },
+    }),
+  );
+  /** Ends the turn, and returns what has been asked of the channels since the last call. */
+  const commit = () => {
+    circuits.persist();
+    turn.commit();
+    return done.splice(0);
+  };
+  const offer = (id: number, outgoingId = id) => circuits.offered(`forward/1/${id}`, fake({ id: BigInt(outgoingId) }));
+  const forwarded = (id: number) => {
+    circuits.forward(requestOf(id));
+    offer(id);
+    commit();
+  };
+  const told = () => notices.splice(0).map(({ type, forward }) => forward?.state ?? type);
+  return { circuits, clock, turn, channels, world, store, notices, offers, commit, offer, forwarded, told };
+}
+
+describe('a forward', () => {
+  it('is stored and published once for each turn that changes it, and leaves no trace in memory', () => {
+    const { circuits, forwarded, commit, told, store, clock } = setUp();
+    forwarded(0);
+    expect([
+      circuits.received(incoming(0), () => undefined),
+      commit(),
+      told(),
+      circuits.upstreamExpiry(outgoing(0)),
+    ]).toEqual([true, [], ['offered'], 700]);
+    expect([circuits.fulfilled(outgoing(0), preimage), commit()]).toEqual([true, ['fulfill 0']]);
+    clock.advance(5);
+    expect([circuits.ended(incoming(0), fulfilled), commit(), told()]).toEqual([true, [], ['settling', 'settled']]);
+    expect([store.saved, store.rows.get('1/0').finishedAtMs]).toEqual([['offered', 'settling', 'settled'], 1_005]);
+    const answers = [
+      circuits.received(incoming(0), () => undefined),
+      circuits.refused('forward/1/0'),
+      circuits.fulfilled(outgoing(0), preimage),
+      circuits.failed(outgoing(0), failed),
+      circuits.returned(outgoing(0), 'temporary_channel_failure'),
+    ];
+    expect([answers.includes(true), circuits.live.size, circuits.upstreamExpiry(outgoing(0))]).toEqual([
+      false,
+      0,
+      undefined,
+    ]);
+  });
+
+  it('tries a parallel channel after a refusal, and fails when all have refused', () => {
+    const { circuits, commit } = setUp();
+    circuits.forward(requestOf(0));
+    expect([circuits.refused('forward/1/0'), circuits.asked().map((each) => each.channelIndex)]).toEqual([true, [3]]);
+    circuits.refused('forward/1/0');
+    expect([commit(), circuits.asked()]).toEqual([
+      ['offer 0 to 2', 'offer 0 to 3', 'fail 0 temporary_channel_failure'],
+      [],
+    ]);
+  });
+
+  it('fails on a refusal after a restart, since its onion is gone, and is not offered again after a late one', () => {
+    const { circuits, commit, forwarded } = setUp();
+    forwarded(1);
+    circuits.refused('forward/1/1');
+    circuits.forward(requestOf(0));
+    expect(commit()).toEqual(['unexpected htlcRefused', 'offer 0 to 2']);
+    circuits.reset();
+    circuits.refused('forward/1/0');
+    expect(commit()).toEqual(['fail 0 temporary_channel_failure']);
+  });
+
+  it.each<Fake[]>([
+    [[2], 'offer 0 to 3'],
+    [[2, 3], 'fail 0 temporary_channel_failure'],
+  ])('keeps out of channels at their limit of risk: %j', (barred, result) => {
+    const { circuits, commit, world } = setUp();
+    world.barred = barred;
+    circuits.forward(requestOf(0));
+    expect(commit()).toEqual([result]);
+  });
+
+  it('of a discarded turn is forgotten, and the others are as on disk', () => {
+    const { circuits, commit, forwarded, offer, turn, store } = setUp();
+    forwarded(0);
+    for (const id of [1, 2]) circuits.forward(requestOf(id));
+    offer(1);
+    turn.discard();
+    circuits.reset();
+    commit();
+    expect([[...circuits.live.keys()], circuits.asked(), circuits.upstreamExpiry(outgoing(1)), store.saved]).toEqual([
+      ['1/0'],
+      [],
+      undefined,
+      ['offered'],
+    ]);
+    expect([circuits.queue.lanes.of('up', 2).count, circuits.failed(outgoing(0), failed), commit()]).toEqual([
+      1,
+      true,
+      ['pass failure 0'],
+    ]);
+  });
+
+  it('without an answer finds its HTLC by the onion, or else fails', () => {
+    const { circuits, commit, world } = setUp();
+    for (const id of [0, 1]) circuits.forward(requestOf(id));
+    commit();
+    world.offered = [{ id: 8n, onionRoutingPacket: filled(1) }];
+    circuits.reconcile();
+    expect([commit(), circuits.upstreamExpiry(outgoing(8))]).toEqual([['fail 0 temporary_channel_failure'], 700]);
+  });
+
+  it('masks its failure at the introduction node, and passes a path key on', () => {
+    const { circuits, commit, offer, offers } = setUp();
+    circuits.forward({ ...requestOf(0, { pathKey: filled(2, 33) }), introducedOnionHash: filled(5) });
+    offer(0);
+    circuits.failed(outgoing(0), failed);
+    expect([commit(), offers[0].pathKey, 'extraFeeMsat' in offers[0]]).toEqual([
+      ['offer 0 to 2', 'mask 0'],
+      filled(2, 33),
+      false,
+    ]);
+  });
+
+  it.each<Fake[]>([
+    [697, [2], ['fail 0 permanent_channel_failure']],
+    [696, [2], []],
+    [697, [], []],
+    [697, [1, 2], []],
+  ])(
+    'is given up three blocks before its expiry, if only the outgoing channel is on chain (%i, closed: %j)',
+    (height, closed, result) => {
+      const { circuits, commit, forwarded, channels } = setUp();
+      forwarded(0);
+      for (const index of closed) channels[index - 1].isDisabled = true;
+      circuits.blockHeight(height);
+      circuits.blockHeight(height);
+      expect(commit()).toEqual(result);
+    },
+  );
+
+  it('warns of a possible loss, again after a restart, and withdraws the warning if the outgoing HTLC fails', () => {
+    const { circuits, commit, forwarded, told, notices } = setUp();
+    forwarded(0);
+    circuits.ended(incoming(0), failed);
+    commit();
+    circuits.repeatWarnings();
+    commit();
+    circuits.failed(outgoing(0), failed);
+    commit();
+    expect(notices.filter(({ key }) => key)).toMatchObject([
+      { key: 'forward/1/0', isCertain: false },
+      {},
+      { key: 'forward/1/0' },
+    ]);
+    expect(told()).toEqual(['offered', 'stranded', 'loss', 'loss', 'failed', 'lossAverted']);
+  });
+
+  it('that has failed is a certain loss if a reorg brings its preimage', () => {
+    const { circuits, commit, forwarded, told, notices } = setUp();
+    forwarded(0);
+    circuits.returned(outgoing(0), 'permanent_channel_failure');
+    circuits.ended(incoming(0), failed);
+    commit();
+    expect([circuits.upstreamExpiry(outgoing(0)), circuits.fulfilled(outgoing(0), preimage), commit()]).toEqual([
+      700,
+      true,
+      [],
+    ]);
+    expect(notices.at(-1)).toMatchObject({ isCertain: true, amountMsat: 100_000n });
+    expect(told()).toEqual(['offered', 'failed', 'lost', 'loss']);
+  });
+
+  it('is at risk without its fee, on both channels while it passes, and not once it fails', () => {
+    const { circuits, forwarded } = setUp();
+    for (const id of [0, 1, 2, 3]) forwarded(id);
+    for (const id of [1, 3]) circuits.fulfilled(outgoing(id), preimage);
+    circuits.failed(outgoing(2), failed);
+    circuits.ended(incoming(3), fulfilled);
+    const invoice = fake({ actor: { data: { parts: [{ id: 7n, amountMsat: 5n }] } } });
+    const accepted = acceptedHtlcs(circuits.live.values(), [invoice]).map((each) => [
+      each.incoming.id,
+      each.valueMsat,
+      each.outgoing?.id,
+    ]);
+    expect(accepted).toEqual([
+      [0n, 100_000n, 0n],
+      [1n, 100_000n, undefined],
+      [7n, 5n, undefined],
+    ]);
+  });
+});
+
+describe('a forward that has to wait', () => {
+  function waiting(reason: string, index = 2) {
+    const all = setUp();
+    all.channels.pop();
+    all.world[reason] = [index];
+    if (reason === 'awaited') Object.assign(all.channels[index - 1], { isOffline: true, isUsable: false });
+    all.circuits.forward(requestOf(0));
+    all.circuits.queue.continuePaused();
+    expect([all.commit(), all.circuits.queue.waitsForPause, all.circuits.laneCounts.waiting]).toEqual([[], true, 1]);
+    return all;
+  }
+
+  it.each<Fake[]>([
+    ['paused', 2],
+    ['awaited', 2],
+    ['awaited', 1],
+  ])('goes on when its channel is back (%s: %i)', (reason, index) => {
+    const { circuits, commit, world, channels, clock } = waiting(reason, index);
+    world[reason] = [];
+    channels[index - 1].isUsable = true;
+    circuits.queue.continuePaused();
+    expect([commit(), circuits.queue.waitsForPause, circuits.laneCounts.waiting, clock.pending]).toEqual([
+      ['offer 0 to 2'],
+      false,
+      0,
+      0,
+    ]);
+  });
+
+  it('waits for 30 seconds at most, and is checked again then', () => {
+    const [usual, unwelcome] = [waiting('paused'), waiting('paused')];
+    unwelcome.world.mustRejectHtlc = true;
+    usual.clock.advance(29_999);
+    expect(usual.commit()).toEqual([]);
+    usual.clock.advance(1);
+    unwelcome.clock.advance(30_000);
+    expect([usual.commit(), unwelcome.commit()]).toEqual([['offer 0 to 2'], ['fail 0 temporary_channel_failure']]);
+  });
+
+  it('has no timer after a stop', () => {
+    const { circuits, clock } = waiting('paused');
+    circuits.stop();
+    expect([clock.pending, circuits.queue.waitsForPause]).toEqual([0, false]);
+  });
+
+  it.each<Fake[]>([
+    ['both peers are back', undefined, 100_000n, 'offer 0 to 2'],
+    ['the incoming peer is offline', 1, 100_000n, 'fail 0 temporary_channel_failure'],
+    ['the outgoing peer is offline', 2, 100_000n, 'fail 0 temporary_channel_failure'],
+    ["an LSP's fee was deducted", undefined, 100_001n, 'fail 0 temporary_channel_failure'],
+  ])(
+    'since a restart withdrew its HTLC is offered again only on the same channel: %s',
+    (_, offline, amountMsat, result) => {
+      const { circuits, commit, forwarded, world, channels } = setUp();
+      forwarded(0);
+      circuits.reset();
+      world.awaited = [2];
+      circuits.received(incoming(0), () => requestOf(0, { amountMsat }));
+      circuits.returned(outgoing(0), 'temporary_channel_failure');
+      expect([commit(), circuits.upstreamExpiry(outgoing(0))]).toEqual([[], undefined]);
+      world.awaited = [];
+      if (offline) channels[offline - 1].isOffline = true;
+      circuits.queue.continuePaused();
+      if (result.startsWith('offer')) circuits.refused('forward/1/0');
+      expect(commit()).toEqual([...new Set([result, 'fail 0 temporary_channel_failure'])]);
+    },
+  );
+
+  it("beyond its peer's share of the slots gets the next free one, and else reports a jam until that is over", () => {
+    const { circuits, commit, forwarded, channels, clock, told } = setUp(4);
+    channels.pop();
+    forwarded(0);
+    forwarded(1);
+    const ids = [2, 3, 4];
+    for (const id of ids) circuits.forward(requestOf(id));
+    commit();
+    circuits.fulfilled(outgoing(0), preimage);
+    const next = commit();
+    expect(next).toEqual(['fulfill 0', 'offer 2 to 2']);
+    told();
+    clock.advance(30_000);
+    commit();
+    expect([told(), circuits.laneCounts.refused.slots]).toEqual([['failing', 'jam', 'failing', 'jam'], 2]);
+    circuits.ended(incoming(3), failed);
+    commit();
+    clock.advance(60_000);
+    expect([told(), circuits.laneCounts]).toMatchObject([['failed'], { heldCount: 2, heldMsat: 200_000n, waiting: 0 }]);
+    circuits.failed(outgoing(1), failed);
+    commit();
+    expect([told(), circuits.laneCounts.heldMsat]).toEqual([['failing'], 100_000n]);
+    circuits.refused('forward/1/2');
+    commit();
+    expect([told(), circuits.queue.lanes.of('up', 2).amountMsat]).toEqual([['failing', 'jamOver'], 0n]);
+  });
+
+  it('counts in the share of the channel that it really takes', () => {
+    const { circuits, offer } = setUp();
+    circuits.forward(requestOf(0));
+    circuits.refused('forward/1/0');
+    const counts = () => [2, 3].map((index) => circuits.queue.lanes.of('up', index).count);
+    expect(counts()).toEqual([0, 1]);
+    offer(0);
+    circuits.failed(outgoing(0, 3), failed);
+    expect(counts()).toEqual([0, 0]);
+  });
+});
+
+describe('a forward to a just-in-time channel', () => {
+  const release = { channelIndex: 2, cltvExpiryDelta: 100, extraFeeMsat: 7n };
+
+  function held() {
+    const all = setUp();
+    const holder = {
+      isReserved: (id: bigint) => id === 9n,
+      isUnpaid: vi.fn(() => true),
+      partHeld: vi.fn(),
+      partEnded: vi.fn(),
+    };
+    all.circuits.held.holder = holder;
+    all.circuits.forward(requestOf(0, { to: 9n }));
+    expect([all.commit(), holder.partHeld.mock.calls.length]).toEqual([[], 1]);
+    return { ...all, holder };
+  }
+
+  it('is held only for a reserved id outside a blinded path, for 90 seconds, and no other takes an unpaid channel', () => {
+    const { circuits, commit, clock } = held();
+    circuits.forward(requestOf(1, { to: 8n }));
+    circuits.forward(requestOf(2, { to: 9n, pathKey: filled(2, 33) }));
+    circuits.forward(requestOf(3));
+    clock.advance(89_999);
+    expect(commit()).toEqual([
+      'fail 1 unknown_next_peer',
+      'fail 2 unknown_next_peer',
+      'fail 3 temporary_channel_failure',
+    ]);
+    clock.advance(1);
+    expect([commit(), circuits.held.size]).toEqual([['fail 0 temporary_channel_failure'], 0]);
+  });
+
+  it('is released less the opening fee, also after a discarded turn, and its end is reported', () => {
+    const { circuits, commit, offers, offer, holder, clock, world } = held();
+    world.paused = [2];
+    circuits.reset();
+    expect(circuits.held.parts().map(({ key }) => key)).toEqual(['1/0']);
+    circuits.held.release('1/0', release);
+    circuits.held.release('1/0', release);
+    offer(0);
+    expect([commit(), offers, clock.pending, holder.partEnded.mock.calls]).toMatchObject([
+      ['offer 0 to 2'],
+      [{ amountMsat: 99_993n, extraFeeMsat: 7n }],
+      0,
+      [],
+    ]);
+    circuits.fulfilled(outgoing(0), preimage);
+    circuits.ended(incoming(0), fulfilled);
+    expect(holder.partEnded.mock.calls).toEqual([[2, true]]);
+  });
+
+  it.each(['barred', 'paused'])('fails if a paid channel is %s', (reason) => {
+    const { circuits, commit, holder, world } = held();
+    world[reason] = [2];
+    holder.isUnpaid.mockReturnValue(false);
+    circuits.held.release('1/0', release);
+    expect([commit(), holder.partEnded.mock.calls]).toEqual([['fail 0 temporary_channel_failure'], [[2, false]]]);
+  });
+
+  it('is missing after a restart until its onion is read again', () => {
+    const { circuits, clock } = held();
+    circuits.live.get('1/0')!.request = undefined;
+    expect(circuits.held.parts()).toEqual([]);
+    circuits.received(incoming(0), () => requestOf(0, { to: 9n }));
+    expect(circuits.held.parts()).toHaveLength(1);
+    circuits.stop();
+    expect([circuits.held.size, clock.pending]).toEqual([0, 0]);
+  });
+});
