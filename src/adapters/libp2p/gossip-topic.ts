@@ -91,7 +91,7 @@ export interface GossipTopicOptions {
   readonly pubsub: GossipSub;
   readonly topic: string;
   readonly limits: NetworkLimits;
-  readonly misbehavingPeers: Pick<MisbehavingPeers, 'lied' | 'isDistrusted'>;
+  readonly misbehavingPeers: Pick<MisbehavingPeers, 'recordInvalid' | 'isDistrusted'>;
   isKept(nodeId: NodeId): boolean;
   onGossip(message: Uint8Array, from: NodeId): Promise<GossipVerdict>;
 }

@@ -88,7 +88,7 @@ it('a node knows its state and the chain before it meets a peer, and tells its f
   expect(heard).toEqual(stages);
   const order = [
     'payments.start',
-    'doubts.start',
+    'unverifiedChannels.start',
     'towers.start',
     'follower.start',
     'options.network.start',
@@ -200,7 +200,7 @@ describe('a peer', () => {
     const world = channelWorld(parts);
     world.disconnect('peer', 'a fault');
     world.requestDisconnect(fakeChannel(), 'a feerate');
-    expect(calls).toEqual(['peers.disconnect', 'hangUps.request', 'feeEstimate.refresh']);
+    expect(calls).toEqual(['peers.disconnect', 'disconnectBackoff.request', 'feeEstimate.refresh']);
   });
 });
 

@@ -146,7 +146,7 @@ describe("a node's database", () => {
   it('is trusted, unverified or refused by how its last commit compares with the noted one', () => {
     const path = stopped();
     const noted = readCommitFile(path)!;
-    const markAllUnverified = vi.spyOn(UnverifiedStore.prototype, 'doubtAll').mockReturnValue();
+    const markAllUnverified = vi.spyOn(UnverifiedStore.prototype, 'markAllUnverified').mockReturnValue();
     onTestFinished(() => markAllUnverified.mockRestore());
     function verdictOn(change: object) {
       writeCommitFile(path, { ...noted, ...change });

@@ -15,7 +15,7 @@ import { fake, fakeTurn, filled, thrownBy, type Fake } from '../../../harness/fa
 afterEach(() => void vi.restoreAllMocks());
 
 const CALLS =
-  `send disconnect hangUpFor broadcastFunding broadcastEnding broadcastSplice broadcastDualFunding spliceFailed
+  `send disconnect requestDisconnect broadcastFunding broadcastChannelTx broadcastSplice broadcastDualFunding spliceFailed
   fundChannel releaseFunding announce revoking abandoning changed`.split(/\s+/);
 
 function notedWorld(): Fake {
@@ -272,7 +272,7 @@ describe('a frozen channel', () => {
     send({ type: 'forceClose', reason: 'asked' });
     send({ type: 'fundingTimedOut' });
     commit();
-    expect(world.told).toEqual(expect.arrayContaining(['changed', 'broadcastEnding']));
+    expect(world.told).toEqual(expect.arrayContaining(['changed', 'broadcastChannelTx']));
     expect([manager.faultOf(0), manager.faultOf(1), dropped]).toEqual([
       { reason: 'a fault', isHalted: false },
       undefined,
@@ -331,7 +331,7 @@ describe('the outbox', () => {
     ['releaseFunding', 'releaseFunding'],
     ['broadcastFunding', 'broadcastFunding'],
     ['spliceFailed', 'spliceFailed'],
-    ['broadcastTransaction', 'broadcastEnding'],
+    ['broadcastTransaction', 'broadcastChannelTx'],
     ['announceChannel', 'announce'],
   ])('performs %s only after the commit', (type, call) => {
     const { world, put, end } = outboxOf();
@@ -342,9 +342,9 @@ describe('the outbox', () => {
   });
 
   it.each([
-    ['closing.mutual', 'broadcastClosing', 'broadcastEnding'],
-    ['closing.simple.ready', 'broadcastSimpleClose', 'broadcastEnding'],
-    ['failed', 'broadcastCommitment', 'broadcastEnding'],
+    ['closing.mutual', 'broadcastClosing', 'broadcastChannelTx'],
+    ['closing.simple.ready', 'broadcastSimpleClose', 'broadcastChannelTx'],
+    ['failed', 'broadcastCommitment', 'broadcastChannelTx'],
     ['pending', 'broadcastSplice', 'broadcastSplice'],
   ])('in %s signs the transaction of %s, and broadcasts it after the commit', (scene, type, call) => {
     const { world, put, end } = outboxOf(liveAt(scene));
@@ -380,7 +380,7 @@ describe('the outbox', () => {
     put({ type: 'disconnect', reason: 'why' });
     end();
     expect([world.told, world.send.mock.calls]).toEqual([
-      ['send', 'hangUpFor'],
+      ['send', 'requestDisconnect'],
       [['peer', [filled(1, 1), filled(2, 1)]]],
     ]);
   });
