@@ -94,7 +94,10 @@ describe('the package', () => {
   it('lists the packages of every bundle in a CycloneDX file', { timeout: TIMEOUT_MS }, async () => {
     const project = await projectFromFile();
     const read = (path: string): string => readFileSync(packageIn(project, path), 'utf8');
-    const { bomFormat, components } = JSON.parse(read('dist/runnel.cdx.json'));
+    type Component = { name: string; version: string; purl: string; properties: { value: string }[] };
+    const { bomFormat, components }: { bomFormat: string; components: Component[] } = JSON.parse(
+      read('dist/runnel.cdx.json'),
+    );
     const inBundle = (bundle: string) =>
       components.filter(({ properties }) => properties.some(({ value }) => value === bundle));
     expect(bomFormat).toBe('CycloneDX');

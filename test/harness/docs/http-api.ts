@@ -1,12 +1,40 @@
 /** Writes docs/reference/http-api from the OpenAPI document that the daemon serves, with one page for each help topic. */
+import type { MethodSpec } from '../../../src/api/method.ts';
 import { describeApi } from '../../../src/api/openapi.ts';
 import { topics } from '../../../src/cli/topics.ts';
 import { contract } from '../../../src/features/all/contract.ts';
 import { code, escaped, table } from './markdown.ts';
 
-const api = describeApi(contract, '');
+interface Schema extends Partial<Record<'$ref' | 'type' | 'description' | 'const' | 'x-unit', string>> {
+  enum?: string[];
+  required?: string[];
+  properties?: Record<string, Schema>;
+  additionalProperties?: Schema;
+  propertyNames?: Schema;
+  items?: Schema;
+  oneOf?: Schema[];
+  anyOf?: Schema[];
+}
+type Body = { content?: Record<string, { schema: Schema; example?: object }> };
+interface Operation extends Record<'operationId' | 'method' | 'path' | 'summary' | 'description', string> {
+  parameters?: {
+    name: string;
+    in: string;
+    required: boolean;
+    schema: Schema;
+    description?: string;
+    example?: string;
+  }[];
+  requestBody?: Body;
+  responses: Record<number, Body>;
+}
+
+const api = describeApi(contract, '') as {
+  paths: Record<string, Record<string, Operation>>;
+  components: { schemas: Record<string, Schema> };
+};
 const operations = Object.entries(api.paths).flatMap(([path, methods]) =>
-  Object.entries(methods).map(([method, operation]) => ({ path, method: method.toUpperCase(), ...operation })),
+  Object.entries(methods).map(([method, operation]) => ({ ...operation, path, method: method.toUpperCase() })),
 );
 
 /** Returns the pages by their file names. */
@@ -28,13 +56,13 @@ export function httpApiPages(): Record<string, string> {
   );
 }
 
-function topicOfCommand({ operationId }) {
-  const cli = contract[operationId]?.cli;
-  return cli && topics.find(([, commands]) => commands.includes(cli.verb ?? operationId))[2];
+function topicOfCommand({ operationId = '' }: Partial<Operation>) {
+  const cli = (contract as Record<string, MethodSpec>)[operationId]?.cli;
+  return cli && topics.find(([, commands]) => commands.includes(cli.verb ?? operationId))?.[2];
 }
 
 /** A method without a command is listed with the command that is named here, or else with one that has a similar route. */
-const LISTED_WITH = {
+const LISTED_WITH: Record<string, string> = {
   allowance: 'purchases',
   bookdays: 'journal',
   bookentries: 'journal',
@@ -45,15 +73,15 @@ const LISTED_WITH = {
   receivable: 'invoice',
 };
 
-function topicOf(operation) {
+function topicOf(operation: Operation) {
   const { operationId, path } = operation;
   const similar = operations.filter((other) => other.path.split('/')[2] === path.split('/')[2]);
   return [operation, { operationId: LISTED_WITH[operationId] }, ...similar].map(topicOfCommand).find(Boolean) ?? 'node';
 }
 
-const tableOf = (head, rows) => rows.length > 0 && table(head, rows).join('\n');
+const tableOf = (head: string[], rows: string[][]) => rows.length > 0 && table(head, rows).join('\n');
 
-const indexPage = (chapters) => [
+const indexPage = (chapters: { title: string; file: string; own: Operation[] }[]) => [
   '# HTTP API reference',
   'To call a node on this machine, set these two variables. All examples use them.',
   '```\nAPI=http://127.0.0.1:9737\nAUTH="Authorization: Bearer $(cat ~/.runnel/api-token)"\ncurl -H "$AUTH" "$API/v1/info"\n```',
@@ -78,10 +106,10 @@ const indexPage = (chapters) => [
   ]),
 ];
 
-function operationSection(operation) {
+function operationSection(operation: Operation) {
   const { operationId, method, path, summary, description, parameters = [], requestBody, responses } = operation;
-  const body = requestBody?.content['application/json'];
-  const response = (responses[200] ?? responses[101]).content?.['application/json']?.schema;
+  const body = requestBody?.content?.['application/json'];
+  const response = (responses[200] ?? responses[101])?.content?.['application/json']?.schema;
   const parameterRows = parameters.map(({ name, required, schema, description }) =>
     fieldRow(name, required, { description, ...schema }),
   );
@@ -97,17 +125,19 @@ function operationSection(operation) {
   ];
 }
 
-function curlOf({ method, path, parameters = [] }, body) {
-  const examples = (place) =>
-    parameters.filter((each) => each.in === place && 'example' in each).map(({ name, example }) => [name, example]);
-  const route = path.replaceAll(/\{(\w+)\}/g, (_, name) => encodeURIComponent(new Map(examples('path')).get(name)));
+function curlOf({ method, path, parameters = [] }: Operation, body?: object) {
+  const examples = (place: string) =>
+    parameters
+      .filter((each) => each.in === place && 'example' in each)
+      .map(({ name, example }): [string, string] => [name, String(example)]);
+  const route = path.replaceAll(/\{(\w+)\}/g, (_, name) => encodeURIComponent(new Map(examples('path')).get(name)!));
   const query = new URLSearchParams(examples('query')).toString();
   const call = `curl -H "$AUTH" ${method === 'DELETE' ? '-X DELETE ' : ''}"$API${route}${query && `?${query}`}"`;
   return body ? `${call} \\\n  --json '${JSON.stringify(body).replaceAll("'", "'\\''")}'` : call;
 }
 
-function objectSection(name) {
-  const schema = api.components.schemas[name];
+function objectSection(name: string) {
+  const schema = api.components.schemas[name]!;
   const forms = (schema.oneOf ?? [schema]).map(
     (form) => tableOf(['field', 'type', 'meaning'], fieldRows(form)) || `Type: ${typeOf(form)}.`,
   );
@@ -115,7 +145,7 @@ function objectSection(name) {
 }
 
 /** Lists an object's fields. Those of a nested object without a name of its own follow it, as `hops[].nodeId`. */
-function fieldRows(schema, path = '') {
+function fieldRows(schema: Schema, path = ''): string[][] {
   const { properties = {}, required = [], items, additionalProperties, oneOf, anyOf } = schema;
   const own = Object.entries(properties)
     .filter(([name]) => !name.endsWith('Iso'))
@@ -131,20 +161,20 @@ function fieldRows(schema, path = '') {
   ];
 }
 
-const fieldRow = (name, isRequired, schema) => [
+const fieldRow = (name: string, isRequired: boolean, schema: Schema) => [
   code(isRequired ? name : `${name}?`),
   typeOf(schema),
   escaped(schema.description ?? '').replaceAll('\n', ' '),
 ];
 
-function typeOf(schema) {
+function typeOf(schema: Schema): string {
   const name = schema.$ref?.split('/').at(-1);
-  const values = schema.enum ?? ('const' in schema && [schema.const]);
+  const values = schema.enum ?? (schema.const !== undefined && [schema.const]);
   const forms = schema.oneOf ?? schema.anyOf;
   if (name) return `[${name}](objects.md#${name.toLowerCase()})`;
   if (values) return values.map(code).join(', ');
   if (forms) return [...new Set(forms.map(typeOf))].join(' or ');
   if (schema.items) return `list of ${typeOf(schema.items)}`;
-  if (schema.propertyNames) return `map of ${typeOf(schema.additionalProperties)}`;
+  if (schema.propertyNames) return `map of ${typeOf(schema.additionalProperties ?? {})}`;
   return [schema.type ?? 'any value'].flat().join(' or ') + (schema['x-unit'] ? ` (${schema['x-unit']})` : '');
 }
