@@ -107,7 +107,7 @@ interface Outcome {
 }
 
 /** Begins a claim for each deadline at every height from a day before the spike to two days after its start. */
-function replay({ blocks, estimates }: Run, most: number): Outcome[] {
+function replay({ blocks, estimates }: Run, max: number): Outcome[] {
   const claim = (sinceHeight: number, deadline: number): Outcome => {
     const wantedAt = (height: number): number =>
       wantedFeerate(
