@@ -23,10 +23,12 @@ const ONE_WORD = /^\p{L}(?:[\p{L}\p{N}._-]*[\p{L}\p{N}])?$/u;
 const PRONOUN = /^(?:i|me|we|us|you|it|they|them|both|neither|none|(?:no|some|any|every)(?:body|one|thing))$/i;
 /** Control characters, line breaks and quotation marks would let an alias escape from its quotes. */
 const UNSAFE = /[\p{C}\p{Zl}\p{Zp}\p{Quotation_Mark}]/u;
+/** A node without an alias announces the start of its id, which names it less clearly than "this node". */
+const DEFAULT_ALIAS = /^0[23][0-9a-f]{14}$/;
 
 /** A node chooses its own alias, so an alias that could be read as part of the sentence is quoted. */
 function displayed(alias = ''): string | undefined {
-  if (alias.trim() === '' || UNSAFE.test(alias.replaceAll("'", ''))) return undefined;
+  if (alias.trim() === '' || DEFAULT_ALIAS.test(alias) || UNSAFE.test(alias.replaceAll("'", ''))) return undefined;
   return ONE_WORD.test(alias) && !PRONOUN.test(alias) ? alias : `“${alias.trim()}”`;
 }
 

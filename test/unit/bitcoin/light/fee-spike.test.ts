@@ -113,7 +113,7 @@ function replay({ blocks, estimates }: Run, max: number): Outcome[] {
       wantedFeerate(
         estimates[height] as FeeEstimates,
         { height, deadline, sinceHeight },
-        { most, maxForUrgency: most },
+        { max, maxForUrgency: most },
       );
     if (deadline > blocks.length) throw new RangeError('the model ends before the deadline');
     const inTime = blocks.slice(sinceHeight + 1, deadline);
@@ -135,7 +135,7 @@ function replay({ blocks, estimates }: Run, max: number): Outcome[] {
 
 function measure(runs: readonly Run[], valueSat: bigint) {
   const most = feerateOf(budgetSat(valueSat, false), CLAIM_WEIGHT);
-  const outcomes = runs.flatMap((run) => replay(run, most));
+  const outcomes = runs.flatMap((run) => replay(run, max));
   const missed = outcomes.filter(({ paidPerKw }) => paidPerKw === undefined);
   const multiples = outcomes
     .flatMap(({ paidPerKw, cheapestPerKw }) => (paidPerKw === undefined ? [] : [paidPerKw / cheapestPerKw]))

@@ -296,6 +296,7 @@ it.each([
   ['bob\u001b[2J', 'alice paid the peer'],
   ['Alice', 'This node paid the peer'],
   [undefined, 'alice paid the peer'],
+  ['03cdd0693e5cb1d6', 'alice paid the peer'],
 ])('the alias %j cannot change the meaning of a sentence', (remoteAlias, text) => {
   const aliases = aliasesOf({ localAlias: 'alice', remoteAlias, towerPenalties: [] });
   expect(withAliases('This node paid the peer', aliases)).toBe(text);
