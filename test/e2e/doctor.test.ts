@@ -121,7 +121,7 @@ describe('a daemon that runs', SLOW, () => {
     renameSync(join(dataDir, 'aside'), join(dataDir, 'seed'));
 
     await kill(chain.program);
-    await finds(dataDir, 1, { chain: /^failed.*does not answer/, clock: /^skipped/ });
+    await finds(dataDir, 1, { chain: /^failed.*chain backend is unavailable/, clock: /^skipped/ });
     await kill(daemon);
     await finds(dataDir, 3, { node: /^failed: the node does not run → start it/, chain: /^failed/ });
   });

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { ungrouped } from '../../src/common/amounts.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { RunningProgram } from '../harness/cli/running-program.ts';
 import { compilePrograms, repo } from '../harness/cluster/programs.ts';
@@ -29,8 +30,10 @@ describeInBrowser('the radio of the demo', () => {
     try {
       const visitor = await Visitor.open(browser, link, { width: 1_100, height: 700 });
       expect(visitor.place).toBe('');
-      const spentSat = async (): Promise<number> =>
-        Number.parseFloat(await visitor.page.getByRole('status').innerText());
+      const spentSat = async (): Promise<number> => {
+        const text = ungrouped(await visitor.page.getByRole('status').innerText());
+        return Number.parseFloat(text) / (text.endsWith(' msat') ? 1_000 : 1);
+      };
       await visitor.clicks('button', 'Play');
       await vi.waitFor(async () => expect(await spentSat()).toBeGreaterThan(2), { timeout: 20_000 });
       expect(await visitor.accessibilityProblems()).toEqual([]);
