@@ -102,7 +102,7 @@ const known: readonly {
   },
   {
     code: /^budget_exceeded$/,
-    message: /of the payer's .* a day/,
+    message: /of the payer's daily limit/,
     kind: 'forbidden',
     hint:
       'raise the daily limit (`budget.perDaySat` or `perHostDaySat`), or wait until ' +
@@ -157,7 +157,7 @@ const known: readonly {
   },
   {
     code: /^splice_refused$/,
-    message: /is (offline|reestablishing|paused)/,
+    message: /is (offline|reestablishing|quiescent)/,
     kind: 'unavailable',
     hint: 'try again once `runnel channels` shows the channel as online; `runnel connect` connects to the peer',
   },

@@ -125,7 +125,7 @@ describe('runnel init for a script', () => {
     });
     expect((await script('--network', 'regtest')).stderr).toContain('add --chain-peers');
     expect((await script('--network', 'moon')).stderr).toContain('--network: expected one of');
-    expect((await script('--chain-backend', 'p2p', '--chain-rpc-user', 'me')).stderr).toContain('does not go with');
+    expect((await script('--chain-backend', 'p2p', '--chain-rpc-user', 'me')).stderr).toContain('cannot be used with');
     expect(readdirSync(folder)).toEqual([]);
   });
 

@@ -176,7 +176,7 @@ export const scriptOut = (
   address === undefined ? wallet.payoutScript() : addressToScript(address, bitcoinNetwork(options.chainName));
 
 /** The splicer refuses an amount in these words, after it has found that the channel could be spliced. */
-const ABOUT_AMOUNT = /^expected (at least \d+ sat,|this node to keep)/;
+const ABOUT_AMOUNT = /^expected (at least [\d\u202f]+ sat,|this node to keep)/;
 
 /** Plans a splice out, of all that the channel can spare if no amount is given. Throws as `planIn` does. */
 export function planOut(

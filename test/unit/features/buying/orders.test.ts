@@ -20,7 +20,7 @@ describe('an order', () => {
     expect((await street.api.liquidityPurchases({})).purchases).toMatchObject([{ state: 'leased', feePaidMsat: 0n }]);
     expect(await street.pay(await street.invoice(200_000n))).toEqual(['succeeded']);
     expect(await street.quotes(50_000n)).toMatchObject([
-      { numDelivered: 1, refusal: expect.stringMatching(/sells channels of 100000/) },
+      { numDelivered: 1, refusal: expect.stringMatching(/sells channels of 100\u202f000 sat/) },
       {},
     ]);
   });

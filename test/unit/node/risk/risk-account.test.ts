@@ -226,8 +226,8 @@ describe('the limits on the money at risk', { timeout: 120_000 }, () => {
     await street.mesh.outcome(street.shop.stop());
     await configure(street.mesh, street.shop, { maxPeerRiskSat: 1_000n });
     await street.mesh.outcome(street.mesh.connect(street.shop, street.customer));
-    expect((await street.invoice(20_000n)).inboundWarning).toContain('channel.max_peer_risk_sat is 1000');
-    await expect(street.buy()).rejects.toThrow(/channel.max_peer_risk_sat is 1000/);
+    expect((await street.invoice(20_000n)).inboundWarning).toContain('channel.max_peer_risk_sat is 1\u202f000 sat');
+    await expect(street.buy()).rejects.toThrow(/channel.max_peer_risk_sat is 1\u202f000 sat/);
     expect(street.states).toEqual([]);
   });
 });
