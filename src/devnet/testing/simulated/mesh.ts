@@ -369,7 +369,7 @@ const ALARM = new RegExp(`"alarm":"(${ALARMS.join('|')})"`);
 /** The mempool is full, or holds the peer's rival transaction, which pays more. */
 const OUTBID = /(<= old feerate|less fees than conflicting|mempool min fee not met).*"alarm":"broadcast_rejected"/;
 /** The miners got an HTLC that was too small for an output. */
-const DUST = /lost: [0-9]{1,3}(\.[0-9]+)? sat .*"alarm":"money_lost"/;
+const DUST = /lost: [0-9]{1,3}((\.[0-9]+)? sat|\u202f[0-9]{3} msat) .*"alarm":"money_lost"/;
 /** An opening ends, since a reorg or other openings have taken the wallet's coins. */
 const NO_COINS = /sends error to \S+: the wallet can spend/;
 
