@@ -27,8 +27,8 @@ type Context = ActorContext<undefined, PeerStorageEffect | Unexpected>;
 /** Peers return our backup right after `init`. After this timeout we assume that the peer has none. */
 export const RETURN_MS = 10_000;
 /**
- * This delay combines several changes into one upload. It also gives Core Lightning time to consider the channel open,
- * since it stores no backup before then.
+ * This delay combines several changes into one upload. It also helps with Core Lightning, which stores no backup until
+ * it considers the channel open.
  */
 export const SETTLE_MS = 2_000;
 

@@ -39,9 +39,9 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // lnd keeps the channel open after it sends one of these errors, so we do too. Core Lightning and eclair likewise
-      // tolerate "internal error". eclair and LDK tolerate the error with which lnd rejects a shutdown while HTLCs are
-      // pending.
+      // lnd keeps the channel open after it sends one of these errors, so we do too. Other nodes do the same: Core
+      // Lightning and eclair tolerate "internal error", while eclair and LDK tolerate lnd's error for a shutdown with
+      // pending HTLCs.
       { guard: 'saysInternalError', actions: ['disconnect', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
@@ -73,8 +73,9 @@ export const channelMachine = channelSetup.createMachine({
         fundingUnavailable: { guard: and(['hasAttempt', 'isUnconfirmed']), actions: 'failUnfunded' },
         openingAborted: { target: '.abandoned', actions: 'abandonAborted' },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
-        // lnd does not force close when it receives an error. It does so for the channel_reestablish that `askToClose`
-        // sends on the next connection, so we disconnect in order to reconnect soon.
+        // lnd does not force close when it receives an error. It does force close when it receives the
+        // channel_reestablish from `askToClose`. We can send that message only on a new connection, so we disconnect
+        // now.
         fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'disconnect'] },
         fundingSpent: [
           { guard: 'isOtherTransaction' },

@@ -76,8 +76,8 @@ export function channelAt(
 }
 
 /**
- * Sorts the regions of a stored state into the chart's order, since XState runs them in the key order of the state
- * value.
+ * Sorts the regions of a stored state into the chart's order. The order matters because XState runs the regions in the
+ * order of their keys.
  */
 function inChartOrder(node: AnyStateNode, value: StateValue): StateValue {
   if (typeof value === 'string') return value;
@@ -131,8 +131,8 @@ export interface NewChannel extends Pick<
 }
 
 /**
- * Returns our `max_htlc_value_in_flight_msat`. The value cannot be changed later, so it is unlimited for a channel
- * whose capacity may grow, unless the policy sets a limit.
+ * Returns our `max_htlc_value_in_flight_msat`. The value cannot be changed later. So if the channel's capacity may
+ * grow, we set no limit unless the policy has one.
  */
 function limitInFlight(
   channel: Pick<ChannelData, 'fundingSatoshis' | 'features' | 'dualFunding'>,

@@ -50,6 +50,6 @@ export function fundingOf(channel: NegotiatedChannel): Funding {
 /** Returns the channel's id, or its temporary id until the funding outpoint is known. */
 export const channelIdOf = (data: ChannelData): Uint8Array => data.channelId ?? data.temporaryChannelId;
 
-/** Returns whether we signed a commitment for the peer and have no revocation of the one before it yet. */
+/** Returns whether we have signed a new commitment for the peer, and the peer has not yet revoked its previous one. */
 export const isAwaitingRevocation = (data: ChannelData): boolean =>
   data.remoteCommitmentNumber > data.remoteRevocations;

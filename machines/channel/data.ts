@@ -110,8 +110,8 @@ export interface DualFunding {
 }
 
 /**
- * Why a channel failed, as shown to users and in audits. It is part of the state hash in the journal, so rewording a
- * `reason` that the chart produces breaks the replay of existing journals.
+ * Why a channel failed, as shown to users and in audits. It is part of the state hash in the journal. So if you reword
+ * a `reason` that the chart produces, existing journals no longer replay.
  */
 export interface ChannelFailure {
   readonly code: string;
@@ -124,7 +124,10 @@ export interface ChannelFailure {
  * row. "Local" is this node, and "remote" is the peer.
  */
 export interface ChannelData extends SpliceData {
-  /** Our own number for the channel, from which its keys are derived. It is assigned before any channel id exists. */
+  /**
+   * Our own number for the channel, assigned before any channel id exists. The channel's keys are derived from this
+   * number.
+   */
   readonly channelIndex: number;
   readonly isOpener: boolean;
   /**

@@ -91,7 +91,7 @@ export type HtlcNotice =
   /**
    * An HTLC that we offered was removed without a response from the peer, and `code` is the failure to send upstream.
    * The failure is temporary if the HTLC was withdrawn before we signed it (BOLT 2, "Message Retransmission"). It is
-   * permanent if the HTLC timed out on chain or had no output there, and is then reported only after enough
+   * permanent if the HTLC timed out on chain or had no output there. A permanent failure is reported only after enough
    * confirmations (BOLT 5, "HTLC Output Handling").
    */
   | { readonly type: 'htlcReturned'; readonly htlc: HtlcDetails; readonly code: ReturnCode }

@@ -48,8 +48,9 @@ export type ExternalChannelEvent =
       readonly outputIndex: number;
     }
   /**
-   * The channel will not be funded: the wallet has too few funds, another channel of the same batch failed, or the node
-   * rejected a dual funding or saw its inputs double-spent.
+   * The channel will not be funded. Possible causes are that the wallet has too few funds, that another channel of the
+   * same batch failed, or that the node rejected a dual funding. The inputs of a dual funding may also have been
+   * double-spent.
    */
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
   /** This RBF attempt of a dual-funded channel has confirmed. A `fundingDepth` event follows. */
@@ -159,7 +160,8 @@ export interface FundingSpent {
   /** The depth is 1 when the transaction confirms, and 0 after a reorg removed it. */
   readonly depth: number;
   /**
-   * HTLCs that are already resolved, but may have outputs in the transaction if it is a revoked commitment of the peer.
+   * HTLCs that are already resolved. If the transaction is a revoked commitment of the peer, it may still have outputs
+   * for them.
    */
   readonly pastHtlcs?: readonly OutputHtlc[];
 }
@@ -200,7 +202,7 @@ export interface AddHtlcCommand {
   readonly cltvExpiry: number;
   readonly onionRoutingPacket: Uint8Array;
   readonly pathKey?: Uint8Array;
-  /** The price of a just-in-time channel that was deducted from this HTLC (bLIP 25). */
+  /** The amount deducted from this HTLC to pay for a just-in-time channel (bLIP 25). */
   readonly extraFeeMsat?: Msat;
 }
 
@@ -228,7 +230,8 @@ export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message
 
 /**
  * The messages that we expect the peer to send promptly. `closing_signed` is not included, since the peer's operator
- * may need time to decide on the fee. If `closing_complete` is overdue, we pay for the close ourselves as the opener.
+ * may need time to decide on the fee. If we are the opener and the peer's `closing_complete` is overdue, we propose a
+ * close and pay for it ourselves.
  */
 export const promptAnswers = [
   'channel_reestablish',

@@ -17,8 +17,9 @@ export const channelFeatures = [
 export type ChannelFeature = (typeof channelFeatures)[number];
 
 /**
- * Features that only our own `init` has to offer. We accept attribution data and path keys from any peer that sends
- * them (BOLT 4, "Intermediate nodes", and BOLT 2, "Adding an HTLC: update_add_htlc").
+ * These features count as negotiated if our own `init` offers them, even if the peer's does not. We accept attribution
+ * data and path keys from any peer that sends them (BOLT 4, "Intermediate nodes", and BOLT 2, "Adding an HTLC:
+ * update_add_htlc").
  */
 const ONE_SIDED: readonly ChannelFeature[] = ['option_attribution_data', 'option_route_blinding'];
 

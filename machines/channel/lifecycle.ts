@@ -21,8 +21,8 @@ export const lifecycleOf = ({ lifecycle }: Pick<ChannelStateValue, 'lifecycle'>)
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
 
 /**
- * The groups of each lifecycle state. Listing them by state makes the compiler demand an entry for each new state. The
- * predicates below explain the groups.
+ * Lists the groups to which each lifecycle state belongs. The table is keyed by state, so the compiler demands an entry
+ * for each new state. The predicates below explain the groups.
  */
 const GROUPS = {
   opening: ['pendingOpen', 'beforeClose'],
@@ -75,8 +75,8 @@ export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
 
 /**
- * Returns whether a reorg has confirmed an RBF attempt for which this node has no valid commitment, and the peer has
- * not closed the channel yet.
+ * Returns whether we must wait for the peer to close the channel. That happens when a reorg confirms another RBF
+ * attempt, and we have no valid commitment for that attempt.
  */
 export const dependsOnPeer = ({ otherOpenings, localSignatures, fundingSpend }: ChannelData): boolean =>
   otherOpenings !== undefined && localSignatures === undefined && fundingSpend === undefined;
@@ -89,8 +89,8 @@ export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =
 
 /**
  * Returns whether we are trying to get our commitment confirmed. This includes the case where a reorg removed the
- * peer's commitment, which might not confirm again before its HTLCs expire. A revoked zero-fee commitment never
- * confirms again by itself.
+ * peer's commitment, since that commitment might not confirm again before its HTLCs expire. It also includes a revoked
+ * zero-fee commitment that a reorg removed: without a fee, such a commitment never confirms again by itself.
  *
  * The result is false while the funding transaction is unconfirmed. That transaction might not exist, so fee-bumping
  * the commitment would be pointless.
@@ -115,7 +115,8 @@ export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boole
 
 /**
  * Returns whether the confirmed commitment is a revoked one of our own. The chart assumes that every revoked commitment
- * is the peer's, so we recognize ours by finding nothing to claim except an anchor.
+ * is the peer's. If the commitment is in fact ours, the chart finds nothing to claim in it except an anchor. This
+ * function tests for that result.
  */
 export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
   ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');

@@ -20,8 +20,8 @@ interface Combined {
 const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
 
 /**
- * Guards whose result the next event does not change. Only these can rule out an eventless transition, which is
- * evaluated after that event.
+ * The next event cannot change the result of these guards. An eventless transition is evaluated after that event, so
+ * only these guards can rule it out in advance.
  */
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
@@ -30,8 +30,8 @@ const hasPossibleOpening = (data: ChannelData): boolean => possibleOpenings(data
 const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlockedSplice !== undefined;
 
 /**
- * Preconditions on the channel data. If one is false, its event cannot occur or its guard cannot pass, whatever fields
- * the event has.
+ * Preconditions on the channel data, keyed by the name of an event or guard. If a precondition is false, that event
+ * cannot occur, or that guard cannot pass for any event.
  */
 const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   open: ({ isOpener }) => isOpener,

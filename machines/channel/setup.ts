@@ -41,8 +41,8 @@ export interface ChannelInput {
 
 /**
  * The chart uses these guards and actions by their names. Each folder lists its guards at the end of its `rules.ts`,
- * and its actions at the end of its `steps.ts`. The guards that several regions share, or that test the chart's state,
- * are here.
+ * and its actions at the end of its `steps.ts`. This file has the remaining guards: those that several regions share,
+ * and those that test the chart's state.
  */
 export const channelSetup = setup({
   types: {

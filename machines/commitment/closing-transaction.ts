@@ -32,7 +32,10 @@ export interface ClosingParameters extends ClosingFunds {
   readonly remoteScriptpubkey: Uint8Array;
   /** An output below this limit is left out. */
   readonly dustLimitSatoshis: Sat;
-  /** The greater of both nodes' dust limits: either node may have left out an output below it before it signed. */
+  /**
+   * The greater of both nodes' dust limits. Either node may have signed a transaction that omits an output below this
+   * limit.
+   */
   readonly greaterDustLimitSatoshis?: Sat;
 }
 
@@ -200,7 +203,7 @@ export function completeClosing(
 
 /**
  * Returns the minimum fee in satoshis with which nodes relay a closing transaction that pays to these scripts: 1
- * sat/vB. Signatures have a low S, so each is a byte shorter than `closingWeight` counts (BOLT 2, "Legacy Closing
+ * sat/vB. Each signature has a low S, so it is one byte shorter than `closingWeight` assumes (BOLT 2, "Legacy Closing
  * Negotiation: closing_signed").
  */
 export function closingRelayFee(scriptPubkeys: readonly Uint8Array[]): Sat {

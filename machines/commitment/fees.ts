@@ -55,8 +55,8 @@ export function htlcTransactionFee(
 }
 
 /**
- * Returns the lowest HTLC amount, in satoshis, that gets an output in a commitment whose owner has this dust limit.
- * What is left of the amount after the HTLC transaction's fee must reach the limit (BOLT 3, "Trimmed Outputs").
+ * Returns the lowest HTLC amount, in satoshis, that gets an output in a commitment whose owner has this dust limit. The
+ * amount minus the HTLC transaction's fee must be at least the dust limit (BOLT 3, "Trimmed Outputs").
  */
 export function trimThreshold(
   format: CommitmentFormat,

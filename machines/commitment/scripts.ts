@@ -29,8 +29,8 @@ export function fundingScript(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8A
 }
 
 /**
- * Returns the `to_local` script of BOLT 3, which the output of an HTLC transaction has as well. The owner can spend the
- * output after `toSelfDelay` blocks, the other node at once with the revocation key.
+ * Returns the `to_local` script of BOLT 3. The output of an HTLC transaction uses the same script. The owner can spend
+ * the output after `toSelfDelay` blocks, the other node at once with the revocation key.
  */
 export function toLocalScript(
   keys: Pick<CommitmentKeys, 'revocationPubkey' | 'localDelayedPubkey'>,

@@ -82,8 +82,8 @@ export const isRelayed = (built: BuiltClosing): boolean =>
   built.feeSatoshis >= relayFeeOf(built) && !built.outputs.some(isDust);
 
 /**
- * Returns whether a script is an `OP_RETURN` with one push of 6 to 80 bytes, by which a side gives its balance to the
- * miners (BOLT 2, "Closing Initiation: shutdown").
+ * Returns whether a script is an `OP_RETURN` with one push of 6 to 80 bytes. A side uses such a script to give its
+ * balance to the miners (BOLT 2, "Closing Initiation: shutdown").
  */
 export function isOpReturnScript(script: Uint8Array): boolean {
   const [first, push = 0, length = 0] = script;

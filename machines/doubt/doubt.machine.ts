@@ -26,8 +26,8 @@ export type DoubtEvent =
   /** `OBJECTION_BLOCKS` have passed. */
   | { readonly type: 'nobodyObjects' }
   /**
-   * One of our own watchtowers lacks this state, and we are about to send it. The watchtower can then no longer verify
-   * the state independently.
+   * One of our own watchtowers lacks this state, and we are about to send the state there. After that, the watchtower
+   * only reflects our database, so it can no longer tell us whether the state is stale.
    */
   | { readonly type: 'towerLacks' }
   /** The peer has reported its own data loss or sent an error, without proving that our state is stale. */
@@ -45,8 +45,8 @@ const afterCrash = {
 } as const;
 
 /**
- * Tracks whether a channel's stored state may be stale. It is separate from the channel's chart, whose journal must
- * replay to the same states on any machine.
+ * Tracks whether a channel's stored state may be stale. This chart is separate from the channel's chart, because a
+ * channel's journal must replay to the same states on any computer.
  */
 export const doubtMachine = setup({
   types: { events: {} as DoubtEvent },
@@ -93,7 +93,7 @@ export const doubtMachine = setup({
 export type DoubtState = StateValueFrom<typeof doubtMachine>;
 export type Doubt = Exclude<DoubtState, 'trusted'>;
 
-/** The event that each channel's chart receives at startup, by the condition in which the database was found. */
+/** Maps the condition of the database at startup to the event that this chart receives for each channel. */
 export const START_EVENTS = {
   crashed: { type: 'processCrashed' },
   unconfirmed: { type: 'uncleanStop' },

@@ -34,8 +34,8 @@ const NO_UPDATE = new Uint8Array();
 
 /**
  * Chooses the next outgoing channel to try, if any. The HTLC must satisfy that channel's policy, so that we never
- * undercharge. It must also satisfy the policy of the onion's channel, so that a payer cannot discover a private
- * channel by probing with other fees.
+ * undercharge. It must also satisfy the policy of the channel that the onion names. Otherwise a payer could discover a
+ * private channel by probing with other fees.
  */
 export function chooseChannel(facts: ChoiceFacts): Choice | undefined {
   const { incoming, outgoing, blockHeight, isBlinded, named, toPeer, refusedBy, admissionTo } = facts;

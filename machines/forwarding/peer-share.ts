@@ -1,10 +1,10 @@
 /**
- * Mitigates channel jamming by limiting the share of an outgoing channel that one incoming peer's forwards may use
+ * Mitigates channel jamming by limiting each incoming peer to a share of each outgoing channel
  * (docs/operating/jamming.md).
  *
  * We cannot know in advance which HTLCs will be held for long. So a forward over the limit waits briefly, since honest
- * payments resolve quickly and make room. A share is a percentage of what other peers leave unused, so by default a
- * second attacker gets only half of the remaining slots.
+ * payments resolve quickly and make room. A peer's share is a percentage of the capacity that other peers leave unused.
+ * So by default, a second attacker gets only half of the slots that the first has left.
  */
 import type { Msat } from '../../protocols/units.ts';
 
@@ -34,7 +34,8 @@ export type ShareLimit = 'slots' | 'liquidity';
 export type Admission = 'pass' | 'wait' | ShareLimit;
 
 /**
- * How much of one outgoing channel an incoming peer's forwards use. `count` and `amountMsat` include the held forwards.
+ * The part of one outgoing channel that is taken up by forwards from one incoming peer. `count` and `amountMsat`
+ * include the held forwards.
  */
 export interface PeerUse {
   readonly count: number;

@@ -58,8 +58,8 @@ export const SAFE_CLTV_EXPIRY_DELTA = 3 * 6 + 2 * 2 + 2 * 12;
 
 /**
  * We fail an incoming HTLC this number of blocks before it expires, even if the outgoing HTLC is still unresolved on
- * chain. That leaves time to remove it, and keeps the incoming channel open. Waiting longer may not help, since an
- * outgoing HTLC that is worth less than its claim fee may never be spent.
+ * chain. That leaves time to remove the incoming HTLC, and keeps its channel open. Waiting longer may not help: if the
+ * outgoing HTLC is worth less than the fee to claim it, its output may never be spent.
  */
 export const GIVE_UP_BLOCKS = 3;
 
@@ -81,8 +81,8 @@ const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChan
 
 /**
  * Returns why an HTLC cannot be forwarded, or undefined. It checks what BOLT 4, "Failure Messages", asks of a
- * forwarding node, in the order of that list. The outgoing channel's own limits, its balance and HTLCs in flight, are
- * checked last, when the HTLC is offered.
+ * forwarding node, in the order of that list. The outgoing channel checks its own limits later, when it offers the
+ * HTLC. Those include its balance and its HTLCs in flight.
  */
 export function forwardingFailure(
   incoming: HtlcTerms,

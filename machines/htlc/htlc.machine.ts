@@ -8,9 +8,9 @@ export interface HtlcDetails {
   readonly paymentHash: Uint8Array;
   readonly cltvExpiry: number;
   readonly onionRoutingPacket: Uint8Array;
-  /** An HTLC inside a blinded path has this key, without which its onion cannot be peeled. */
+  /** Set for an HTLC inside a blinded path. The onion cannot be peeled without this key. */
   readonly pathKey?: Uint8Array;
-  /** The price of a just-in-time channel that was deducted from this HTLC (bLIP 25). */
+  /** The amount deducted from this HTLC to pay for a just-in-time channel (bLIP 25). */
   readonly extraFeeMsat?: Msat;
 }
 

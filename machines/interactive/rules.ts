@@ -1,6 +1,6 @@
 /**
- * The reason to send in `tx_abort`, or undefined if the check passed. A fault aborts the construction without force
- * closing the channel.
+ * Checks the peer's part of an interactive transaction. A failed check returns a `Fault`: the reason to send in
+ * `tx_abort`. A fault aborts the construction without force closing the channel.
  */
 import { equals } from 'uint8arrays/equals';
 import { MAX_SATOSHIS, maxOf } from '../../protocols/units.ts';
@@ -113,8 +113,8 @@ export function completionFault(construction: Construction): Fault {
 }
 
 /**
- * Checks that the peer's inputs cover its contribution, its outputs, and the fee for the minimum weight of everything
- * that it added.
+ * Checks that the peer's inputs cover its contribution, its outputs and its fee. The fee is computed from the minimum
+ * weight of everything that the peer added.
  */
 function feeFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, remoteContributionSat, feeratePerKw } = construction;

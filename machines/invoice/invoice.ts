@@ -28,7 +28,10 @@ export interface InvoiceData {
   readonly paymentSecret: Uint8Array | undefined;
   /** Undefined where the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
-  /** The minimum number of blocks until a part's expiry when it arrives. Never less than `MIN_BLOCKS_TO_FULFILL`. */
+  /**
+   * An arriving part must have at least this many blocks left until its expiry. Never less than
+   * `MIN_BLOCKS_TO_FULFILL`.
+   */
   readonly minFinalCltvExpiryDelta: number;
   /** For a hold invoice, the user decides whether to settle once the full amount has arrived. */
   readonly isHold: boolean;
@@ -45,7 +48,7 @@ export interface InvoiceData {
   readonly paidAtMs: number | undefined;
 }
 
-/** Each event that could settle the invoice says whether the held parts can still be claimed. */
+/** Says whether the held parts can still be claimed. An event carries this field if it could settle the invoice. */
 export interface HeldParts {
   /** See `isSetLost`. */
   readonly isLost?: boolean;

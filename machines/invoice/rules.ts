@@ -26,8 +26,8 @@ export const unknownDetails = (part: Pick<InvoicePart, 'amountMsat'>, height: nu
 
 /**
  * Returns why a part cannot be accepted, or undefined (BOLT 4, "Failure Messages"). The payment secret is checked
- * first: a sender who does not know it must not learn that this invoice exists. Then come the fields that the hop
- * before us may have changed, so that the payee is not blamed for them.
+ * first: a sender who does not know it must not learn that this invoice exists. The HTLC's expiry and amount are
+ * checked next. The previous hop may have changed them, and the payer should not blame us for that.
  */
 export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMessage | undefined {
   const { part, blockHeight } = event;
@@ -69,8 +69,8 @@ export function completesSet({ parts }: InvoiceData, event: PartArrived): boolea
 
 /**
  * Returns whether a held part is too close to its expiry to be fulfilled. We force close if a fulfilled HTLC is still
- * pending `FULFILMENT_BLOCKS` before its expiry, so the peer needs time to remove it before then
- * (BOLT 2, "`cltv_expiry_delta` Selection").
+ * pending `FULFILMENT_BLOCKS` before its expiry. So we must fulfill early enough for the peer to remove the HTLC before
+ * that deadline (BOLT 2, "`cltv_expiry_delta` Selection").
  */
 export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_FULFILL;

@@ -66,8 +66,8 @@ export function fundingDeadline(
 /**
  * Returns the deadline for the timeout claim of a forwarded HTLC, which is valid from height `start`. The peer can
  * reveal the preimage until our claim confirms, and we then need `FULFILMENT_BLOCKS` to enforce the upstream HTLC. If
- * the two expiries are too close for that, the claim gets `BLOCKS_TO_CONFIRM`, up to the height at which we fail the
- * upstream HTLC.
+ * the two expiries are too close for that, the claim gets `BLOCKS_TO_CONFIRM` blocks instead. Those blocks are cut
+ * short at the height at which we fail the upstream HTLC.
  */
 function timeoutDeadline(start: number, upstreamExpiry: number | undefined): number | undefined {
   if (upstreamExpiry === undefined) return undefined;

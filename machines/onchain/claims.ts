@@ -38,8 +38,9 @@ export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpi
  * Describes an unconfirmed commitment, so that it can be fee-bumped through our anchor (BOLT 5, "Failing a Channel").
  * `own` is our signed commitment, and `inMempool` is the mempool transaction that spends the funding output.
  *
- * If the peer's commitment is in the mempool, we fee-bump it instead of ours. Two descendants can pin it against
- * replacement at any fee. It is also better for us, since we can claim its HTLCs without wallet UTXOs.
+ * If the peer's commitment is in the mempool, we fee-bump it instead of ours. Ours might never replace it, since two
+ * descendants are enough to pin a commitment against any fee. The peer's commitment is also better for us, since we can
+ * claim its HTLCs without wallet UTXOs.
  */
 export function bumpOf(
   context: ChannelContext,
@@ -58,8 +59,8 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
-  // `ownSat` counts only the HTLCs in our own commitment. An offered HTLC that is not in it yet is still part of
-  // `to_local`.
+  // `ownSat` counts only the HTLCs in our own commitment. If we have offered an HTLC that is not in that commitment
+  // yet, its amount is still part of `to_local`.
   const inOwn = built.htlcs.map(({ htlc }) => htlc);
   const earned = new Set(
     htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),

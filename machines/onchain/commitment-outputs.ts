@@ -102,7 +102,7 @@ function withoutOutput({ details, removal }: HtlcRow, blockHeight: number, amoun
 /**
  * Lists the outputs of a revoked commitment of the peer, all of which we can claim (BOLT 5, "Revoked Transaction Close
  * Handling"). HTLC outputs are identified by matching their scripts against pending and past HTLCs. Each pending HTLC
- * also gets a `no_output` row, which resolves it regardless of who spends the outputs.
+ * also gets a `no_output` row. That row resolves the HTLC regardless of who spends the outputs.
  */
 export function outputsOfRevoked(
   channel: NegotiatedChannel,
@@ -135,8 +135,8 @@ export function outputsOfRevoked(
 }
 
 /**
- * Lists our outputs in a peer's commitment that we cannot rebuild because of data loss. Only our anchor and
- * `to_remote`, which has a static key, can be found (BOLT 2, "Message Retransmission").
+ * Lists our outputs in a peer's commitment that we cannot rebuild because of data loss. We can find only our anchor and
+ * our `to_remote` output, whose keys are static (BOLT 2, "Message Retransmission").
  */
 export function outputsOfUnknown(
   channel: NegotiatedChannel,

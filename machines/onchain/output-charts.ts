@@ -64,8 +64,8 @@ const outputSetup = setup({
 });
 
 /**
- * Transitions for a reorg that removes the transaction that created the output (`orphaned`), or only its spend
- * (`unspent`).
+ * Transitions for a reorg. `orphaned` applies if the output's own transaction was removed, and `unspent` if only the
+ * spending transaction was removed.
  */
 const orphaned = { guard: 'isOrphaned', target: 'unconfirmed', actions: 'forgetSpend' } as const;
 const unspent = [orphaned, { guard: 'isSpendGone', target: 'waiting', actions: 'forgetSpend' }] as const;
@@ -180,8 +180,8 @@ export const htlcChart = outputSetup.createMachine({
         'The HTLC was received and expired, and this node does not know the preimage. The peer may time it out. ' +
         '(BOLT 5, "HTLC Output Handling: Local Commitment, Remote Offers")',
       on: {
-        // We keep watching the expired output because a preimage from downstream can still claim it until the peer
-        // spends it.
+        // We keep watching the expired output. Until the peer spends it, we can still claim it if the preimage arrives
+        // from downstream.
         blockConnected: { guard: 'isIrrevocablyExpired', target: 'resolved', actions: 'tellTheirs' },
         preimageKnown: { target: 'claimable', actions: 'notePreimage' },
         blockDisconnected: immature,

@@ -23,8 +23,8 @@ const isLast = (parts: readonly PaymentPart[], event: PaymentEvent): boolean =>
 const isTimeUp = ({ deadlineMs }: PaymentData, { nowMs }: PartFailed): boolean => nowMs >= deadlineMs;
 
 /**
- * Returns the payment's final failure. That is the part's own failure, unless only the time limit or the attempt limit
- * prevents a retry.
+ * Returns the payment's final failure. If the part's failure rules out a retry, that failure is final. Otherwise the
+ * payment has reached its time limit or its attempt limit, and the result says which.
  */
 function reasonToEnd(data: PaymentData, event: PartFailed): PaymentFailure {
   const { failure, mayRetry } = event;
@@ -73,7 +73,7 @@ const CHAIN_OLD: PaymentFailure = {
 /** Ignores an event about a part that has already succeeded or failed. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
-/** The preimage shows that the payee received all parts, so we expect it to fulfill the others too. */
+/** The preimage shows that the payee received all parts, so we expect the payee to fulfill the other parts too. */
 const fulfilled = [
   stale,
   { guard: 'isLastOutstanding', target: 'succeeded', actions: 'notePreimage' },
@@ -81,8 +81,8 @@ const fulfilled = [
 ] as const;
 
 /**
- * A part that cannot be retried fails the payment, once the other parts have failed too. A probe succeeds when its part
- * reaches the payee.
+ * If a part cannot be retried, the payment fails as soon as its other parts have failed too. A probe succeeds when its
+ * part reaches the payee.
  */
 const end = [
   { guard: and(['isProbeAnswered', 'isLastOutstanding']), target: 'probed', actions: 'noteArrival' },

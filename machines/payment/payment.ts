@@ -73,7 +73,10 @@ export type PaymentEvent =
    * route.
    */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
-  /** All routes use remote channels that rejected a part while our other payments were in flight over them. */
+  /**
+   * Every route uses a busy remote channel. A channel counts as busy if it rejected a part while it carried other
+   * payments of ours.
+   */
   | { readonly type: 'routeBusy' }
   /** The queued payment cannot wait any longer, because it has timed out or the queue is full. */
   | {

@@ -179,7 +179,7 @@ export const clientBreachMachine = setup({
 
 export type ClientBreachState = StateValueFrom<typeof clientBreachMachine>;
 
-/** Applies one event to a match. */
+/** Applies one event to a breach. */
 export const stepClientBreach = (
   state: ClientBreachState,
   data: ClientBreachData,

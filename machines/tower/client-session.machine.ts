@@ -10,7 +10,7 @@ const HEARTBEAT_MS = 60_000;
 /** The initial and maximum retry delays. The delay doubles after each failure. */
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
-/** We abandon a session after this number of consecutive connections on which the watchtower accepted no update. */
+/** We abandon a session if the watchtower accepts no update on this many connections in a row. */
 const MAX_FAILURES = 5;
 
 /** The chart's effects, which are performed in order. A new timer replaces the previous one. */
@@ -46,7 +46,8 @@ export type ClientSessionEvent =
 interface ClientSessionInput {
   readonly emit: (effect: ClientSessionEffect) => void;
   /**
-   * Whether we keep a session at this feerate even with nothing to send, to verify that the watchtower still serves us.
+   * Whether we keep a session at this feerate even when we have nothing to send. Such a session lets us verify that the
+   * watchtower still serves us.
    */
   readonly isStanding: boolean;
 }

@@ -8,7 +8,7 @@ import { hasSigned } from '../channel/splice/attempts.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../channel/splice/funding-views.ts';
 
 /**
- * A reorg could revive a spent funding output until the splice that spent it has this depth (BOLT 5, "General
+ * Until a splice has this depth, a reorg could remove it and revive the previous funding output (BOLT 5, "General
  * Nomenclature").
  */
 export const FORMER_FUNDING_BLOCKS = 100;

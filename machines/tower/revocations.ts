@@ -61,9 +61,9 @@ export function addRevocations(
 }
 
 /**
- * Checks that the newest known secret can be derived from the new secrets, if any of them covers its index. This
- * catches secrets from a different channel. The node has already verified each secret, and a full check would double
- * the watchtower's work.
+ * Checks the new secrets against the newest secret that we already know. If the index of a new secret allows deriving
+ * the known secret, the result must match. This catches secrets from a different channel. The node has already verified
+ * each secret, and a full check would double the watchtower's work.
  */
 function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
   if (knownCount === 0) return true;

@@ -61,9 +61,9 @@ export function penaltyFeerate(amountSat: Sat): number | undefined {
 }
 
 /**
- * Returns the commitment transactions that the peer's next `revoke_and_ack` revokes and that a watchtower could punish.
- * There is one per funding output, plus any versions signed at a rejected feerate. Must be called before the channel
- * processes that message.
+ * Returns the commitment transactions that the peer's next `revoke_and_ack` revokes, leaving out any that a watchtower
+ * could not punish. There is one per funding output, plus any versions signed at a rejected feerate. Must be called
+ * before the channel processes that message.
  */
 export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake[] {
   if (!isAwaitingRevocation(data)) return [];
@@ -101,8 +101,8 @@ export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
   splicedInSat(data);
 
 /**
- * Returns the signed justice kit for a revoked state. It omits `to_remote`, which is ours anyway, and whose static key
- * would let the watchtower link the channel's states.
+ * Returns the signed justice kit for a revoked state. It omits `to_remote`. That output is ours anyway, and its static
+ * key would let the watchtower link the channel's states.
  */
 export function signedKit(
   data: ChannelData,

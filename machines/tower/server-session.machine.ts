@@ -72,9 +72,9 @@ function createCode(session: ServerSessionData, create: Create): number {
 
 /**
  * Returns the reply code for state_update, with lnd's checks in lnd's order (`watchtower/wtdb/session_info.go`). We are
- * stricter about a repeated sequence number, which could otherwise bypass the quota. It must carry the same hint,
- * whereas lnd would store a different state. It must also be the first update of a connection, since only a disconnect
- * can lose a reply.
+ * stricter about a repeated sequence number, which could otherwise bypass the quota. A repeated update must carry the
+ * same hint as before, whereas lnd would accept another hint and store a different state. The repeat must also be the
+ * first update of a connection, since only a disconnect can lose a reply.
  */
 function updateCode(session: ServerSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
   if (blob.length !== BLOB_BYTES) return LND_CODES.temporaryFailure;

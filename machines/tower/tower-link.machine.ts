@@ -77,8 +77,8 @@ export const towerLinkMachine = setup({
       context.emit({ type: 'setTimer', delayMs: context.retryMs });
       return { retryMs: Math.min(2 * context.retryMs, LONGEST_RETRY_MS) };
     }),
-    // The watchtower may have lost its data while disconnected. Wait for new coverage, since a drill with no channels
-    // would pass trivially.
+    // The watchtower may have lost its data while disconnected. So we wait until it acknowledges a `cover` message
+    // again before we test it, since a drill with no channels would pass trivially.
     forgetCover: assign({ hasRevocation: false }),
     noteProblem: assign(({ event }) =>
       'problem' in event ? { problem: event.problem, isRefused: event.type === 'refused' } : {},

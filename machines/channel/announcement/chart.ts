@@ -11,7 +11,10 @@ const answerOnce = {
   actions: ['keepAnnouncement', 'sendAnnouncement'],
 } as const;
 
-/** Signatures that are not for the current funding output are stored with their pending splice, or else ignored. */
+/**
+ * Handles signatures for a funding output other than the current one. If they belong to a pending splice, we store them
+ * with that splice. Otherwise we ignore them.
+ */
 const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnouncement' } as const;
 
 /** Each splice has a short channel id and an announcement of its own (BOLT 7, "The announcement_signatures Message"). */
@@ -19,8 +22,8 @@ const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as 
 
 /**
  * We delay our announcement_signatures during a splice. Core Lightning fails the channel if an unrelated message
- * arrives during transaction construction. LDK fails it if the signatures are for a funding output that LDK has already
- * replaced, which can happen at any time after our splice_locked.
+ * arrives during transaction construction. LDK fails the channel if the signatures are for a funding output that it has
+ * already replaced. LDK may replace that output at any time after our splice_locked.
  */
 const meetsSplice = or([and(['isQuiescing', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
@@ -34,8 +37,8 @@ export const announcement = channelSetup.createStateConfig({
     'Is the funding transaction confirmed, and is the channel announced? ' +
     '(BOLT 7, "The announcement_signatures Message")',
   initial: 'shallow',
-  // A reorg removed the funding transaction. The signatures cover its short channel id, which may change, so they are
-  // exchanged again (BOLT 7, "The announcement_signatures Message").
+  // A reorg removed the funding transaction. The signatures cover its short channel id, which may now change. So both
+  // sides exchange signatures again (BOLT 7, "The announcement_signatures Message").
   on: { fundingDepth: { guard: 'isUnfunded', target: '.shallow', actions: 'forgetAnnouncement' } },
   states: {
     shallow: {

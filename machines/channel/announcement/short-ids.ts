@@ -12,8 +12,9 @@ type Ids = Pick<
 >;
 
 /**
- * Returns the real short channel id, if other nodes may use it. A channel of the type `option_scid_alias` hides it. A
- * zero-conf channel stays usable after a reorg has removed its funding transaction, but its real id is then invalid.
+ * Returns the real short channel id, if other nodes may use it. A channel of the type `option_scid_alias` hides its
+ * real id. A zero-conf channel stays usable after a reorg has removed its funding transaction, but its real id is then
+ * invalid.
  */
 function openId(data: Ids): bigint | undefined {
   if (hasVariation(data, 'option_scid_alias')) return undefined;
@@ -23,7 +24,7 @@ function openId(data: Ids): bigint | undefined {
 /** Returns the short channel id that our router uses for the channel. It is unique among our channels. */
 export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.localAlias;
 
-/** Returns the real ids from before the channel's splices, which payers and invoices may still have. */
+/** Returns the real ids that the channel had before its splices. Payers and invoices may still use these ids. */
 export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
   formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
 

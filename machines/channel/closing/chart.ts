@@ -13,8 +13,8 @@ export const repeatedShutdown = { shutdown: [refuse, { actions: 'receiveShutdown
 /**
  * Core Lightning 26.06 sends closing_signed too early: right after our revoke_and_ack for its last update_fee. It then
  * rejects our commitment_signed, which should have come first (BOLT 2, "Legacy Closing Negotiation: closing_signed").
- * We let the negotiation begin anyway, since that signature would only change the feerate of a commitment that the
- * mutual close makes obsolete.
+ * We let the negotiation begin anyway, since our commitment_signed would only change the commitment's feerate, and the
+ * mutual close makes that commitment obsolete.
  */
 const earlyClosing = {
   closing_signed: [

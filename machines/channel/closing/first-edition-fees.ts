@@ -10,8 +10,8 @@ import type { ClosingAnswer, ClosingRules } from './fees.ts';
 import { closingAtLimit, remoteScript } from './transaction.ts';
 
 /**
- * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). They are used only to replay older journals,
- * whose signed messages a replay must reproduce exactly.
+ * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). They are used only to replay older journals. A
+ * replay must reproduce the signed messages exactly.
  */
 export const firstClosingRules: ClosingRules = {
   idealFee: idealClosingFee,

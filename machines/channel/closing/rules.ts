@@ -12,7 +12,7 @@ import { closingRules } from './fees.ts';
 import { remoteScript, withRemoteScript } from './transaction.ts';
 
 /**
- * The maximum number of shutdown scripts that the peer may replace. We store each one, to recognize a closing
+ * Limits how often the peer may change its shutdown script. We store each former script, to recognize a closing
  * transaction that pays to it.
  */
 export const MAX_FORMER_SCRIPTS = 20;
@@ -42,8 +42,8 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
 
 /**
  * Returns the peer's current shutdown script, or undefined if the peer may change it to `script`. Once a simple close
- * has begun, a change is allowed even on a connection without `option_simple_close`, since the closing_complete with
- * the new script may have been lost.
+ * has begun, a change is allowed even on a connection without `option_simple_close`. The peer may have sent the new
+ * script earlier, in a closing_complete that never reached us.
  */
 function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array | undefined {
   const { simpleClose, agreedClosing, remoteShutdownScript } = channel;
@@ -87,8 +87,8 @@ export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, 
 }
 
 /**
- * Returns whether we adopt this fee estimate for the close. An unchanged estimate is adopted only to retry a feerate
- * that the peer rejected.
+ * Returns whether we adopt this fee estimate for the close. If the estimate has not changed, we adopt it only in order
+ * to retry a feerate that the peer rejected.
  */
 function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean {
   const { feeratePerKw: present, refusedFeeratePerKw, isChosen = false } = context.data.closing;

@@ -26,8 +26,8 @@ function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'
 
 /**
  * As the opener, proposes our preferred fee and our `fee_range` (BOLT 2, "Legacy Closing Negotiation: closing_signed").
- * A rejected proposal is not repeated, since some peers would disconnect each time, which disrupts our other channels
- * with them.
+ * A rejected proposal is not repeated. Some peers would disconnect on each repeat, and that would disrupt our other
+ * channels with them.
  */
 function openNegotiation({ data, environment }: ChannelContext): Step {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;

@@ -27,8 +27,8 @@ export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial
  * may be pending.
  *
  * The specification has each signer omit the outputs below its own dust limit (BOLT 3, "Legacy Closing Transaction").
- * We omit the outputs below the higher of the two limits, because lnd, Core Lightning and eclair apply their own limit
- * to their own output when they verify our signature.
+ * We omit the outputs below the higher of the two limits. The reason is how lnd, Core Lightning and eclair verify our
+ * signature: each applies its own limit to its own output.
  */
 export function closingRequest(channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side): ClosingRequest {
   const dustLimitSatoshis = closingDustLimit(channel);

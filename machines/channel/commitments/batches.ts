@@ -48,8 +48,8 @@ export function collectCommitment(
 
 /**
  * Returns the peer's signatures for our next commitment on one funding output. `last` is the final message of the
- * batch. Signatures for funding outputs that splice_locked has made obsolete are ignored (BOLT 2, "Committing Updates
- * So Far: commitment_signed").
+ * batch. We ignore a signature if splice_locked has made its funding output obsolete (BOLT 2, "Committing Updates So
+ * Far: commitment_signed").
  */
 export function signaturesFor(
   { commitmentBatch: batch, splices }: ChannelData,

@@ -46,9 +46,10 @@ export const remoteCommitment = channelSetup.createStateConfig({
 });
 
 /**
- * While a splice is being signed or aborted, the `funding` region handles commitment_signed. The exception is our
- * tx_abort for an unknown splice in the peer's channel_reestablish. The peer may already have dropped that splice
- * because we locked another, so it may sign ordinary updates before our tx_abort arrives.
+ * While a splice is being signed or aborted, the `funding` region handles commitment_signed. There is one exception:
+ * the peer's channel_reestablish named a splice that we do not know, and we answered with tx_abort. The peer may
+ * already have dropped that splice because we locked another one. In that case the peer may sign ordinary updates
+ * before our tx_abort arrives.
  */
 const takesSignatures = and([
   'takesUpdates',

@@ -28,9 +28,9 @@ function commitmentViolation(
   if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  // Both sides have locked a splice, but it cannot complete until the peer answers our tx_abort. Accepting a signature
-  // for that splice alone would leave the other stored funding outputs without valid signatures. The warning
-  // disconnects the peer, which completes the splice.
+  // Both sides have locked a splice, but the splice cannot complete until the peer answers our tx_abort. Accepting a
+  // signature for that splice alone would leave the other stored funding outputs without valid signatures. So we send a
+  // warning and disconnect. The disconnect ends the wait for the peer's answer, and the splice completes.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   if (isFirst) {
@@ -49,8 +49,8 @@ function commitmentViolation(
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
-    // The peer is right to sign only for the locked splice, so we merely warn. It retransmits its signature after
-    // reconnecting.
+    // A reorg has undone the confirmations of a splice that the peer has locked. The peer is right to sign only for
+    // that splice, so we merely warn. The peer retransmits its signature after reconnecting.
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',

@@ -113,15 +113,15 @@ export const connection = channelSetup.createStateConfig({
           { guard: 'isClosing' },
           { guard: and(['isFirstEdition', 'hasChannelId']), actions: ['sendReestablish', 'repeatError'] },
           { guard: and(['hasChannelId', stateIn({ lifecycle: 'fallenBehind' })]), actions: 'askToClose' },
-          // A peer with data loss must detect the loss from our channel_reestablish. Otherwise our error would make it
-          // broadcast its revoked commitment.
+          // A peer with data loss must detect the loss from our channel_reestablish. So we send that message before our
+          // error. The error alone would make the peer broadcast a revoked commitment.
           { guard: 'hasChannelId', actions: 'sendReestablish' },
           { actions: 'repeatError' },
         ],
         restored: { actions: 'repeatNotices' },
         // We send the error in response to the peer's channel_reestablish, since Core Lightning may not read an error
-        // that directly follows ours. We do not respond with another channel_reestablish, or two nodes in this state
-        // would loop forever.
+        // that directly follows our own channel_reestablish. We do not respond with another channel_reestablish, or two
+        // nodes in this state would loop forever.
         message: [{ guard: 'isReestablish', actions: 'repeatError' }, {}],
       },
     },

@@ -8,8 +8,8 @@ import { isDualFundingPending } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/funding-views.ts';
 
 /**
- * The static backup of a funded channel, which never changes and contains no secrets. Together with the seed, it is
- * enough to find any commitment of the peer on chain and sweep its `to_remote` output. If `seeksFunding` is set, the
+ * The static backup of a funded channel. The backup never changes and contains no secrets. Together with the seed, it
+ * is enough to find any commitment of the peer on chain and sweep its `to_remote` output. If `seeksFunding` is set, the
  * outpoint and amounts are those of one RBF attempt, and a different attempt may confirm.
  */
 export interface StaticChannel extends Pick<
@@ -48,8 +48,8 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
-    // Only the commitment format matters for a restore, and earlier versions refuse a backup with a field that they do
-    // not know.
+    // A restore needs only the commitment format, so we omit the rest of the channel type. Earlier versions of Runnel
+    // refuse a backup that has an unknown field.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
     ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),
@@ -80,8 +80,8 @@ const recovered: ChannelFailure = {
 };
 
 /**
- * Returns the data of a channel that was rebuilt from a backup. The first event must be `recover`. Its balances and
- * commitments are unknown, so this node has nothing to broadcast.
+ * Returns the data of a channel that was rebuilt from a backup. The first event must be `recover`. The channel's
+ * balances and commitments are unknown, so this node has nothing to broadcast.
  */
 export function recoveredChannelData(
   { local, remote, funding, shortChannelId, localShutdownScript, ...channel }: StaticChannel,

@@ -44,8 +44,9 @@ export const missesRevocation = (data: ChannelData, message: Reestablish): boole
   data.localCommitmentNumber > 0 && message.nextRevocationNumber === data.localCommitmentNumber - 1;
 
 /**
- * Returns whether the peer proves that we have lost data, by sending a per-commitment secret that our stored state has
- * not yet revealed. Our stored commitment is then revoked and must not be broadcast (BOLT 2, "Message Retransmission").
+ * Returns whether the peer proves that we have lost data. The proof is one of our per-commitment secrets that,
+ * according to our stored state, we have not revealed yet. Our stored commitment is then revoked and must not be
+ * broadcast (BOLT 2, "Message Retransmission").
  */
 export function provesDataLoss(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): boolean {
   return (
@@ -113,7 +114,7 @@ const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent
 
 /**
  * Returns whether lnd refuses our `shutdown` because its graph lacks the channel, as in the first second after
- * `channel_ready`. It keeps the channel and waits for another `shutdown` (`sendShutdownEvents` in
+ * `channel_ready`. In that case lnd keeps the channel and waits for another `shutdown` (`sendShutdownEvents` in
  * lnwallet/chancloser/rbf_coop_transitions.go).
  */
 const cannotDisableChannel = ({ data }: ChannelContext, event: ChannelEvent): boolean =>

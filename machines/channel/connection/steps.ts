@@ -66,8 +66,8 @@ function resume(
 }
 
 /**
- * Returns whether channel_ready must be retransmitted, because both sides are still on their first commitment and there
- * was no splice (BOLT 2, "Message Retransmission").
+ * Returns whether channel_ready must be retransmitted. That is the case if both sides are still on their first
+ * commitment and there was no splice (BOLT 2, "Message Retransmission").
  */
 const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
   data.localCommitmentNumber === 0 &&
@@ -78,8 +78,8 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
 
 /**
  * Repeats the HTLC notices after a restart, since the forwarding, payment and invoice actors may have missed them.
- * Duplicates are harmless, with one exception: an HTLC whose removal was deferred by quiescence is not reported again,
- * because it could then be forwarded or accepted as a payment while the channel fails it.
+ * Duplicates are harmless, with one exception. If quiescence has deferred an HTLC's removal, we do not report that HTLC
+ * again. Otherwise the node could forward it or accept it as a payment while the channel is failing it.
  */
 function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
   const received = htlcs

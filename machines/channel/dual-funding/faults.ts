@@ -19,8 +19,8 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
   const [first] = attemptsOf(data);
   const openerSat = data.isOpener ? amounts.local : amounts.remote;
   if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
-  // We based our contribution on the opener's, so an RBF attempt may lower the opener's by at most 10%, to pay its
-  // higher fee.
+  // We chose our contribution based on the opener's. So in an RBF attempt, the opener may lower its contribution by at
+  // most 10%. That margin lets the opener pay the higher fee.
   if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
@@ -37,8 +37,8 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
  * tx_complete Message", in "Funding Composition").
  */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
-  // We search only future blocks for double spends of a new attempt, so we would never notice that one of its inputs is
-  // already spent.
+  // We look for double spends of a new attempt only in future blocks. If one of its inputs were already spent, we would
+  // never notice.
   if (attemptsOf(data).some(({ rival }) => rival !== undefined))
     return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>

@@ -42,7 +42,8 @@ export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: Ch
 /**
  * Returns whether a transaction that pays to the funding script may be an RBF attempt that we have lost. Splices pay to
  * that script too, and are excluded. Unless data loss is already known, the transaction must double-spend a stored
- * attempt. If we contributed inputs, it must spend one of ours, which proves that we signed it.
+ * attempt. If we contributed inputs, the transaction must spend one of them. Such a spend proves that we signed the
+ * transaction.
  */
 export function isLostAttempt(data: ChannelData, transaction: Transaction): boolean {
   if (transaction.ins.some(({ witness }) => peerKeyIn(witness, data.local.fundingPubkey) !== undefined)) return false;

@@ -1,7 +1,7 @@
 /**
  * A reorg of `minimum_depth` blocks can replace the locked funding transaction of a dual-funded channel with another
- * RBF attempt. Only the first commitment was signed for that attempt, so the channel cannot continue. We force close
- * with that commitment if we have not revoked it. Otherwise only the peer can close.
+ * RBF attempt. That attempt has signatures only for the channel's first commitment, so the channel cannot continue. We
+ * force close with that commitment if we have not revoked it. Otherwise only the peer can close.
  */
 import { equals } from 'uint8arrays/equals';
 import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';

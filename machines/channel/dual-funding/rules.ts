@@ -25,9 +25,9 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * Rejects the peer's channel_ready if a reorg has undone the confirmations since we sent ours. Accepting it would lock
- * in this funding transaction while another RBF attempt can still confirm. The peer retransmits the message on each
- * connection (BOLT 2, "Message Retransmission").
+ * Rejects the peer's channel_ready if we have sent our own and a reorg has then undone the confirmations. Accepting the
+ * message would lock in this funding transaction while another RBF attempt can still confirm. The peer retransmits the
+ * message on each connection (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
   isDualFundingPending(data) && data.localReady && !isFundingDeep(data)

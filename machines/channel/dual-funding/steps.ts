@@ -17,8 +17,8 @@ import { FUNDING_REPLACED, settleOnFunding, switchToOtherOpening } from './other
 
 /**
  * The `minimum_depth` in our accept_channel2. We still wait for our policy's depth before we send channel_ready. We
- * advertise less because Core Lightning fails the channel if the accepter's depth exceeds its own
- * (`handle_funding_depth` in openingd/dualopend.c).
+ * advertise less because Core Lightning fails the channel if the accepter's depth exceeds the depth that Core Lightning
+ * itself requires (`handle_funding_depth` in openingd/dualopend.c).
  */
 const NAMED_DEPTH = 1;
 
@@ -85,8 +85,8 @@ const withChannelId = (data: ChannelData): ChannelData => ({
 });
 
 /**
- * Stores our contribution, sends its amount to the peer if the peer is the initiator, and starts transaction
- * construction (BOLT 2, "The accept_channel2 Message" and "The tx_ack_rbf Message").
+ * Stores our contribution and starts transaction construction. If the peer is the initiator, we first tell it how much
+ * we contribute (BOLT 2, "The accept_channel2 Message" and "The tx_ack_rbf Message").
  */
 function contribute(
   context: ChannelContext,

@@ -112,9 +112,9 @@ export const opening = channelSetup.createStateConfig({
         '(BOLT 2, "The funding_signed Message")',
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
-        // In a batch open, the node delays each funding_signed until all have arrived, so a zero-conf peer's
-        // channel_ready may overtake it. Repeats are ignored, since they would grow the journal, which is still in
-        // memory.
+        // In a batch open, the node delays each funding_signed until all have arrived. So a zero-conf peer's
+        // channel_ready may reach the channel before funding_signed does. We ignore a repeated channel_ready. The
+        // journal is still in memory at this stage, and each repeat would make it grow.
         channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
@@ -143,7 +143,7 @@ export const confirming = channelSetup.createStateConfig({
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
     // A dual-funded channel cannot be closed yet. Only channel_ready stops the peer's RBF attempts, and we would not
-    // send it after shutdown.
+    // send channel_ready after shutdown.
     close: {
       guard: not('isDualFundingPending'),
       target: 'shuttingDown.requested',

@@ -18,8 +18,9 @@ export const failed = channelSetup.createStateConfig({
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     fundingChanged: { actions: 'broadcastCommitment' },
-    // A failed, unconfirmed channel is forgotten only when its slot is needed. The opener may have sent its error
-    // because of data loss, and if the funding transaction then confirms, only our commitment can return its funds.
+    // A failed, unconfirmed channel is forgotten only when a new pending channel needs its slot. The opener may have
+    // sent its error because of data loss. If the funding transaction then confirms, only our commitment can return the
+    // opener's funds.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
   },
 });
@@ -60,7 +61,8 @@ export const closing = channelSetup.createStateConfig({
       },
       {},
     ],
-    // The commitment that a reorg removed spends a different funding output, so it may never confirm again.
+    // A reorg removed the commitment that closed the channel, and the funding output has changed since. That commitment
+    // spends the previous funding output, so it may never confirm again.
     fundingChanged: {
       guard: 'hasLatestCommitment',
       target: 'failed',

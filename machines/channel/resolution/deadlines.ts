@@ -60,7 +60,7 @@ export function deadlineHeight(channel: Channel): number | undefined {
 
 /**
  * Returns whether an offered HTLC may be in a commitment of the peer and is not fulfilled. Once we know the preimage,
- * its expiry cannot cost us anything.
+ * the HTLC's expiry cannot cost us anything.
  */
 const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
   state !== 'SENT_ADD_HTLC' && removal?.kind !== 'fulfilled';

@@ -1,7 +1,7 @@
 /**
  * After data loss, we may find the funding output spent by an unknown splice. The peer may have changed its funding
- * key, so any P2WSH output of the splice could be the new funding output. Our funding key never changes, so we
- * recognize the right output by its witness script when it is spent.
+ * key, so any P2WSH output of the splice could be the new funding output. Our funding key never changes, so we can
+ * recognize the right output once it is spent: the witness script then shows our key.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -35,7 +35,7 @@ export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding
   );
 }
 
-/** An output of an unknown splice whose spending witness has identified it as the channel's funding output. */
+/** The channel's funding output in an unknown splice. We identified the output by the witness that spends it. */
 export interface FoundFunding {
   readonly funding: Funding;
   readonly fundingSatoshis: Sat;
@@ -53,8 +53,8 @@ export function foundFundingIn(data: ChannelData, transaction: Transaction): Fou
 }
 
 /**
- * Returns a view of the channel with the funding output that its closing transaction spends. The view differs from
- * `data` only after unknown splices, and then has no commitment signatures.
+ * Returns a view of the channel in which the funding output is the one that the closing transaction spends. The view
+ * differs from `data` only after unknown splices, and then has no commitment signatures.
  */
 export function onSpentFunding(data: ChannelData): ChannelData {
   const { foundSplices, fundingSpend, remote } = data;
@@ -96,8 +96,8 @@ export function forgetFoundSplice({ data: { foundSplices = [] } }: ChannelContex
 }
 
 /**
- * Removes a candidate for the funding output. Its witness revealed a different script, so a reorg cannot change this
- * result.
+ * Removes a candidate for the funding output. A spend of the candidate has revealed that its script is not a funding
+ * script of ours. A reorg cannot change that fact.
  */
 export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: OutputRuledOut): Step {
   const foundSplices = data.foundSplices?.map((each) =>

@@ -207,7 +207,7 @@ function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: Outp
 /**
  * Returns whether we were paid for a fulfilled HTLC that has no output in the confirmed commitment. If the HTLC was
  * trimmed as dust, its amount is lost. If it was already removed, our balance includes its amount (BOLT 5, "HTLC Output
- * Handling"). It also counts as paid if the commitment is revoked, or if we cannot rebuild the commitment.
+ * Handling"). The HTLC also counts as paid if the commitment is revoked, or if we cannot rebuild the commitment.
  */
 function isPaidWithoutOutput({ ending, remoteCommitmentNumber }: ChannelData, { state }: HtlcRow): boolean {
   if (ending?.perCommitmentPoint === undefined || ending.perCommitmentSecret !== undefined) return true;

@@ -25,8 +25,8 @@ export const deadlineIn = (context: ChannelContext, event: ChannelEvent): Channe
 const isUnspent = (event: ChannelEvent): boolean => event.type === 'fundingSpent' && event.depth === 0;
 
 /**
- * Returns whether the funding outpoint that the peer sent belongs to somebody else: we never saw it confirm as our
- * funding output, and an unrecognized transaction spends it.
+ * Returns whether the peer named somebody else's output as the funding outpoint. We conclude this if we never saw the
+ * outpoint confirm as our funding output, and an unrecognized transaction spends it.
  */
 function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean {
   const { isRecovered, shortChannelId } = context.data;

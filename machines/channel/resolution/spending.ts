@@ -154,8 +154,8 @@ function knownCommitments(
   const { localCommitmentNumber, remoteCommitmentNumber, remoteRevocations } = channel;
   // A channel restored from a backup has only keys, so none of its commitments can be rebuilt.
   if (channel.localSignatures === undefined && (channel.isRecovered || !channel.localReady)) return [];
-  // After a reorg has removed a locked splice, only the peer may still have a commitment on the previous funding
-  // output.
+  // After a reorg has removed a locked splice, we have no signed commitment on the previous funding output. The peer
+  // may still have one.
   const local: readonly KnownCommitment[] =
     channel.localSignatures === undefined
       ? []

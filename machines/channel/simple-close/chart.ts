@@ -73,8 +73,8 @@ export const simple = channelSetup.createStateConfig({
     ...meanwhile,
     // Ignored: a peer that no longer offers `option_simple_close` will see the close on chain.
     closing_signed: {},
-    // Ignore a late closing_sig. It can arrive if a close confirmed while our proposal was pending, and was then
-    // removed by a reorg.
+    // Ignore a late closing_sig. It can arrive if a close confirmed while our proposal was pending, and a reorg then
+    // removed that close.
     closing_sig: {},
     restored: { actions: ['rebroadcastFunding', 'rebroadcastCloses'] },
     reestablished: resume,

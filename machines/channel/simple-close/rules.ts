@@ -107,8 +107,8 @@ export const isSignedByPeer = (channel: NegotiatedChannel, close: SignedClose): 
 
 /**
  * Returns the terms of the `closing_complete` that we should send now, or undefined. BOLT 2 suggests that both sides
- * send one, which leaves it to chance who pays. We send one only if we requested the close, or if we are the opener and
- * the peer cannot pay.
+ * send one, but then chance decides who pays the fee. We send one only if we requested the close, or if we are the
+ * opener and the peer cannot pay.
  */
 export function dueTerms(data: ChannelData): CloseTerms | undefined {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -131,7 +131,7 @@ function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>)
 
 /**
  * Returns whether we pay for the close but have no closing transaction signed by the peer. The peer may have broadcast
- * ours without sending closing_sig. False for a failed channel, which signs nothing more.
+ * our proposed transaction without sending closing_sig. False for a failed channel, which signs nothing more.
  */
 export const lacksClosingSig = ({ simpleClose, agreedClosing, failure }: ChannelData): boolean =>
   simpleClose?.pays === true &&

@@ -1,6 +1,7 @@
 /**
  * A dual-funding transaction is built and signed in the same way as a splice, so the `funding` region handles both. An
- * *attempt* is a transaction of either kind, from its first commitment signature until one attempt is locked in.
+ * *attempt* is a transaction of either kind. It counts as an attempt from its first commitment signature until it or a
+ * competing attempt is locked in.
  */
 import { equals } from 'uint8arrays/equals';
 import type { Sat, Txid } from '../../../protocols/units.ts';

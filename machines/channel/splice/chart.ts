@@ -30,8 +30,8 @@ const isAtWork = or(['takesUpdates', 'hasAttempt']);
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
 
 /**
- * Ignores a retransmitted signature for a dual-funding attempt that we completed or aborted after requesting the
- * retransmission.
+ * Ignores a late signature for a dual-funding attempt. We asked the peer to retransmit the signature, but completed or
+ * aborted the attempt before it arrived.
  */
 const lateSignature = { guard: 'isDualFundingPending' } as const;
 const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
@@ -71,8 +71,8 @@ const atRest = {
     { guard: isAtWork },
   ],
   tx_signatures: [
-    // The transaction confirmed before the peer's tx_signatures arrived. We still need them to rebroadcast it after a
-    // reorg.
+    // The transaction confirmed before the peer's tx_signatures arrived. We still need those signatures to rebroadcast
+    // the transaction after a reorg.
     { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
     { guard: 'repeatsSignatures' },
   ],
@@ -107,7 +107,7 @@ const abortIfFaulty = {
 } as const;
 
 /**
- * Transitions for an attempt whose transaction we have not signed, and may therefore still forget (BOLT 2, "The
+ * Transitions for an attempt whose transaction we have not signed. We may still forget such an attempt (BOLT 2, "The
  * tx_abort Message").
  *
  * If an earlier splice attempt confirms now, we do not abort: the peer may have signed already, and would stay

@@ -33,8 +33,8 @@ export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
 
 /**
- * Returns whether the peer has discarded the old funding output while we still need it because of a reorg. No
- * commitment can be updated in the meantime.
+ * Returns whether the peer has locked a splice whose confirmations a reorg has undone. The peer has then discarded the
+ * old funding output, but we still need that output. No commitment can be updated in the meantime.
  */
 export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
   splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
@@ -73,7 +73,7 @@ export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
     toLocalMsat: data.toLocalMsat + toMsat(contribution.amountSat),
     toRemoteMsat: data.toRemoteMsat + toMsat(remoteContributionSat),
     // eclair and LDK recompute both reserves from the new capacity, while Core Lightning keeps the original reserves.
-    // To suit both, we require the lower value of the peer and keep the higher value ourselves.
+    // To suit both, we use the lower of the two values for the peer's reserve, and the higher for our own.
     local: { ...channel.local, channelReserveSatoshis: minOf(first.localReserveSatoshis, reserveSat) },
     remote: {
       ...channel.remote,

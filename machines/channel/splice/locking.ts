@@ -73,7 +73,7 @@ function lockSplice(context: ChannelContext, isOnline: boolean): Step {
  * Records the peer's splice_locked, unless it is a repeat or refers to the current funding transaction.
  *
  * The peer's lock is deferred if a reorg has undone the confirmations since we locked the splice. Completing the splice
- * would discard our commitment on the old funding output, which we need if the splice never confirms again.
+ * would discard our commitment on the old funding output. We need that commitment if the splice never confirms again.
  */
 export function receiveLock(context: ChannelContext, txid: Txid): Step {
   const { data, environment } = context;
@@ -120,8 +120,8 @@ function undoSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Returns whether a commitment closed the channel and there is no sign of data loss, either from that commitment or
- * from the peer.
+ * Returns whether a commitment closed the channel, and neither that commitment nor the peer has shown that we lost
+ * data.
  */
 const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
   failure?.code !== 'fallen_behind' &&

@@ -78,8 +78,8 @@ const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked
 
 /**
  * Applies the splice lock in the peer's channel_reestablish, and retransmits the splice messages that the peer missed.
- * This precedes all other retransmissions: the peer accepts no update before our tx_signatures, and a lock shrinks the
- * batch of commitment_signed messages.
+ * This precedes all other retransmissions: the peer accepts no update before our tx_signatures, and a lock reduces the
+ * number of commitment_signed messages that we must retransmit.
  */
 function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const { data, htlcs } = context;
@@ -90,9 +90,10 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
-  // An attempt has confirmed, so retransmit nothing: the peer drops this attempt when it sees the block, and may be
-  // past channel_ready when our response arrives. The exception is a peer that has already sent tx_signatures. Core
-  // Lightning requests commitment_signed even then, and accepts no channel_ready before our tx_signatures.
+  // One attempt has already confirmed, so we retransmit nothing for the requested attempt. The peer drops it on seeing
+  // the block, and may have sent channel_ready by the time our response arrives. We do retransmit if the peer has
+  // already sent tx_signatures. Core Lightning requests commitment_signed even then, and accepts no channel_ready
+  // before our tx_signatures.
   if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {

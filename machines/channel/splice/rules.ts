@@ -85,7 +85,7 @@ function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acc
 
 /** Returns why this node declines the peer's proposal. */
 export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
-  // We would contribute nothing to the peer's RBF attempt, so it would silently undo the splice that our user
+  // We would contribute nothing to the peer's RBF attempt, so that attempt would silently undo the splice that our user
   // requested.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
     return 'the pending splice was begun by this node, which replaces it itself';
@@ -135,9 +135,9 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
     return 'the funding transaction is not confirmed yet';
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'the pending splice is already confirmed';
-  // This happens if a splice confirmed before the peer's tx_signatures arrived, and a reorg then removed it. After
-  // another attempt, the two sides could send different `next_funding` txids, which fails the channel (BOLT 2, "Message
-  // Retransmission").
+  // This happens if a splice confirmed before the peer's tx_signatures arrived, and a reorg then removed the splice. If
+  // we began another attempt now, the two sides could send different `next_funding` txids, which fails the channel
+  // (BOLT 2, "Message Retransmission").
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
     return `the signatures of the pending ${name} have not all arrived: reconnect first`;
   if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
@@ -236,8 +236,8 @@ export function constructionFault(channel: SplicedChannel): Fault {
  * Rejects the txid of an earlier attempt, unless that attempt was aborted and had the same commitment.
  *
  * This prevents a theft. A transaction does not show who contributed which input, and our funding key never changes. So
- * the peer could add our UTXOs as its own, obtain our signature for a commitment that credits them to the peer, and
- * abort. That commitment would become valid if we later built and signed the same transaction.
+ * the peer could add our UTXOs as its own inputs. We would sign a commitment that credits their value to the peer, and
+ * the peer would then abort. That commitment would become valid if we later built and signed the same transaction.
  */
 function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
   const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));

@@ -9,7 +9,10 @@ export interface OwnInput extends SpentOutput {
   readonly path: { readonly chain: 0 | 1; readonly index: number };
 }
 
-/** Our contribution to a splice. Our share of the fee is the inputs minus `amountSat` and the outputs. */
+/**
+ * Our contribution to a splice. Our share of the fee is what remains of the inputs after subtracting both `amountSat`
+ * and the outputs.
+ */
 export interface Contribution {
   /** Our balance grows by this amount, or shrinks if it is negative. */
   readonly amountSat: Sat;

@@ -87,8 +87,8 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
-  // We omit `require_confirmed_inputs` for dual funding, since it would break Core Lightning's RBF: it treats a UTXO
-  // that is spent in the mempool as unconfirmed. We still check each input ourselves.
+  // We omit `require_confirmed_inputs` for dual funding, since the flag would break RBF with Core Lightning. Core
+  // Lightning treats a UTXO as unconfirmed once a mempool transaction spends it. We still check each input ourselves.
   const demand = checksSplices(policy) && !isDualFundingPending(data) && { requireConfirmedInputs: EMPTY };
   const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;

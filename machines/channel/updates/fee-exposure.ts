@@ -1,8 +1,8 @@
 /**
  * Limits the fee exposure of the peer's commitments: the fee plus the dust HTLCs, which both go to miners. A penalty
- * transaction cannot recover those funds. A peer can keep such a commitment, pay us its balance, and then broadcast it,
- * so the bound must hold before we sign. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed
- * in-flight HTLCs: max_dust_htlc_exposure_msat".
+ * transaction cannot recover those funds. A peer could keep a commitment with a high exposure, pay us its balance, and
+ * then broadcast that revoked commitment. So we must enforce the limit before we sign. See BOLT 2, "Updating Fees:
+ * update_fee", and "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat".
  */
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { commitmentFee } from '../../commitment/fees.ts';
@@ -63,9 +63,9 @@ export const highestPendingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData)
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
- * Returns the estimate that the channel uses after the node reports a new one. A falling estimate stops at the
- * channel's feerate: the opener may be slow to lower its feerate after a fee spike, and we must not reject its HTLCs in
- * the meantime.
+ * Returns the estimate that the channel uses after the node reports a new one. When the estimate falls, we do not
+ * follow it below the channel's feerate. The opener may be slow to lower its feerate after a fee spike, and we must not
+ * reject its HTLCs in the meantime.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, MIN_ESTIMATE_PER_KW, Math.min(estimateOf(data), highestPendingFeerate(data)));

@@ -26,9 +26,9 @@ export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
 });
 
 /**
- * Replaces a rejected feerate with the current one before retransmission, so that the peer does not disconnect over it
- * again. Retransmitted updates may "involve different fees" (BOLT 2, "Message Retransmission"). The peer may still have
- * our signature at the rejected feerate, so that version is recorded in `replacedCommitments`.
+ * Before we retransmit a rejected update_fee, replaces its feerate with the channel's current feerate. Otherwise the
+ * peer would disconnect again. Retransmitted updates may "involve different fees" (BOLT 2, "Message Retransmission").
+ * The peer may still have our signature at the rejected feerate, so that version is recorded in `replacedCommitments`.
  */
 export function withoutRefusedFeerate(data: ChannelData): ChannelData {
   if (!data.feeUpdates.some(({ isRefused }) => isRefused)) return data;
