@@ -26,7 +26,10 @@ export interface Own<Contract extends FeatureContract, Adapters = unknown> {
 /** A running feature. Its hooks are listed in the order of the node's lifecycle. */
 export interface Running<Table extends Methods = Methods> {
   readonly api: Answers<Table>;
-  /** The feature's implementations of slots, through which the core delegates decisions about money. */
+  /**
+   * The slots that the feature implements. A slot is an interface through which the core delegates a decision about
+   * money.
+   */
   readonly slots?: Partial<Slots>;
   /** Writes the feature's rows in the transaction of each turn. */
   readonly turn?: Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>;

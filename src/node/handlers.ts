@@ -1,6 +1,6 @@
 /**
- * Wires up a node's components. Each function here implements one component's callbacks, using components created after
- * it.
+ * Wires up a node's components. Each function here implements one component's callbacks. The callbacks may use
+ * components that are created later.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
@@ -66,8 +66,8 @@ export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
     },
     requestDisconnect(channel, reason) {
       parts.disconnectBackoff.request(channel, reason);
-      // The channel may have rejected the peer's feerate because of a stale estimate, so refresh it before the peer
-      // reconnects.
+      // The channel may have rejected the peer's feerate because of a stale estimate. Refresh the estimate before the
+      // peer reconnects.
       parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
@@ -294,8 +294,8 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnectBackoff: parts.disconnectBackoff,
     allowance: new SpliceRateLimit(clock),
-    // A BOLT 8 peer sends all its gossip over this connection. Any peer also uses it for the `channel_update` of a
-    // private channel, which the gossip store rejects but our route hints need (BOLT 7).
+    // A BOLT 8 peer sends all its gossip over this connection. Every kind of peer also sends the `channel_update` of a
+    // private channel this way. The gossip store rejects such an update, but we need it for our route hints (BOLT 7).
     onGossip(nodeId, bytes) {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },

@@ -31,8 +31,8 @@ export class NodeLifecycle {
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
-    // Load the payments before the channels repeat their notices. To handle a notice, a payment needs its last request
-    // to that channel.
+    // Load the payments first, since restored channels notify them again about their HTLCs. To handle such a
+    // notification, a payment must know what it last requested from that channel.
     await payments.start();
     for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }

@@ -1,6 +1,7 @@
 /**
- * Reads every row of a large database, and looks it up in the indexes of its table. SQLite's own checks would hold one
- * read transaction for minutes, in which the write-ahead log grows, and would begin anew after each restart.
+ * Reads every row of a large database, and checks that each row is in its table's indexes. We avoid SQLite's own
+ * checks, since they hold one read transaction for minutes, and the write-ahead log grows meanwhile. They would also
+ * start over after each restart.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
@@ -13,7 +14,7 @@ import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 const WAIT_MS = 60_000;
 const REST_MS = 24 * 60 * 60_000;
 const SLICE_MS = 2;
-/** Each pause is this many times as long as the slice before it. */
+/** The check works in short time slices. After each slice, it pauses for this multiple of the slice's duration. */
 const PAUSE_FACTOR = 50;
 const ROWS_AT_ONCE = 32;
 const SAVE_INTERVAL_MS = 10_000;

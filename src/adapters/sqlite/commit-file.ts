@@ -1,6 +1,6 @@
 /**
- * Stores the number of the last commit outside SQLite's files, so that we can detect when they are replaced by an older
- * copy.
+ * Stores the number of the last commit outside SQLite's files. This lets us detect when those files have been replaced
+ * by an older copy.
  */
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -70,7 +70,7 @@ export class CommitFile {
   close(): void {
     try {
       fsyncSync(this.#file);
-      // Remove the stamp, which older versions of Runnel would treat as damage.
+      // Remove the stamp (see file-stamp.ts), which older versions of Runnel would treat as damage.
       ftruncateSync(this.#file, lineOf({ databaseId: this.#databaseId, number: 0 }).length);
     } finally {
       closeSync(this.#file);

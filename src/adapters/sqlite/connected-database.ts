@@ -147,8 +147,9 @@ export class ConnectedDatabase implements RewindableDatabase {
   }
 
   /**
-   * Runs one operation and throws its errors as `StorageError`. After an error that may have ended the transaction,
-   * further operations in it are refused: a statement after SQLite's own rollback would otherwise commit alone.
+   * Runs one operation and throws its errors as `StorageError`. Some errors make SQLite roll back the transaction by
+   * itself. After such an error, we refuse the transaction's remaining operations, since each would otherwise be
+   * committed on its own.
    */
   #guarded<T>(doing: string, operation: () => T): T {
     if (this.#state === 'closed')

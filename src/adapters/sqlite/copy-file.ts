@@ -13,7 +13,10 @@ import { forgetDamage } from './start-check.ts';
 export interface CopyFileOptions {
   /** Called before the file is replaced. */
   readonly onReplace?: () => void;
-  /** Skips fsync on commit. A power loss may then lose the last commits, which are replayed from the PostgreSQL log. */
+  /**
+   * Skips fsync on commit. A power loss may then lose the last commits, but those can be replayed from the PostgreSQL
+   * log.
+   */
   readonly skipsSync?: boolean;
   readonly threads?: Threads | undefined;
   /** Called with the findings of the background integrity check. */
@@ -21,7 +24,8 @@ export interface CopyFileOptions {
 }
 
 /**
- * Manages the SQLite file that is the local replica of the PostgreSQL log, and replaces it when a snapshot is restored.
+ * Manages the SQLite file that is the local replica of the PostgreSQL log, and replaces that file when a snapshot is
+ * restored.
  */
 export class CopyFile implements CopyFolder {
   readonly threads: Threads | undefined;

@@ -8,8 +8,8 @@ import { CommitFile, writeCommitFile } from './commit-file.ts';
 
 /**
  * A node's database, which numbers its commits and is marked as in use until it is closed. Commits are durable when
- * they return, so the gate is normally open. After a disk failure, the gate closes and all writes are rejected, since a
- * successful fsync after a failed one guarantees nothing.
+ * they return, so the node's `Gate` is normally open. After a disk failure, the gate closes and all writes are
+ * rejected, since a successful fsync after a failed one guarantees nothing.
  */
 export class CountedDatabase extends RecordingDatabase {
   readonly gate: Gate = new Gate();
@@ -25,15 +25,15 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
-    // Write the id to the commit file first. If only the database had the id after a crash, it would be mistaken for a
-    // copy.
+    // Write the id to the commit file first. In the other order, a crash could leave the id in the database alone, and
+    // the next start would mistake the database for a copy.
     if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
     inner.run(sql, databaseId, nodeId, number);
     this.#file = new CommitFile(inner.path, { databaseId, number });
-    // Checkpoint `is_running` into the main file, so that we can detect a copy taken from a running node without its
-    // WAL.
+    // Checkpoint `is_running` into the main file. If somebody copies that file from a running node and omits the WAL,
+    // the flag lets us detect this.
     inner.get('PRAGMA wal_checkpoint(PASSIVE)');
   }
 

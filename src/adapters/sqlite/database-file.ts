@@ -22,8 +22,8 @@ const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
  */
 const BUSY_TIMEOUT_MS = 2_000;
 /**
- * The WAL is checkpointed at this size, four times SQLite's default. A page that many turns change is then copied only
- * once.
+ * The WAL is checkpointed at this size, four times SQLite's default. Between checkpoints, many turns may change the
+ * same page, and that page is copied to the main file only once.
  */
 const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
 
@@ -94,8 +94,8 @@ export function openMemory(): Connection {
 }
 
 /**
- * Throws if the database cannot be written. SQLite would open it read-only and report this at the first write, when the
- * node already runs.
+ * Throws if the database cannot be written. Without this check, SQLite would silently open the file read-only. The
+ * error would appear only at the first write, when the node is already running.
  */
 function assertWritable(path: string): void {
   try {
@@ -128,8 +128,8 @@ function createFile(path: string, pageBytes: number | undefined): void {
     closeSync(openSync(temporary, 'wx', 0o600));
     const native = connect(temporary);
     if (pageBytes !== undefined) native.exec(`PRAGMA page_size = ${pageBytes}`);
-    // The file uses WAL from the start. So there is never a rollback journal, which a read-only connection could not
-    // play back.
+    // The file uses WAL from the start, so it never has a rollback journal. This matters because a read-only connection
+    // cannot play back such a journal.
     native.exec(`${DURABLE}; PRAGMA application_id = ${APPLICATION_ID}; PRAGMA journal_mode = WAL`);
     native.close();
     renameSync(temporary, path);

@@ -45,7 +45,7 @@ export function imageOf(database: Database): DatabaseImage {
 export function restoreImage(database: Database, { schema, tables }: DatabaseImage): void {
   const entries = entriesOf(database);
   const present = definitions(entries);
-  // The image has the rows that triggers have made, so no trigger may fire while it is loaded.
+  // The image already contains the rows that triggers created, so no trigger may fire while we load the image.
   const [triggers, others] = [schema.filter(isTrigger), schema.filter((sql) => !isTrigger(sql))];
   const kept = new Set(present.map(({ sql }) => sql).filter((sql) => !isTrigger(sql)));
   const hasSchema = kept.size === others.length && others.every((sql) => kept.has(sql));

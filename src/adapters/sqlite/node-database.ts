@@ -17,7 +17,8 @@ import { needsWholeCheck, noteDamage } from './start-check.ts';
 
 /**
  * At startup, the unfinished rows of these large tables are loaded through an index, so a damaged index could hide a
- * row. To detect this, we compare their count with the totals that triggers maintain.
+ * row. To detect this, we count the unfinished rows and compare the count with a table of totals, which is maintained
+ * by triggers.
  */
 const LIVE_ROWS = [
   ['payments WHERE finished_ms IS NULL', "payment_totals WHERE state NOT IN ('succeeded', 'probed', 'failed')"],
@@ -89,7 +90,8 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (!hasTable(file, 'channels')) return undefined;
   if (last === undefined) {
     if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
-    // In the legacy format, a running node has a non-zero salt, and a clean shutdown removes the redo log.
+    // In the legacy format (see redo-log.ts), the salt is non-zero while the node runs. A clean shutdown removes the
+    // redo log.
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }

@@ -41,7 +41,7 @@ export function readRedoLog(databasePath: string, salt: number): Statement[] {
 
 /**
  * Expands a delta-encoded text parameter, which is a list of pieces. Each piece is a literal string, or an index into
- * the pieces that the same statement last wrote to the same row.
+ * the previous list. The previous list is what the same statement last wrote to the same row.
  */
 function unshortened(statement: Statement, lastPieces: Map<string, readonly string[]>): Statement {
   const { sql, parameters } = statement;

@@ -118,9 +118,9 @@ export function undoHalfAdoption(path: string): void {
 type Row = Record<string, SqlValue> & { readonly sequence: number };
 
 /**
- * Copies the journals, dropping a damaged journal's entries up to the first checkpoint after the damage. `copy` must
- * already contain all other tables. Throws `StorageError` if there is no such checkpoint, since the journal could not
- * be replayed.
+ * Copies the journals. A damaged journal is kept only from the first checkpoint after the damage. Throws `StorageError`
+ * if there is no such checkpoint, since the journal could not be replayed. `copy` must already contain all other
+ * tables.
  */
 function copyJournals(database: Database, copy: Database): void {
   for (const { at } of copy.all<{ at: number }>('SELECT channel_index AS at FROM channels')) {

@@ -40,7 +40,7 @@ export const isSmall = (database: Database): boolean =>
  * `isLiveSound` may look for further signs.
  */
 export function needsWholeCheck(database: Database, check: Check, isLiveSound = (): boolean => true): boolean {
-  // Checking `sqlite_schema` also checks the list of free pages, whose damage would spread with the next write.
+  // Checking `sqlite_schema` also checks the list of free pages. Damage to that list would spread with the next write.
   const isSound = ({ name }: { name: string }): boolean => pragmaOf(database, `${check}("${name}")`) === 'ok';
   const sql = `SELECT 'sqlite_schema' AS name UNION ALL SELECT name FROM sqlite_schema t
     WHERE type = 'table' AND (SELECT 1 FROM dbstat WHERE name = t.name LIMIT 1 OFFSET ?) IS NULL`;

@@ -5,8 +5,8 @@ import type { Bindable, Connection, PreparedStatement } from './connection.ts';
 type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'unsigned' };
 
 /**
- * Wraps a prepared statement of a driver to protect callers from the driver's quirks: it binds missing parameters as
- * NULL, turns large numbers into REAL and cuts strings at NUL.
+ * Wraps a prepared statement of a driver to protect callers from the driver's quirks. The driver binds missing
+ * parameters as NULL, turns large numbers into REAL and cuts strings at NUL.
  */
 export class CachedStatement {
   readonly #sql: string;

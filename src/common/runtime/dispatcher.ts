@@ -59,7 +59,10 @@ interface Work {
   readonly isRetry?: boolean;
   readonly mayWait?: boolean;
   readonly isUrgent?: boolean;
-  /** Urgent work must not overtake this event, since the event may forbid a channel to broadcast its commitment. */
+  /**
+   * Urgent work, such as a block, must not overtake this event. The event may tell a channel that its commitment is
+   * unsafe to broadcast.
+   */
   readonly isBarrier?: boolean;
 }
 
@@ -119,8 +122,9 @@ export class Dispatcher {
    * Requests with `mayWait` stay in order among themselves, but other events may overtake a burst of them. They are
    * retried once if an `ActorFaultError` discards their turn, so `reset` must be able to undo all their changes.
    *
-   * Work with `isUrgent`, such as a block, jumps the queue if the next turn is already full. It overtakes peer
-   * messages, as it would on a slower network. It never overtakes events from `submit` or other urgent work.
+   * Work with `isUrgent`, such as a block, jumps the queue if the next turn is already full. Urgent work may overtake
+   * peer messages, which is safe because a slower network would cause the same order. It never overtakes other urgent
+   * work, or events from `submit`.
    */
   inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {

@@ -14,9 +14,9 @@ interface Held {
 }
 
 /**
- * Delays each output of the node (message, broadcast or response) until all earlier commits are acknowledged, and
- * preserves their order. So the node never reveals state that its successor after a failover would lack. Only
- * PostgreSQL needs acknowledgements, since SQLite commits are durable at once.
+ * Delays each output of the node (message, broadcast or response) until all earlier commits are acknowledged. The
+ * outputs keep their order. So the node never reveals state that could be lost in a failover. Only PostgreSQL needs
+ * acknowledgements, since SQLite commits are durable at once.
  */
 export class Gate {
   /** The maximum time that a turn waits for the previous turn's commit to be acknowledged. */

@@ -1,6 +1,6 @@
 /**
- * Returns the part of an address that identifies one machine: a whole IPv4 address, in whatever notation, or the 64
- * bits of an IPv6 address that name a network.
+ * Returns the part of an address that identifies one machine. For IPv4, in any notation, that is the whole address. For
+ * IPv6, it is the /64 network prefix.
  */
 export function hostOf(address: string): string {
   const mapped = /^::ffff:([0-9.]+)$/i.exec(address)?.[1];

@@ -8,7 +8,8 @@ const MIB = 1024 * 1024;
 
 /**
  * The limits on queued messages. One peer may queue as many as fit into a turn. Node ids are free to create, so all
- * peers without a channel share one such quota. Peers with channels have a separate, larger pool.
+ * peers without a channel together may queue only as much as a single peer. Peers with channels have a separate, larger
+ * pool.
  */
 export const SHARES = {
   each: { messages: 256, bytes: MIB },

@@ -2,8 +2,8 @@ import type { Clock } from './clock.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /**
- * The tolerance for clock jumps. A busy process lags by less than this, and a ping detects a dead connection within
- * this time anyway.
+ * Clock jumps shorter than this are ignored, since a busy process can cause them too. Pings detect a dead connection
+ * within this time anyway.
  */
 const JUMP_MS = 60_000;
 

@@ -37,8 +37,8 @@ export class Tasks {
   }
 
   /**
-   * Runs `work` once after a delay, replacing any timer with the same name. The returned function cancels the timer of
-   * that name.
+   * Runs `work` once after a delay, replacing any timer with the same name. The returned function cancels whichever
+   * timer has that name.
    */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
     this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
@@ -55,7 +55,10 @@ export class Tasks {
     this.#set(name, atMs, delayMs, () => (this.#clock.now() < atMs ? this.at(name, atMs, work) : this.#run(work)));
   }
 
-  /** Runs `work` after each interval, which begins when the last run has ended. `work` must catch its own errors. */
+  /**
+   * Runs `work` repeatedly, waiting `intervalMs` between the end of one run and the start of the next. `work` must
+   * catch its own errors.
+   */
   repeat(intervalMs: number, work: () => void | Promise<void>): void {
     const again = (): void => this.repeat(intervalMs, work);
     this.after(intervalMs, () => {

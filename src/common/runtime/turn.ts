@@ -2,7 +2,10 @@ import type { HtlcNotice } from '../../../machines/channel/effects.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 
-/** One actor is at fault and has been stopped, so the rest of its turn will succeed when it is repeated. */
+/**
+ * Thrown when a single actor caused a turn to fail. That actor has been stopped, so the turn's other events can be
+ * retried.
+ */
 export class ActorFaultError extends RunnelError {}
 
 /** An event for an actor of this node. Every event goes through the dispatcher's queue. */
@@ -17,7 +20,7 @@ export type TurnEvent =
 
 export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 
-/** Events from channels and the chain for the actors that pay, get paid and forward. */
+/** Events that channels and the chain send to the payment actors, which send, receive and forward payments. */
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
   | { readonly type: 'blockHeight'; readonly height: number }
@@ -25,15 +28,15 @@ export type PaymentsEvent =
   | { readonly type: 'continueQueued' };
 
 /**
- * A turn lasts from taking external events off the queue to the commit. Messages and transactions may leave the node
- * only through `afterCommit`, so that everything is on disk before it is sent.
+ * A turn begins when the dispatcher takes external events off the queue, and ends with the database commit. Messages
+ * and transactions may leave the node only through `afterCommit`, so that everything is on disk before it is sent.
  */
 export interface Turn {
   /** Queues an event for this same turn, behind those that already wait. */
   dispatch(event: TurnEvent): void;
   /**
-   * Runs `action` once the turn is written, in the order of the calls. If the turn is discarded, it never runs. It must
-   * not throw.
+   * Runs `action` once the turn is written, in the order of the calls. If the turn is discarded, `action` never runs.
+   * `action` must not throw.
    */
   afterCommit(action: () => void): void;
 }

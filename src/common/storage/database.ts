@@ -33,8 +33,8 @@ export interface Database {
    */
   transaction<T>(work: () => T): T;
   /**
-   * Runs `work` (synchronous), whose reads share one lock on the file. A read by itself takes and releases that lock,
-   * which costs several times as much as finding a row. Writes and transactions in `work` behave as usual.
+   * Runs `work` (synchronous) so that all its reads share one file lock. Otherwise each read takes and releases the
+   * lock, and locking costs several times as much as finding a row. Writes and transactions in `work` behave as usual.
    */
   reading<T>(work: () => T): T;
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
@@ -57,8 +57,8 @@ export interface RewindableDatabase extends Database {
 
 /**
  * Runs several writes that belong together, in the open transaction or, if there is none, in one of their own. If
- * `work` throws in an open transaction, its earlier writes stay part of that transaction. So let the error through, or
- * check before the first write.
+ * `work` throws in an open transaction, its earlier writes stay part of that transaction. So either let the error abort
+ * the transaction, or make all checks before the first write.
  */
 export function atomically<T>(database: Database, work: () => T): T {
   return database.inTransaction ? work() : database.transaction(work);

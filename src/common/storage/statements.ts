@@ -52,7 +52,7 @@ export function decodeStatements(bytes: Uint8Array, texts: string[] = []): State
 }
 
 /**
- * Replays statements. Stops at the first whose outcome differs from the recorded outcome, and returns a description of
+ * Replays statements. If a statement's outcome differs from the recorded outcome, stops and returns a description of
  * the difference.
  */
 export function runAgain(database: Database, statements: readonly Statement[]): string | undefined {

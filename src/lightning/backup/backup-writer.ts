@@ -61,7 +61,8 @@ export class BackupWriter {
   }
 
   /**
-   * Updates the file at startup. A file from another seed is renamed, and its new name is returned.
+   * Updates the file at startup. If the existing file cannot be decoded, for example because it belongs to another
+   * seed, renames that file and returns the new name.
    *
    * Throws `BackupError` `backup_not_restored` if our own file has channels that the database lacks. The database is
    * then lost or stale, and overwriting the file would lose those channels permanently.

@@ -84,7 +84,7 @@ export class Backups {
   readonly #writer: BackupWriter;
   /** The height at the first start. The wallet has no UTXOs below it. */
   #firstHeight = 0;
-  /** The channels that this process has restored, whose peers must still be found. */
+  /** The channels that this process has restored. We still have to find their peers. */
   #restored: readonly BackupChannel[] = [];
   #hasHadChannels = false;
   #onChange: () => void = () => {};
@@ -178,7 +178,10 @@ export class Backups {
     return this.#writer.content();
   }
 
-  /** Plans a restore from a peer storage backup. This runs on every connection, so it skips live channels unchecked. */
+  /**
+   * Plans a restore from a peer storage backup. This runs on every connection, so the backup's entries for live
+   * channels are skipped without verifying their keys.
+   */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
     const { channels, streams, signer } = this.#options;
     const mayBeLost = ({ channelIndex }: KnownInBackup): boolean =>

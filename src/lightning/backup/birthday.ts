@@ -23,8 +23,9 @@ export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
 
 /**
- * Returns the height at which a restore starts scanning. `birthHeight` is used only if the chain contains our known
- * block. It is capped at that block's height, since a higher value may be a transcription error.
+ * Returns the height at which a restore starts scanning. `birthHeight` is used only if the chain contains the block
+ * that `KNOWN_BLOCKS` lists for this network. We cap `birthHeight` at that block's height, since a higher value may be
+ * a transcription error.
  */
 export async function firstHeightOfSeed(
   chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,

@@ -17,7 +17,10 @@ const VERSION = 1;
 const HEAD_BYTES = 3;
 const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 
-/** The associated data binds a backup to the peer that stores it, so it cannot be replayed from other node ids. */
+/**
+ * The associated data binds a backup to the peer that stores it. Another peer therefore cannot replay that backup to
+ * us.
+ */
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
 
@@ -32,7 +35,7 @@ export const digestOf = ({ channels, streams }: BackupContent): string =>
 
 /**
  * Removes unconfirmed channels to which we contributed no funds. Anybody can open these for free, and we may forget
- * them, so an old peer storage backup would wrongly show them as lost.
+ * them. If an old peer storage backup listed a forgotten channel, we would wrongly consider that channel lost.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,

@@ -65,8 +65,9 @@ const soughtScript = (lost: BackupChannel | BackupStream): Uint8Array | undefine
 /**
  * Restores missing channels from peer storage backups, one backup at a time, while the node is running.
  *
- * It rescans old blocks with a separate chain follower, so live channels do not see them again. It then creates the
- * channels and replays their on-chain history in a single turn. A channel that closed long ago is stored as closed.
+ * The restorer rescans old blocks with a separate chain follower, so that live channels do not see those blocks again.
+ * It then creates the missing channels and replays their on-chain history in a single turn. A channel that closed long
+ * ago is stored as closed.
  */
 export class PeerBackupRestorer {
   readonly #options: PeerBackupRestorerOptions;
@@ -96,7 +97,7 @@ export class PeerBackupRestorer {
     this.#stopScan();
   }
 
-  /** Handles a backup that a peer returned. Returns whether it has channels that we need to restore. */
+  /** Handles a backup that a peer returned. Returns whether the backup has channels that we need to restore. */
   take(nodeId: NodeId, content: BackupContent, blob: Uint8Array): boolean {
     const { store, channels, chainHash, dispatcher, clock, logger } = this.#options;
     const plan = this.#plan(content);
@@ -197,7 +198,10 @@ export class PeerBackupRestorer {
     void backups.reachPeers(open);
   }
 
-  /** Rescans up to the node's chain tip, and runs `finish` in a turn in which the rescan is exactly at that tip. */
+  /**
+   * Rescans the chain until the rescan and the node have the same tip. Runs `finish` in the turn that finds the two
+   * tips equal.
+   */
   #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
     const { chain, dispatcher, feed } = this.#options;
     return new Promise<T>((resolve, reject) => {

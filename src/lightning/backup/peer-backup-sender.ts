@@ -28,7 +28,7 @@ import type { PeerBackupRecord, PeerBackupStore } from './peer-backup-store.ts';
 export interface PeerBackupSenderOptions
   extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
   readonly store: PeerBackupStore;
-  /** Called with each backup that a peer returns. Returns whether it has channels that our database lacks. */
+  /** Called with each backup that a peer returns. Returns whether the backup has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
   /** Called when a peer returns a newer backup than any that we recorded as sent, which proves our database stale. */
   readonly onDatabaseOld: () => void;
@@ -54,7 +54,10 @@ interface Connection {
   servedDigest?: string | undefined;
 }
 
-/** Rate-limits `peer_storage` messages. By changing its address, one peer could trigger a resend to all other peers. */
+/**
+ * Rate-limits `peer_storage` messages. The backup contains peer addresses, so a peer that changes its address can make
+ * us resend the backup to all other peers.
+ */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
 
@@ -105,8 +108,8 @@ export class PeerBackupSender {
       );
     else
       tried(() => {
-        // Only we can encrypt a backup, so a newer one proves that our database is stale. An older one proves nothing,
-        // since the peer may have ignored our updates.
+        // Only we can encrypt a backup. So if this backup is newer than the last that we recorded as sent, our database
+        // is stale. An older backup proves nothing, since the peer may have ignored our updates.
         if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
           onDatabaseOld();
           store.noteSent(nodeId, content.createdAtMs);

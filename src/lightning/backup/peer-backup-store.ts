@@ -64,7 +64,10 @@ export class PeerBackupStore {
     this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
   }
 
-  /** Returns the creation time of the newest backup sent to this peer. Returning an older backup does not lower it. */
+  /**
+   * Returns the creation time of the newest backup sent to this peer. This time stays the same even if the peer returns
+   * an older backup.
+   */
   lastSentMs(nodeId: NodeId): number | undefined {
     return this.#database.get<{ ms: number }>('SELECT made_at AS ms FROM sent_backups WHERE node_id = ?', nodeId)?.ms;
   }

@@ -47,7 +47,9 @@ export class PeerStorage {
     backups.onChange(() => this.copies.backupChanged());
   }
 
-  /** Call this before notifying the peer's channels, since its blob must be sent before `channel_reestablish`. */
+  /**
+   * Call this before notifying the peer's channels, since we must return the peer's blob before `channel_reestablish`.
+   */
   peerChanged(nodeId: NodeId, isUp: boolean): void {
     const blob = isUp ? this.held.get(nodeId) : undefined;
     if (blob !== undefined) this.#parts.peers.send(nodeId, [encodeMessage({ type: 'peer_storage_retrieval', blob })]);
@@ -66,8 +68,8 @@ export class PeerStorage {
   }
 
   /**
-   * Returns whether an unknown channel id could belong to a channel that we lost. If so, we send no `error`. The peer
-   * would force close, and might delete our only backup before we can use it to claim our funds.
+   * Returns whether an unknown channel id could belong to a channel that we lost. If so, we send no `error`. On an
+   * `error`, the peer would force close, and might delete our only backup before we can use it to claim our funds.
    */
   mayBeLost(channelId: Uint8Array): boolean {
     return this.#parts.backups.isPastUnknown || this.restorer.expects(channelId);

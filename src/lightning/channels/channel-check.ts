@@ -57,7 +57,7 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
   throw ofAnotherNode(store.path, hexOf(localNodeId));
 }
 
-/** The journal's last entry names the hash of the row that was written with it. */
+/** The journal's last entry contains the hash of the channel row that was written in the same turn. */
 function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
   const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
   return last?.entry.stateHash !== undefined && equals(last.entry.stateHash, hashState(row));

@@ -35,8 +35,8 @@ export class ChannelIndexes {
   }
 
   /**
-   * Releases the most recent index after a failed open whose keys signed nothing. The next channel reuses the index, so
-   * that an attacker cannot exhaust the indexes with failed opens.
+   * Releases the most recent index after a failed open in which the channel's keys signed nothing. The next channel
+   * reuses the index, so that an attacker cannot exhaust the indexes with failed opens.
    *
    * The keys are cached too, since deriving them is the most expensive work that such an attempt causes.
    */

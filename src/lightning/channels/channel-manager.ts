@@ -63,7 +63,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   readonly #touched = new Map<LiveChannel, Touched>();
   /** The frozen channels, with the error that froze each. They act only on chain until the next restart. */
   readonly #frozen = new Map<number, string>();
-  /** Frozen channels that made another turn fail because they cannot be written. They ignore all events. */
+  /**
+   * Channels that were already frozen and then made a further turn fail, because their state cannot be written. They
+   * ignore all events.
+   */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
 
@@ -209,7 +212,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     for (const [channel, before] of this.#touched) {
       if (channel.lifecycle === 'opening') continue;
       if (channel.lifecycle === 'abandoned' && isForgotten(channel.data)) {
-        // A peer can create and fail any number of channels, so delete them to keep the disk from filling up.
+        // A peer can create and fail any number of channels, so delete such failed channels to keep the disk from
+        // filling up.
         store.forget(channel.index);
         continue;
       }
@@ -342,7 +346,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     try {
       return writeChannel(this.#options, channel);
     } catch (error) {
-      // A database failure is not specific to this channel. Any other error would recur in each turn, so freeze it.
+      // A database failure is not specific to this channel. Any other error would recur in each turn, so freeze the
+      // channel.
       if (error instanceof StorageError && error.endsTransaction) throw error;
       throw this.#freeze(channel, error);
     }

@@ -17,7 +17,8 @@ export interface ChannelEffectHandlers {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
   /**
-   * Requests a reconnect for a channel, which is offline until then. It may be delayed for the peer's other channels.
+   * Requests a reconnect for a channel. The channel is offline until then. The reconnect may be delayed so as not to
+   * interrupt the peer's other channels.
    */
   requestDisconnect(channel: LiveChannel, reason: string): void;
   /** Broadcasts a funding transaction that this node made. */

@@ -29,7 +29,7 @@ interface JournalRecord extends PackedEntries {
   readonly sequence: number;
 }
 
-/** The maximum number of checkpoints by which one call prunes a journal. */
+/** One call of `pruneJournal` moves the start of a journal forward by at most this many checkpoints. */
 const CHECKPOINTS_AT_ONCE = 8;
 
 /** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
@@ -112,7 +112,10 @@ export class ChannelStore implements Journals {
     });
   }
 
-  /** Returns our balance before any payment. Channels of earlier versions have it only in their journals. */
+  /**
+   * Returns our balance before any payment. For a channel opened by an earlier version of Runnel, only the journal has
+   * this balance.
+   */
   firstLocalMsat(channelIndex: number): Msat | undefined {
     const sql = 'SELECT first_local_msat FROM channels WHERE channel_index = ?';
     return this.#database.get<{ first_local_msat: Msat | null }>(sql, channelIndex)?.first_local_msat ?? undefined;
@@ -133,7 +136,10 @@ export class ChannelStore implements Journals {
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channelIndex);
   }
 
-  /** Writes the entries as one row. A checkpoint must be appended alone, since pruning deletes all rows before it. */
+  /**
+   * Writes the entries as one row. A checkpoint must get a row of its own, since pruning deletes whole rows and must
+   * leave the checkpoint as the first entry.
+   */
   append(channelIndex: number, entries: readonly NewEntry[]): void {
     const last = entries.at(-1);
     if (last === undefined) return;
@@ -210,7 +216,8 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Returns the sequence numbers of entries that contain `bytes`. It searches the turns that end in [`from`, `end`).
+   * Returns the sequence numbers of entries that contain `bytes`. A turn is searched if the sequence number of its last
+   * entry is in [`from`, `end`).
    */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
     const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?

@@ -1,4 +1,7 @@
-/** Sends events to a channel with invariant checks before and after, and filters the events of a frozen channel. */
+/**
+ * Sends events to a channel, and checks invariants before and after each event. Also filters the events of a frozen
+ * channel, which is a channel that was taken offline because it hit a bug.
+ */
 import { provesDataLoss } from '../../../machines/channel/connection/rules.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
 import { brokenInvariant } from '../../../machines/channel/invariants.ts';

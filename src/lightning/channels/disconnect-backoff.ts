@@ -10,7 +10,10 @@ import type { LiveChannel } from './live-channel.ts';
 
 /** Reconnecting fixes most errors, so a channel may trigger this many consecutive disconnects without delay. */
 export const IMMEDIATE_DISCONNECTS = 2;
-/** The minimum connection time once the immediate disconnects are used up. It doubles with each further disconnect. */
+/**
+ * Once the immediate disconnects are used up, a connection must last this long before the channel may end it. This time
+ * doubles with each further disconnect.
+ */
 export const INITIAL_BACKOFF_MS = 60_000;
 /** Reconnect at least this often, since some errors, such as a rejected feerate, resolve themselves. */
 export const MAX_BACKOFF_MS = 3_600_000;
@@ -61,7 +64,8 @@ export class DisconnectBackoff {
     const { index, nodeId } = channel;
     const isShared = this.#isShared(channel);
     if (isOver(channel)) {
-      // Interrupt a shared connection only after data loss, where we must reconnect to ask the peer to force close.
+      // This channel has failed or closed, so it should not interrupt a connection that is still needed. The exception
+      // is data loss, where we must reconnect to ask the peer to force close.
       if (!isShared || channel.lifecycle === 'fallenBehind') disconnectPeer(nodeId, reason);
       return;
     }

@@ -43,7 +43,7 @@ export function peersWords(text: string): string {
 export function failureWords({ code, reason }: ChannelFailure): string {
   // The stored reason is addressed to the peer ("you"), so the owner needs a different text.
   if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
-  // Journals hash the stored reason, so its wording can only be improved here.
+  // The stored reason must not change, since journals contain its hash. So we reword it here, for display only.
   if (code !== 'peer_error')
     return reason.replace(
       /^this node has lost state: .* a (\w+) that it does not remember$/,

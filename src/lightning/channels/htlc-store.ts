@@ -153,7 +153,8 @@ export class HtlcStore {
   }
 
   /**
-   * Writes an HTLC's fulfillment or failure. `earlier` is an unsigned removal by the peer that is undone or replaced.
+   * Writes an HTLC's fulfillment or failure. `earlier` is set if the peer had already sent a fulfillment or failure
+   * without signing it. That earlier removal is now undone or replaced.
    */
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
     const key = [channelIndex, details.direction, u64(details.id)];

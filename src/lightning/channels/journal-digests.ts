@@ -32,8 +32,8 @@ function packetsIn(wire: Uint8Array): Uint8Array[] {
 }
 
 /**
- * Returns the bytes that a journal keeps of a peer's message. It is encoded again to drop unknown records (BOLT 1,
- * "Type-Length-Value Format"), with which a peer could fill the disk.
+ * Returns the bytes that a journal keeps of a peer's message. We re-encode the message to drop unknown TLV records
+ * (BOLT 1, "Type-Length-Value Format"). A peer could otherwise fill the disk with such records.
  */
 export function journalWire(message: Message): Uint8Array {
   const wire = encodeMessage(message);

@@ -55,8 +55,8 @@ import {
 /** The effects of one event in order, each with its encoded wire message, if any. */
 export interface Outcome {
   /**
-   * The event changed nothing and had no effect, like some warnings. It is not journaled, since a peer could fill the
-   * disk with such events.
+   * True if the event changed nothing and had no effect, as happens with some warnings. The event is then not
+   * journaled, since a peer could fill the disk with such events.
    */
   readonly isInert: boolean;
   readonly effects: readonly { readonly effect: ChannelEffect; readonly bytes: Uint8Array | undefined }[];
@@ -292,7 +292,8 @@ export class LiveChannel {
     this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    // A deferred removal is stored in the channel's row. Journal it in full, so that a replay gets the same row hash.
+    // If the channel deferred the fulfillment or failure of an HTLC, that removal is now in the channel's row. Journal
+    // the event with its full packets instead of their digests, so that a replay gets the same row hash.
     const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
     this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
       wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,
@@ -310,7 +311,7 @@ export class LiveChannel {
     if (this.lifecycle === 'normal') prepareKeys(this.data, (number) => this.keys.channel.perCommitmentPoint(number));
   }
 
-  /** Returns the turn's entries, chained. The last one carries the hash of the row that is written with it. */
+  /** Returns the turn's entries, linked by their hashes. The last entry carries the hash of the channel's new row. */
   takeEntries(stateHash: Uint8Array, htlcs: Readonly<Record<string, string>>): NewEntry[] {
     const last = this.#entries.length - 1;
     const chained = this.#entries.map((entry, index) =>

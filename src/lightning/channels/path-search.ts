@@ -54,7 +54,10 @@ export class PathSearch {
 const isDamage = (error: unknown): boolean =>
   error instanceof StorageError ? error.code === 'storage_damaged' : error instanceof RunnelError;
 
-/** A fingerprint per region. If it is defined and equal in two snapshots, the entries between them can be skipped. */
+/**
+ * A fingerprint for each region of the statechart. If two snapshots have the same fingerprint for a region, the search
+ * can skip the entries between them. An undefined fingerprint never matches.
+ */
 type Rest = Readonly<Record<Region, string | undefined>>;
 
 function restOf({ value, data }: ChannelSnapshot): Rest {
@@ -92,7 +95,8 @@ class Search {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
     const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
-    // Skip nothing if this entry changed the region. It may have aborted a splice, which the snapshot does not show.
+    // Skip nothing if this entry changed the region. The entry may have aborted a splice, and an aborted splice leaves
+    // no trace in the snapshot.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {

@@ -126,8 +126,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Returns a factory for independent replays that resume from the current state. They run in trusted mode, since the
-   * HTLC changes of a turn cannot be verified when resuming in the middle of it.
+   * Returns a factory for independent replays that resume from the current state. These replays have `isTrusted` set.
+   * They may resume in the middle of a turn, and then cannot verify that turn's HTLC changes.
    */
   save(): () => ChannelReplay {
     const { snapshot, policy, next, hash, isBetweenTurns } = this;
@@ -207,7 +207,7 @@ export class ChannelReplay {
     expect(equals(this.#hash, hash), 'the entry was changed after it was written, and no longer matches its hash');
   }
 
-  /** Gives the entry's event to the machine, and returns the messages that it sent. */
+  /** Gives the entry's event to the machine, and returns the messages that the channel sent. */
   #live(entry: JournalEntry): readonly Message[] {
     this.#asked = new Set();
     const before = this.#begin(entry);
@@ -283,7 +283,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Returns the sent messages. Those with a signature or a secret must be what the channel had to send, byte for byte.
+   * Returns the sent messages. If a message has a signature or a secret, the journaled bytes must equal the bytes that
+   * the replay expects.
    */
   #sent(signed: readonly Uint8Array[]): readonly Message[] {
     const messages: Message[] = [];

@@ -29,8 +29,8 @@ export interface Settlement {
 
 /**
  * Computes each side's share of a channel. Once the closing transaction is confirmed, the HTLC rows no longer change,
- * and the on-chain spends decide who gets each HTLC (BOLT 5, "HTLC Output Handling"). It needs only a snapshot, so it
- * works for both a live channel and a journal replay.
+ * and the on-chain spends decide who gets each HTLC (BOLT 5, "HTLC Output Handling"). This function needs only a
+ * snapshot, so it works for both a live channel and a journal replay.
  */
 export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'data'>, htlcs: HtlcRows): Settlement {
   const { fundingSpend, ending, toLocalMsat, toRemoteMsat } = data;
@@ -157,6 +157,6 @@ export function htlcTakingOf({ kind, htlc, spend, paymentPreimage }: OutputRow):
   const isByUs = spend?.by === 'us';
   if (kind === 'revoked_htlc' && isByUs) return 'punished';
   if ((htlc?.direction === 'offered') === isByUs) return 'timedOut';
-  // A peer that spends our HTLC without its preimage has used the revocation key.
+  // If the peer spent our offered HTLC and revealed no preimage, the peer must have used the revocation key.
   return kind === 'htlc' && !isByUs && paymentPreimage === undefined ? 'punished' : 'claimed';
 }

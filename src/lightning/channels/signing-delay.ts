@@ -1,7 +1,7 @@
 /**
- * Batches signatures during bursts of payments. A `commitment_signed` that only acknowledges fulfilled HTLCs blocks the
- * next payment for a round trip, and costs both nodes a turn. We therefore delay it briefly, so that the same signature
- * can also cover the next HTLC.
+ * Batches signatures during bursts of payments. Sometimes our `commitment_signed` would only acknowledge fulfilled
+ * HTLCs. Sending it at once would block the next payment for a round trip, and cost both nodes a turn. We therefore
+ * delay the signature briefly, so that it can also cover the next HTLC.
  */
 import { isFull } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';

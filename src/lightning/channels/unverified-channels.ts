@@ -35,10 +35,13 @@ import { UnverifiedStore, EVERY_CHANNEL } from './unverified-store.ts';
 /** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
 const COMMITMENT_LOCKTIME = 0x20;
 
-/** The number of indexes to skip after an unclean stop, since channels missing from a stale database may use them. */
+/**
+ * The number of channel indexes to skip after an unclean stop. The database may be stale, and may lack channels that
+ * have used those indexes.
+ */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
-/** The time that peers have to reconnect after startup, before we raise an alarm for HTLCs in unverified channels. */
+/** After startup, peers have this long to reconnect. We then raise an alarm for HTLCs in unverified channels. */
 const ALARM_DELAY_MS = 30_000;
 
 interface Parts {
@@ -65,8 +68,8 @@ export class UnverifiedChannels {
   #states: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
-   * Channels whose state no peer or tower has confirmed since startup, including trusted channels. They all become
-   * `suspect` if the database turns out to be stale.
+   * Channels whose state has not been confirmed by a peer or a tower since startup. Trusted channels are included. They
+   * all become `suspect` if the database turns out to be stale.
    */
   readonly #uncheckedSinceStart = new Set<number>();
   #alarmsEarly = false;
@@ -129,7 +132,8 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Returns whether a channel is unverified and still awaits its peer, so that we may not enforce its HTLCs on chain.
+   * Returns whether a channel is unverified and still awaits its peer. While it waits, we must not enforce its HTLCs on
+   * chain.
    */
   isWaiting(index: number): boolean {
     const channel = this.#states.has(index) ? this.#parts.channels.get(index) : undefined;
@@ -170,7 +174,7 @@ export class UnverifiedChannels {
 
   /**
    * Checks the peer's `channel_reestablish` against our state. The channel's statechart skips this check once the
-   * channel has failed, which happens if an HTLC expires while the channel is unverified.
+   * channel has failed. An unverified channel fails, for example, when one of its HTLCs expires.
    */
   heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
     if (!this.has(channel) && !this.#uncheckedSinceStart.has(channel.index)) return;
@@ -196,7 +200,10 @@ export class UnverifiedChannels {
     }
   }
 
-  /** Must be called with the channels whose state matches the owner's tower, before we send that tower any update. */
+  /**
+   * Must be called before we send any update to the owner's tower. `agreed` lists the channels for which the tower has
+   * the same state as our database.
+   */
   compared(agreed: LiveChannel[]): void {
     this.end('towerAgrees', agreed);
     for (const index of this.#states.keys()) this.#send(index, { type: 'towerLacks' });
@@ -226,7 +233,7 @@ export class UnverifiedChannels {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
     // Skip indexes that lost channels may have used, since keys must not be reused. The gap is random, in case the same
-    // stale database is restored twice. It is smaller after a crash, since crashes may be frequent.
+    // stale database is restored twice. The gap is smaller after a crash, since crashes may be frequent.
     const [high = 0, low = 0] = randomBytes(2);
     const nextIndex =
       doubt === 'suspect'

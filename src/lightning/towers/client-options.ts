@@ -30,16 +30,21 @@ export interface TowerClientOptions {
   /** This `owns` also returns true for cold storage addresses. */
   readonly wallet: Pick<Wallet, 'owns'>;
   /**
-   * Returns the output script for a channel's penalty transactions. `presignedSat` is the amount, if we presign one.
+   * Returns the output script for a channel's penalty transactions. If we sign the penalty in advance, `presignedSat`
+   * is its amount.
    */
   readonly penaltyScript: (channel: LiveChannel, presignedSat?: Sat) => Uint8Array;
   /**
-   * A revoked state is sent to third-party towers once broadcasting it would gain the peer at least this much over its
-   * current balance. With 0, every state is sent immediately.
+   * A revoked state is deferred while the peer has little to gain from broadcasting it. We send the state to
+   * third-party towers once it would pay the peer at least this much more than the peer's current balance. With 0,
+   * every state is sent immediately.
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;
-  /** Called on each connection to the owner's tower, with the channels whose state there matches our database. */
+  /**
+   * Called on each connection to the owner's tower. It gets the channels for which the tower has the same state as our
+   * database.
+   */
   readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }
 

@@ -15,7 +15,7 @@ export interface LinkStatus {
   readonly problem: string | undefined;
   /** When the tower last confirmed that it is up to date. Undefined if it has not done so since startup. */
   readonly coveredAtMs: number | undefined;
-  /** Describes the states or blocks that a connected tower lacks. Undefined if it is only briefly behind. */
+  /** Describes the states or blocks that a connected tower lacks. Undefined if the tower is only briefly behind. */
   readonly lag: string | undefined;
 }
 

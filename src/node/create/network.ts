@@ -54,7 +54,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
-    // If we maintain a connection to a peer without a Lightning channel, we are paying it through a stream channel.
+    // If we stay connected to a peer although we have no Lightning channel with it, we are paying that peer through a
+    // stream channel.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
@@ -194,7 +195,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   };
 }
 
-/** A channel alone proves no stake, since anybody can open one for free with a funding outpoint that does not exist. */
+/**
+ * Having a channel does not prove that money is at stake. Anybody can open a channel for free by naming a funding
+ * outpoint that does not exist.
+ */
 const hasStake = (data: ChannelData): boolean =>
   hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;
 

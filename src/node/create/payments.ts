@@ -42,7 +42,10 @@ export const booksMigrations: readonly Migration[] = [
 const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
-/** Returns true if an open invoice was requested by an app or a third party. The owner does not see its warnings. */
+/**
+ * Returns true if an open invoice was requested by an app or a third party. The owner does not see the warnings about
+ * such an invoice.
+ */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);
 

@@ -4,7 +4,8 @@ import type { Network, NetworkHandlers } from '../../lightning/network/network.t
 import { overriding } from './overriding.ts';
 
 /**
- * We stop reading from a peer while the gate holds this many bytes for it, so that its pings cannot exhaust our memory.
+ * We stop reading from a peer while the gate holds this many bytes for that peer. Our replies to its pings could
+ * otherwise exhaust our memory.
  */
 const MAX_HELD_BYTES = 1_024 * 1_024;
 

@@ -43,8 +43,9 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
 }
 
 /**
- * Delays each turn briefly until the previous commit is acknowledged. An acknowledgement that arrived during the turn
- * would be processed only afterwards, leaving the peer idle. The delay also lets the turn batch more events.
+ * Delays each turn briefly until the previous commit is acknowledged. If the acknowledgement arrived during the turn,
+ * we would process it only after the turn. The previous turn's messages would wait at the gate meanwhile, and the peer
+ * would be idle. The delay also lets the turn batch more events.
  */
 function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
   return (run) => {

@@ -24,7 +24,10 @@ export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: Ran
   return FIRST_ALIAS + (offset % NUM_ALIASES);
 }
 
-/** Returns whether a channel that an earlier version opened can give its peer an alias now. */
+/**
+ * Returns whether the channel still lacks an scid alias and can send one to its peer now. This applies to channels
+ * opened by an earlier version of Runnel.
+ */
 export const lacksAlias = ({ data, lifecycle, value }: LiveChannel): boolean =>
   data.localAlias === undefined &&
   hasNegotiated(data, 'option_scid_alias') &&

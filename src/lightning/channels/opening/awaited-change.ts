@@ -1,6 +1,7 @@
 /**
- * Computes the pending change of dual-funded opens. The wallet sees their funding transactions only once they confirm.
- * Until then, it shows our inputs as reserved and does not know the change output.
+ * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet sees such a funding
+ * transaction only once it confirms. Until then, the wallet shows our inputs as reserved and does not know the change
+ * output.
  */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptWithTxid, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';

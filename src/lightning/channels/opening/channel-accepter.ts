@@ -43,7 +43,7 @@ export interface ChannelAccepterOptions {
 /**
  * Limits on unconfirmed inbound channels, per peer and in total. Peers that already have a confirmed channel with us
  * are exempt from the total. An unconfirmed channel costs the peer nothing, since its funding transaction need not
- * exist, but we must remember it for two weeks.
+ * exist, but we must remember the channel for two weeks.
  */
 const MAX_UNFUNDED_PER_PEER = 4;
 const MAX_UNFUNDED = 100;

@@ -33,7 +33,9 @@ export interface OpenRequest {
   readonly isZeroConf?: boolean;
   /** Use the v2 (dual-funded) protocol, in which the peer may contribute funds. `open` sets this. */
   readonly isDualFunded?: boolean;
-  /** The peer bought the channel from us. It may have no UTXOs for CPFP, so zero-fee commitments are not used. */
+  /**
+   * The peer bought the channel from us. That peer may have no UTXOs for CPFP, so zero-fee commitments are not used.
+   */
   readonly isSold?: boolean;
   /** Our upfront shutdown script. */
   readonly closeTo?: Uint8Array;
@@ -76,7 +78,10 @@ export interface OpenCaller {
   readonly reject: (error: Error) => void;
   /** The peers have this long to answer (default `OPENING_TIMEOUT_MS`). */
   readonly patienceMs?: number;
-  /** Called when all peers have accepted. It must abort a channel or call `fund`, which restarts the peers' timeout. */
+  /**
+   * Called when all peers have accepted. The callback must either abort a channel or call `fund`. Calling `fund`
+   * restarts the peers' timeout.
+   */
   readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
   /** Replaces the `fund` option when an external wallet funds the channels. We then broadcast nothing. */
   readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
@@ -156,7 +161,8 @@ export class ChannelOpener {
   signed(channel: LiveChannel, message: MessageOf<'funding_signed'>, bytes: Uint8Array, turn: Turn): void {
     const { index: channelIndex } = channel;
     const batch = this.#batches.get(channelIndex);
-    // Only a batch needs the signature checked in advance, since another of its channels could trigger the broadcast.
+    // In a batch, check the signature in advance. Otherwise another channel could broadcast the shared funding
+    // transaction although this signature is invalid. A single channel checks the signature itself.
     if (!batch || !channel.awaitsFundingSigned || (batch.channels.length > 1 && !channel.isFundedBy(message))) {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
@@ -312,7 +318,10 @@ function offlineError(nodeIds: readonly NodeId[]): OpenError {
   });
 }
 
-/** Builds the error for a failed open. The details list every channel, and the message only those that caused it. */
+/**
+ * Builds the error for a failed open. The details list every channel. The message names only the channels that caused
+ * the failure.
+ */
 function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<number, ChannelFailure>): OpenError {
   const outcomes = channels.map(({ index, nodeId }) => {
     const failure = failures.get(index);

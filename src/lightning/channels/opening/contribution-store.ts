@@ -10,7 +10,10 @@ export const contributionMigrations: readonly Migration[] = [
 
 const DAY_MS = 24 * 60 * 60_000;
 
-/** Remembers for a day that this node has offered UTXOs for a peer's channel, also if that channel was never stored. */
+/**
+ * Records each offer of our UTXOs for a channel that a peer opens. The record is kept for a day, even if the channel
+ * itself was never stored.
+ */
 export class ContributionStore {
   readonly #database: Database;
 
@@ -24,7 +27,8 @@ export class ContributionStore {
     const database = this.#database;
     atomically(database, () => {
       database.run('DELETE FROM contributions WHERE time_ms <= ?', nowMs - DAY_MS);
-      // An aborted open's index is reused. Detach its row, so that the new channel's confirmation does not count twice.
+      // This channel may be reusing the index of an aborted open. Clear the index in that open's row, or both
+      // contributions would count as confirmed once this channel confirms.
       database.run('UPDATE contributions SET channel_index = NULL WHERE channel_index = ?', channelIndex);
       database.run('INSERT INTO contributions VALUES (?, ?, ?)', entry, channelIndex, nowMs);
     });

@@ -54,8 +54,8 @@ export interface ContributionsOptions {
 }
 
 /**
- * Limits UTXO probing, since a peer learns our inputs at no cost. This many contributions per day may stay unconfirmed
- * for each listed peer, and as many for all unlisted peers together.
+ * Limits UTXO probing, since a peer learns our inputs at no cost. Each peer listed in `amountsSat` may leave this many
+ * of our contributions unconfirmed per day. All unlisted peers share one such quota.
  */
 export const UNCONFIRMED_A_DAY = 3;
 /**
@@ -63,7 +63,10 @@ export const UNCONFIRMED_A_DAY = 3;
  */
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
-/** We add at most this multiple of the opener's amount, so that the 1 % reserve takes at most half of its balance. */
+/**
+ * We add at most this multiple of the opener's amount. The channel reserve, which is 1 % of the capacity, then takes at
+ * most half of the opener's balance.
+ */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
 /** Decides our contribution to a dual-funded channel: as opener, as accepter, or in the peer's RBF attempt. */
@@ -136,8 +139,8 @@ export class Contributions {
     if (amountSat <= 0n)
       throw refused('the limit of channel.contribute, of its total, or of channel.max_funding_sat is reached');
     return this.#take(channel, amountSat, check, () => {
-      // Keep the fee reserve without our change, which the peer can keep unconfirmed for a day. We would otherwise have
-      // to reject HTLCs.
+      // The wallet must cover its fee reserve without counting our change output, since the peer can keep that output
+      // unconfirmed for a day. Without the fee reserve, we would have to reject HTLCs.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${formatSat(neededSat)} in confirmed UTXOs`);

@@ -31,8 +31,9 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
 
 /**
  * Returns the confirmation height of the current funding transaction. The short channel id alone does not prove a
- * confirmation, since it survives a reorg. If a reorg reverted the channel to an earlier funding output, `confirmation`
- * is unset, but a confirmed spend of that output proves that it is in the chain.
+ * confirmation, since it survives a reorg. A reorg may also revert the channel to an earlier funding output, and
+ * `confirmation` is then unset. In that case, a confirmed spend of that output proves that the funding transaction is
+ * confirmed too.
  */
 const fundedHeight = ({ confirmation, fundingSpend, shortChannelId }: ChannelData): number | undefined =>
   confirmation?.blockHeight ?? (fundingSpend && heightOf(shortChannelId));

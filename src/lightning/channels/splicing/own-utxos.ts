@@ -32,9 +32,10 @@ export const hasReleasedUtxos = ({ value }: Pick<LiveChannel, 'value'>): boolean
   matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
 
 /**
- * Returns whether the channel's UTXOs must stay reserved. For a splice, that lasts until it is signed and recorded in
- * the wallet. For a dual-funded open, it lasts as long as the transaction can confirm. The wallet records that
- * transaction only once confirmed, since the peer can double-spend or replace it, invalidating any spend of our change.
+ * Returns whether the channel's UTXOs must stay reserved. A splice needs the reservation until the splice is signed and
+ * recorded in the wallet. A dual-funded open needs it for as long as the funding transaction can still confirm, because
+ * the wallet records that transaction only once it is confirmed. Until then, the peer could double-spend or replace the
+ * transaction, and so invalidate any spend of our change.
  */
 export function reservesUtxos(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
   const { openingAttempts: attempts } = channel.data;

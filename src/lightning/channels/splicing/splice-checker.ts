@@ -114,8 +114,8 @@ export class SpliceChecker {
 
   /**
    * Stops a peer from merging two of our dual-funded opens into one transaction. Both may use the same change address,
-   * so the peer could pay our change once and keep the other amount. We reject only UTXOs that we contributed to a
-   * dual-funded open, since the peer could otherwise probe whether any UTXO is ours.
+   * so the peer could pay our change once and keep the other amount. We reject a peer's input only if we contributed
+   * that UTXO to a dual-funded open. If we rejected all our UTXOs, the peer could probe which UTXOs are ours.
    */
   #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
     if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
@@ -143,7 +143,7 @@ export class SpliceChecker {
     const { outputIndex } = coin;
     const txid = displayTxid(coin.txid);
     const output = await chain.unspentOutput(txid, outputIndex);
-    // In an RBF attempt, the backend reports the UTXO as spent by the previous attempt in its mempool.
+    // In an RBF attempt, the previous attempt may be in the mempool. The backend then reports the UTXO as spent.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
     return peerInputFault(`${txid}:${outputIndex}`, output);

@@ -16,7 +16,10 @@ import type { LiveChannel } from '../live-channel.ts';
 
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
 
-/** Returns whether a splice is pending: from its request until it is confirmed and locked by us, or cannot confirm. */
+/**
+ * Returns whether a splice is pending. A splice is pending from the moment it is requested. It stops being pending once
+ * it is confirmed and we have locked it, or once it can no longer confirm.
+ */
 export const awaitsSplice = (data: ChannelData): boolean =>
   hasViableSplice(data)
     ? !splicesOf(data).some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined)
@@ -37,7 +40,10 @@ export function exposureFault(channel: Channel, limitSat: Sat): string | undefin
     : undefined;
 }
 
-/** Returns whether an incoming HTLC exceeds the limit. Later HTLCs are ignored, so the first of a batch can pass. */
+/**
+ * Returns whether an incoming HTLC exceeds the limit. Unresolved HTLCs that arrived later are not counted, so the first
+ * HTLCs of a batch can pass even if the whole batch exceeds the limit.
+ */
 export function exceedsSpliceExposure(channel: Channel, htlc: HtlcDetails, limitSat: Sat): boolean {
   if (!awaitsSplice(channel.data) || exposedMsat(channel, htlc.amountMsat) === 0n) return false;
   let restMsat = exposureMsat(channel);

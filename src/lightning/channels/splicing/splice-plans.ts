@@ -13,8 +13,8 @@ import { feeFor, INPUT_WEIGHT } from '../../../bitcoin/wallet/coin-selection.ts'
 
 const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
 /**
- * Core Lightning counts the number of witness items of the shared input twice, and refuses a fee that does not cover
- * that (`psbt_input_get_weight` in bitcoin/psbt.c).
+ * When Core Lightning weighs the shared input, it counts the byte with the number of witness items twice. It refuses a
+ * fee that does not cover this extra weight (`psbt_input_get_weight` in bitcoin/psbt.c).
  */
 const SPARE_WEIGHT = 1;
 
@@ -59,8 +59,8 @@ export const minFeerateAfter = ({ feeratePerKw }: Splice): number =>
 
 /**
  * Returns whether the peer looks like LDK 0.2, which fails the channel when it receives `tx_init_rbf`. No feature bit
- * indicates this. We recognize LDK because it rotates its funding key, unlike Core Lightning, and lacks dual funding,
- * unlike eclair. Returns false if we have not received the peer's `init` since startup.
+ * indicates this. We recognize LDK by two traits. Unlike Core Lightning, it rotates its funding key. Unlike eclair, it
+ * lacks dual funding. Returns false if we have not received the peer's `init` since startup.
  */
 export const mayLackRbf = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
   data.remote !== undefined &&

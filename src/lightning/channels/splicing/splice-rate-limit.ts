@@ -9,7 +9,10 @@ import type { LiveChannel } from '../live-channel.ts';
 const BYTES_A_DAY = 4_000_000;
 /** The minimum charge per message, since even a short message needs a full journal entry. */
 const MIN_BYTES = 500;
-/** Messages of inbound dual-funded opens are charged this many times, since anybody can start such opens for free. */
+/**
+ * A message of an inbound dual-funded open is charged at this multiple of its size, since anybody can start such opens
+ * for free.
+ */
 const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;
 
@@ -23,7 +26,10 @@ const COUNTED: ReadonlySet<Message['type']> = new Set([
   'tx_abort',
 ] as const);
 
-/** In these `funding` states, `tx_abort` is accepted even over the limit. A reconnect does not exit all of them. */
+/**
+ * In these `funding` states, `tx_abort` is accepted even over the limit. The channel could otherwise get stuck, since
+ * some of these states survive a reconnect.
+ */
 const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures', 'signing.withoutCoins'];
 
 /**

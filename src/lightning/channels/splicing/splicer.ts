@@ -165,7 +165,8 @@ export class Splicer {
     if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
     wallet.reserveUtxos(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
-    // Release the UTXOs again if the channel ignored `tx_signatures` because it came before `commitment_signed`.
+    // The channel ignores a `tx_signatures` that arrives before `commitment_signed`. In that case, release the UTXOs
+    // again.
     turn.afterCommit(() => {
       if (hasReleasedUtxos(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
     });

@@ -57,7 +57,8 @@ export class ClosedSessions {
   deleteAll(): Promise<Failure | undefined> {
     const { sessions, channels, database } = this.#options;
     return this.#inOrder(() => {
-      // Mark the channels as unprotected first. After a crash, the tower would still be configured but lack sessions.
+      // Mark the channels as unprotected first. If we crash during the deletion, the tower stays configured but lacks
+      // some sessions.
       const exposed = [...channels.all()].filter(({ data }) => data.remoteRevocations > 0);
       database.transaction(() => sessions.noteGaps(exposed.map(({ index }) => index)));
       return this.#delete(() => sessions.all(DELETED_AT_ONCE));
@@ -76,7 +77,8 @@ export class ClosedSessions {
     for (;;) {
       const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.unverified(CHECKED_SESSIONS)));
       if ('problem' in answers || answers.sessions.length === 0) return;
-      // Querying a lost session creates an empty session, which counts against our quota, so delete it.
+      // If we query a session that the tower has lost, the tower creates an empty session. Delete such sessions, since
+      // they count against our quota.
       await this.deleteEnded();
     }
   }

@@ -76,7 +76,8 @@ export class LndTowerClient implements TowerClient {
   }
 
   changed({ isEnded, data }: LiveChannel): void {
-    // Contact the tower first: its response makes us close any open session whose channels are all closed.
+    // Only closed sessions are deleted, so contact the tower first. When the tower responds, we close any open session
+    // whose channels are all closed.
     if (isEnded && data.remoteRevocations > 0) void this.reach().then(() => this.#closed.deleteEnded());
   }
 
@@ -125,7 +126,10 @@ export class LndTowerClient implements TowerClient {
     this.#tasks.stop();
   }
 
-  /** Describes the tower's lag. Age alone is not enough, since a deferred state starts aging only when it is queued. */
+  /**
+   * Describes the tower's lag. The age of the oldest unacknowledged state is not enough, since a deferred state's age
+   * counts only from when it is queued.
+   */
   #lagText(behindMs: number): string | undefined {
     if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;
     if (this.#runners.some(({ isBehind }) => isBehind)) return `it lacks more than ${BATCH_SIZE} states`;

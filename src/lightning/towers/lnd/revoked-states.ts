@@ -116,7 +116,10 @@ export class RevokedStates {
     );
   }
 
-  /** Returns the value to the peer at which a deferred state must be sent. If `minGainSat` is now 0, all are due. */
+  /**
+   * Returns the threshold for sending deferred states: a state is due once it is worth this much to the peer. If
+   * `minGainSat` is now 0, all states are due.
+   */
   #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
     const { minGainSat } = this.#options;
     return minGainSat === 0n ? -MAX_SATOSHIS : honestSat(data, htlcs) + minGainSat;

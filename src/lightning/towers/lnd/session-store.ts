@@ -156,7 +156,8 @@ export class SessionStore {
       const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
       const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
       const firstId = row?.first ?? 0;
-      // If this session was already suspect, it belongs to the same data loss, so do not recheck the others.
+      // If this session was already marked for verification, the tower lost it in an incident that we already know of.
+      // The other sessions then need no further check.
       if (row?.is_doubted === 0)
         database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));

@@ -23,7 +23,8 @@ export const helloOf = ({ chainHash, alias }: Pick<TowerClientOptions, 'chainHas
 });
 
 /**
- * Appends a message's channels to the list, and returns whether it is complete. Throws `WireError` if it is too long.
+ * Appends a message's channels to the list, and returns whether the list is complete. Throws `WireError` if the list is
+ * too long.
  */
 export function addStandings(standings: ChannelStanding[], { channels, isLast }: OwnMessageOf<'standing'>): boolean {
   standings.push(...channels);

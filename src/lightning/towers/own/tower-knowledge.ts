@@ -47,8 +47,8 @@ export class TowerKnowledge {
   /** Keyed by channel index. A funding output stays here until the tower has been told to forget it. */
   #known = new Map<number, readonly Progress[]>();
   /**
-   * Channels for which the tower has a later state than our database. We never update or delete them at the tower. It
-   * has the only copy of their later secrets, and may still punish a breach after we consider the channel closed.
+   * Channels for which the tower has a later state than our database. We never update or delete them at the tower. The
+   * tower has the only copy of their later secrets, and may still punish a breach after we consider the channel closed.
    */
   #ahead = new Set<number>();
 
@@ -118,7 +118,8 @@ export class TowerKnowledge {
   }
 
   /**
-   * Returns the messages that make the tower forget our channels and confirm, except where it knows more than we do.
+   * Returns the messages that ask the tower to forget our channels and to acknowledge this. A channel is left out if
+   * the tower has a later state of it than we do.
    */
   farewell(): OwnMessage[] {
     const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
@@ -203,8 +204,8 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
 /**
- * Returns whether the funding output belongs to the channel, or may have in the past. We cannot be sure, since the
- * channel data omits replaced RBF attempts and splices that a reorg undid.
+ * Returns whether the funding output belongs to the channel, or may once have belonged to it. We cannot be sure, since
+ * the channel data omits replaced RBF attempts and splices that a reorg undid.
  */
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
