@@ -33,8 +33,8 @@ export interface BackendCheck extends WantedChain {
 /**
  * Resolves when the backend can be used: it is on the right chain, new enough, started and, except on regtest, caught
  * up with its network. The node waits for this as long as it takes. At a stale height, it would accept expired HTLCs.
- * It also waits for a backend that is unreachable or rejects the password, since after a power cut the node and the
- * backend start at the same time. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
+ * The node also waits if the backend is unreachable or rejects the password. After a power cut, the backend may simply
+ * not have finished starting. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
 export async function requireBackend(check: BackendCheck): Promise<{ readonly relaysZeroFee: boolean }> {
   const { rpc, clock, network, onWaiting, onLack, signal } = check;
@@ -64,9 +64,9 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
 }
 
 /**
- * Checks the backend before the node creates its seed, so that an operator who has to fix the login or the network can
- * still choose a passphrase afterwards. Rejects with `ChainLoginError` or the errors of `requireBackend`. An
- * unreachable backend is not an error, since it may still be starting.
+ * Checks the backend before the node creates its seed. If the login or the network is wrong, no seed is created, so the
+ * operator can still choose a passphrase on the next attempt. Rejects with `ChainLoginError` or the errors of
+ * `requireBackend`. An unreachable backend is not an error, since it may still be starting.
  */
 export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promise<void> {
   try {

@@ -35,7 +35,7 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   // Guards against a forged block: two Merkle hashes can parse as a 64-byte transaction, but never as a coinbase.
   if (!coinbase.isCoinbase()) return undefined;
   const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
-  // Some blocks from before segwit have a commitment, and no witnesses.
+  // Some blocks from before segwit have a witness commitment, but no witnesses.
   if (commitment === undefined || reserved === undefined) {
     if (layouts.some(({ witnessesAt }) => witnessesAt !== undefined)) return undefined;
   } else {

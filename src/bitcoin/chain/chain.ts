@@ -2,17 +2,19 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
 /**
- * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. The HTTP client implements it for a real bitcoind or
- * an embedded chain in another process. Tests and the simulation call the embedded chain in the same process. Rejects
- * with `ChainRpcError`, which has bitcoind's own numeric code and message, or with `ChainUnavailableError`.
+ * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. The HTTP client implements this interface, and talks
+ * to a real bitcoind or to an embedded chain in another process. Tests and the simulation call the embedded chain in
+ * the same process. Rejects with `ChainRpcError`, which has bitcoind's own numeric code and message, or with
+ * `ChainUnavailableError`.
  */
 export interface ChainRpc {
   call(method: string, params?: readonly unknown[]): Promise<unknown>;
 }
 
 /**
- * Holds a block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order. A block
- * that a light backend skipped by its filter has no transactions at all, not even a coinbase: see `Chain.follow`.
+ * Holds a block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order. If a
+ * light backend skips a block because the filter does not match, the block has no transactions at all, not even a
+ * coinbase: see `Chain.follow`.
  */
 export interface Block {
   readonly height: number;
@@ -94,9 +96,9 @@ export interface Chain {
    *
    * `onCaughtUp` is called after each poll of the backend, once `onEvent` has processed every block.
    *
-   * With `watchedScripts`, a light backend may skip a block far below the tip in which no transaction pays to or spends
-   * from one of these output scripts. The function is called for each block, after the previous block was handled. If
-   * it returns undefined, the full block is fetched.
+   * With `watchedScripts`, a light backend may skip a block far below the tip. It does so only if no transaction in the
+   * block pays to or spends from one of these output scripts. The function is called for each block, after the previous
+   * block was handled. If it returns undefined, the full block is fetched.
    */
   follow(
     from: BlockRef | undefined,
@@ -140,9 +142,9 @@ export interface Chain {
     outputIndex: number,
   ): Promise<(UnspentOutput & { readonly tipHash: string }) | undefined>;
   /**
-   * Returns the distinct mempool transactions that spend any of these outputs. A light backend finds only spends
-   * announced since the first query for the output, and the `likely` txids, which it requests from its peers. It cannot
-   * validate them, so a misbehaving peer may have forged them.
+   * Returns the distinct mempool transactions that spend any of these outputs. A light backend finds only the spends
+   * that were announced since the first query for the output. It also asks its peers for the `likely` txids. It cannot
+   * validate any of these transactions, so a misbehaving peer may have forged them.
    */
   mempoolSpends(
     outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],

@@ -138,8 +138,8 @@ export class FeeEstimateUnavailableError extends RunnelError {
 }
 
 /**
- * Thrown when the backend does not know the block from which to follow the chain. It is on another network, or its
- * chain was created again.
+ * Thrown when the backend does not know the block from which to follow the chain. Either the backend is on another
+ * network, or its chain was created again.
  */
 export class UnknownBlockError extends RunnelError {
   constructor(hash: string, height: number) {

@@ -181,7 +181,7 @@ class Follower {
     }
   }
 
-  /** Disconnects blocks until the last one that the handler was given is on the best chain. Returns its header. */
+  /** Disconnects blocks until the handler's tip is on the best chain. Returns the header of that tip. */
   async #rewind() {
     if (this.#current === undefined || this.#tasks.isStopped) return undefined;
     const left: BlockRef[] = [];

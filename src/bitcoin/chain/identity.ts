@@ -8,8 +8,8 @@ import type { BlockRef, ChainRpc } from './chain.ts';
 import { ChainForbiddenError, OtherChainError } from './errors.ts';
 
 /**
- * Bitcoin Knots left mainnet at block 961,632, and eCash at block 973,728. Bitcoin's hash for that height is the one in
- * `network.ts` of smolcars/ecashjr-wallet, which has it from mempool.space and blockstream.info.
+ * Bitcoin Knots left mainnet at block 961,632, and eCash at block 973,728. Bitcoin's hash for block 973,728 comes from
+ * `network.ts` of smolcars/ecashjr-wallet. That project took it from mempool.space and blockstream.info.
  *
  * Bitcoin Core 32 names the other blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it
  * assumes valid. Knots changed the proof of work of testnet4 at block 150,308.

@@ -32,8 +32,9 @@ const ALREADY_IN_UTXO_SET = -27;
 const ALREADY_THERE = ['txn-already-in-mempool', 'txn-already-known'];
 const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
 /**
- * bitcoind gives these texts for a transaction of a package that it did not validate, because it rejected another one
- * or the whole package. The reason is then in `package_msg`. Newer versions of Bitcoin Core use the second text.
+ * bitcoind gives these texts for a transaction that it did not validate. This happens when it has rejected the whole
+ * package, or another transaction in the package. The reason is then in `package_msg`. Newer versions of Bitcoin Core
+ * use the second text.
  */
 const UNEVALUATED = 'unevaluated';
 const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
@@ -41,8 +42,8 @@ const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-valid
 const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
 /**
  * This value of bitcoind's `maxfeerate` allows every feerate. The default of 0.1 BTC/kvB protects people from typing
- * mistakes, but bitcoind applies it to a child alone. A child that pays for a large commitment exceeds it although the
- * two together have an ordinary feerate. The code that makes a transaction limits its cost.
+ * mistakes, but bitcoind applies the limit to each transaction separately. The CPFP transaction of a large commitment
+ * exceeds the limit even at an ordinary package feerate. We limit fees when we build a transaction instead.
  */
 const ANY_FEERATE = 0;
 

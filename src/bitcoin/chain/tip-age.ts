@@ -32,8 +32,8 @@ export interface TipAgeOptions {
 export class TipAge {
   readonly #options: TipAgeOptions;
   /**
-   * The time in the tip's header, in milliseconds since 1970. Until bitcoind gives it, this is the time when the object
-   * was made.
+   * The time in the tip's header, in milliseconds since 1970. Until bitcoind reports a tip, this is the creation time
+   * of this `TipAge`.
    */
   #tipTimeMs: number;
   /** The number of nodes that bitcoind is connected to, or undefined while it does not answer. */

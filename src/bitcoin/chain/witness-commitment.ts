@@ -9,8 +9,8 @@ const START = WITNESS_COMMITMENT_PREFIX.length;
 const END = START + 32;
 
 /**
- * Returns the index of the witness commitment output, or -1. We do not use bitcoinjs-lib here, because it misses the
- * commitment if a shorter output with the same prefix follows, and so rejects a valid block.
+ * Returns the index of the witness commitment output, or -1. We do not use bitcoinjs-lib here. It misses the commitment
+ * if a later, shorter output has the same prefix, and then rejects a valid block.
  */
 export function witnessCommitmentIndex(coinbase: Transaction): number {
   return coinbase.outs.findLastIndex(

@@ -7,7 +7,7 @@ import { answers, ask } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
-/** Bitcoin Core 29 is the first to relay a parent without a fee whose anchor is dust. */
+/** Bitcoin Core 29 is the first version to relay a zero-fee parent with a dust anchor. */
 const MIN_VERSION = 290_000;
 
 /**

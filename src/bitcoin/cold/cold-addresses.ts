@@ -6,7 +6,7 @@ import type { Descriptor } from './descriptor.ts';
 
 export interface ColdWallet {
   readonly descriptor: Descriptor;
-  /** The wallet that watches the descriptor looks this many addresses beyond the last one that was paid. */
+  /** The cold wallet scans this many addresses beyond the last paid address. */
   readonly gapLimit: number;
   /** The addresses below this index were in use before the node knew the descriptor. */
   readonly firstIndex: number;

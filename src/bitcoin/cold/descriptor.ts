@@ -30,7 +30,7 @@ const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: 
 const MAX_KEYS = 20;
 /** Matches an extended private key with any SLIP 132 prefix, or a private key in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
-/** An extended public key may be broken into lines, and one of those may look like a key in WIF. */
+/** An extended public key may be broken into lines, and one of those lines may look like a private key in WIF. */
 const PUBLIC_KEY = /[a-zA-Z]pub(?:\s*\w){107}/g;
 
 /** Throws `RunnelError` `invalid_descriptor`. Its message quotes nothing, since the text may hold a private key. */

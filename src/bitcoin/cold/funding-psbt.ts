@@ -123,8 +123,8 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
 
 /**
  * Returns the draft with the funding scripts substituted at the given output indexes. RBF signalling is turned off so
- * that wallets do not offer a replacement, whose funding outputs would have no commitment. An input keeps its relative
- * lock time only if its script may need it.
+ * that wallets do not offer a replacement. A replacement would have another txid, so no signed commitment could spend
+ * its funding outputs. An input keeps its relative lock time only if its script may need it.
  */
 export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
@@ -159,7 +159,7 @@ function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, utx
 export const transactionIn = (bytes: Uint8Array): Transaction =>
   transactionOf(isPsbt(bytes) ? parse(bytes).data.getTransaction() : bytes);
 
-/** Returns the complete transaction from the signed form of a PSBT, which must have the same txid. */
+/** Returns the complete transaction in `signed`. Its txid must equal the txid of the unsigned PSBT. */
 export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
   const transaction = isPsbt(signed) ? finalized(unsigned, signed) : transactionOf(signed);
   const lacking = transaction.ins.findIndex(({ witness }) => witness.length === 0);
@@ -174,7 +174,8 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
 
 /** The last byte of a signature is its sighash type. A taproot signature omits that 65th byte for the default type. */
 function sighashesIn(witness: readonly Uint8Array[], utxo: ExternalUtxo | undefined): number[] {
-  // A witness of several items ends with a key or a script, and for taproot with a script and a control block.
+  // If a witness has several items, the last ones are not signatures. A segwit v0 witness ends with a key or a script.
+  // A taproot witness ends with a script and a control block.
   const signatures =
     utxo?.script[0] === 0
       ? witness.slice(0, -1).filter((item) => bitcoinScript.isCanonicalScriptSignature(item))

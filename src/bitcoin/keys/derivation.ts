@@ -8,9 +8,9 @@ import { ExtendedKey } from './extended-key.ts';
  *     m/9735'/coin'/0'               the node key
  *     m/9735'/coin'/1'/channel'/k'   a channel's keys, k as in CHANNEL_KEYS (BOLT 3, "Key Derivation")
  *     m/9735'/coin'/2'               the key that encrypts backups of the channels
- *     m/9735'/coin'/3'/0'            the key from which those of stream channels that pay this node derive
- *     m/9735'/coin'/3'/1'/channel'   the key to which a stream channel of this node pays back
- *     m/9735'/coin'/3'/2'/channel'   the key that signs its payments
+ *     m/9735'/coin'/3'/0'            the base key for the payee keys of incoming stream channels
+ *     m/9735'/coin'/3'/1'/channel'   the refund key of an outgoing stream channel
+ *     m/9735'/coin'/3'/2'/channel'   the key that signs the payments of an outgoing stream channel
  *     m/9735'/coin'/4'               the Ed25519 secret key of the node's onion service
  *     m/9735'/coin'/12'              the secret from which the keys of BOLT 12 derive
  *

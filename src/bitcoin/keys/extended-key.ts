@@ -5,8 +5,9 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 const HARDENED = 2 ** 31;
 
 /**
- * Derives BIP32 secret keys. We use `@scure/bip32` only to test this class, since it computes each child's public key
- * in JavaScript. That would add a tenth of a second to startup, and cost several times as much as signing an input.
+ * Derives BIP32 secret keys. We use `@scure/bip32` only to test this class, since that library computes each child's
+ * public key in JavaScript. That would add a tenth of a second to startup, and cost several times as much as signing an
+ * input.
  *
  * About one derivation in 2^127 gives an invalid key, and throws `CryptoError`.
  */

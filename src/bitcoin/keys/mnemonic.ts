@@ -10,8 +10,8 @@ export function generateMnemonic(randomBytes: RandomBytes): string {
 }
 
 /**
- * Returns the words in BIP39's own form: lower case, one space between them. Throws `KeysError` unless they are 24 with
- * a correct checksum.
+ * Returns the words in BIP39's own form: lower case, one space between them. Throws `KeysError` unless there are 24
+ * words with a correct checksum.
  */
 export function normalizeMnemonic(words: string): string {
   const list = words.normalize('NFKD').trim().toLowerCase().split(/\s+/);

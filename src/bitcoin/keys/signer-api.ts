@@ -6,8 +6,8 @@
  * 3. No secret leaves the signer except those that `NodeSigner.libp2pPrivateKey` lists, and per-commitment secrets.
  * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. So a restart repeats the
  *    same messages.
- * 5. The wallet reserves the UTXOs of a funding transaction or a withdrawal when it signs it, and records the
- *    transaction before the broadcast. No other payment selects these UTXOs meanwhile.
+ * 5. When the wallet signs a funding transaction or a withdrawal, it reserves the UTXOs. It records the transaction
+ *    before the broadcast. No other payment selects these UTXOs meanwhile.
  */
 import type { Basepoints } from '../../../machines/commitment/keys.ts';
 
@@ -19,7 +19,7 @@ export interface Signer {
   readonly node: NodeSigner;
   readonly onchain: OnchainSigner;
   readonly backup: BackupCipher;
-  /** Encrypts the node's log in PostgreSQL, with another key than backups. */
+  /** Encrypts the node's log in PostgreSQL, with a key that differs from the backup key. */
   readonly log: BackupCipher;
   readonly streams: StreamSigner;
   readonly offers: OfferSigner;
@@ -36,8 +36,8 @@ export interface NodeSigner {
   /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
   signGossip(hash: Uint8Array): Uint8Array;
   /**
-   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`), which cannot equal the hash of any
-   * Lightning message.
+   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). This hash cannot equal the hash of
+   * any Lightning message.
    */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
@@ -60,7 +60,9 @@ export interface NodeSigner {
    * of stream channels, and the revocation basepoint secrets for watchtowers.
    */
   libp2pPrivateKey(): Uint8Array;
-  /** Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs it, and it can move no money. */
+  /**
+   * Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs this key, which cannot spend funds.
+   */
   onionServiceKey(): Uint8Array;
   /** Returns the Nostr secret key that the node uses with the wallet app `clientKey`. The key cannot spend funds. */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
@@ -100,8 +102,9 @@ export interface RemoteCommitmentToSign {
  * Signs with one channel's keys.
  *
  * The signer keeps no channel state, because it signs and reveals secrets within a turn that may still be discarded.
- * State in the signer would then forbid a force close that is still safe, and it would be lost in a restart. Instead,
- * the caller passes the stored commitment numbers, and the signer checks each request against them.
+ * After a discarded turn, a stateful signer would treat our current commitment as revoked, and refuse a safe force
+ * close. The signer's state would also be lost in a restart. Instead, the caller passes the stored commitment numbers,
+ * and the signer checks each request against them.
  */
 export interface ChannelSigner {
   readonly channelIndex: number;
@@ -184,8 +187,8 @@ export interface StreamSigner {
   /** Returns the payer's public keys of a channel. */
   payerKeys(channelIndex: number): { readonly payerKey: Uint8Array; readonly refundKey: Uint8Array };
   /**
-   * Returns the secret key that signs payments of one channel. It may be given to a page or a program: with it they can
-   * pay this payee, up to the channel's capacity, and do nothing else.
+   * Returns the secret key that signs payments of one channel. The key may be given to a web page or a program. Its
+   * holder can only pay this channel's payee, up to the channel's capacity.
    */
   payerSecret(channelIndex: number): Uint8Array;
   /** Returns the refund key's origin in output descriptor notation: `[fingerprint/9735h/…]`. */

@@ -5,8 +5,8 @@ import { KeysError } from './errors.ts';
 
 const COUNT = 24;
 /**
- * Matches the note "birth height N". Since "birth" and "height" are both BIP 39 words, N must have at least five
- * digits, which distinguishes it from the numbering of the words.
+ * Matches the note "birth height N". "Birth" and "height" are both BIP 39 words, so they could also appear in a
+ * numbered mnemonic. To tell the two cases apart, N must have at least five digits.
  */
 const BIRTH_HEIGHT =
   /birth[ _-]?height[ \t:=]{0,8}([0-9]{2,3}[,.' ]?[0-9]{3}|[0-9][,.' ]?[0-9]{3}[,.' ]?[0-9]{3})(?![0-9])/;
@@ -97,7 +97,7 @@ function faultIn(words: readonly string[]): string {
   return `word ${first.number} is not in the BIP 39 list${advice}${more}`;
 }
 
-/** A typing mistake seldom changes more letters. */
+/** The maximum edit distance of a suggested word. A typing mistake seldom changes more letters than this. */
 const MAX_DISTANCE = 2;
 const MAX_LETTERS = 16;
 const MAX_SUGGESTIONS = 3;

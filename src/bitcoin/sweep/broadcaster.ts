@@ -92,7 +92,7 @@ export class Broadcaster {
 
   /**
    * Returns true if the light client is still announcing this transaction to its peers. A rebroadcast would restart the
-   * propagation check. A claim near its deadline is rebroadcast so often that the check would never finish.
+   * propagation check. A claim is retried very often near its deadline, so the check would never finish.
    */
   #isUnderWay(offers: readonly Offer[], height: number): boolean {
     const last = offers.at(-1);
@@ -137,11 +137,13 @@ export class Broadcaster {
     const cpfp = offers.at(-1);
     const txid = error instanceof BroadcastRejectedError ? error.txid : undefined;
     const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? cpfp;
-    // The peer's commitment may be in the mempool and conflict with ours. A higher CPFP fee cannot replace it.
+    // Only a conflict of the CPFP transaction counts as a fee problem. If our commitment conflicts with the peer's
+    // commitment in the mempool, a higher CPFP fee does not help.
     const isRival = refused === cpfp && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? cpfp : refused)?.name ?? '';
-    // Forget any earlier rejection of the CPFP transaction, which would otherwise keep raising its fee.
+    // Forget any earlier rejection of the CPFP transaction. Otherwise that stale rejection would make us keep raising
+    // the fee.
     if (cpfp !== undefined && cpfp.name !== name) this.#rejections.delete(cpfp.name);
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
     this.#note(name, txid, { kind, isOutbid, hasUtxoConflict: reason.includes(NEW_INPUT_REASON), reason }, height);

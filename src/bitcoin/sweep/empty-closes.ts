@@ -9,7 +9,7 @@ import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey } from './sweep.ts';
 
-/** All empty channels together get at most this subsidy within a day. */
+/** The daily limit on the total subsidy for all channels: see `EmptyCloses`. */
 const DAILY_SUBSIDY_SAT = 5_000n;
 
 interface Subsidy {
@@ -36,7 +36,10 @@ export class EmptyCloses {
     this.#wallet = wallet;
   }
 
-  /** Must be called before each round. A subsidy counts until a day after its transaction has left the mempool. */
+  /**
+   * Must be called before each round. A subsidy counts towards the daily limit while the subsidised transaction is in
+   * the mempool, and for one day afterwards.
+   */
   advanceTo(height: number): void {
     for (const { anchor, height: lastHeight } of this.#all()) {
       if (lastHeight < height && this.#isWaiting(anchor))

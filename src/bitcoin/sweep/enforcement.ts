@@ -1,13 +1,13 @@
 /**
  * Computes whether the wallet can enforce all our HTLCs on chain, assuming the worst behaviour that the protocol allows
- * each peer. A channel is "backed" if the wallet can pay for that worst case. HTLC acceptance and forwarding, the fee
- * reserve, the amount at risk and the sweeper all use this result.
+ * each peer. A channel is "backed" if the wallet can pay for that worst case. The result decides which HTLCs we accept
+ * and forward. It is also used for the fee reserve, for the amount at risk, and by the sweeper.
  *
  * The worst case is a padded commitment: the peer adds as many HTLC outputs as the channel allows, and signs. Once we
- * have revoked, the padded commitment is our only valid commitment, while the peer's stays small. The peer can also pin
- * a zero-fee commitment with a CPFP transaction: see `pinWeight`. We account for both attacks from the moment that we
- * accept an HTLC. So no later message from the peer can raise the cost, and we never have to delay `revoke_and_ack`.
- * docs/internals/decisions.md explains why such a delay is not allowed.
+ * have revoked the previous commitment, the padded one is our only valid commitment. The peer's own commitment stays
+ * small. The peer can also pin a zero-fee commitment with a CPFP transaction: see `pinWeight`. We account for both
+ * attacks from the moment that we accept an HTLC. So no later message from the peer can raise the cost, and we never
+ * have to delay `revoke_and_ack`. docs/internals/decisions.md explains why such a delay is not allowed.
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
@@ -57,9 +57,9 @@ export interface EnforcementTerms {
   /** The owner's limit on the total of the HTLCs in channels that the wallet does not back. */
   readonly maxUnbackedMsat: Msat;
   /**
-   * These channels rank last, because they were unbacked when the node accepted its latest HTLC. Otherwise a peer could
-   * reorder the ranking by settling HTLCs, so that one expensive channel uses up the funds that back several cheap
-   * channels.
+   * These channels rank last, because they were unbacked when the node accepted its latest HTLC. Without this rule, a
+   * peer could reorder the ranking by settling HTLCs. One expensive channel could then use up the funds that back
+   * several cheap channels.
    */
   readonly last?: ReadonlySet<number> | undefined;
   readonly heldSat?: HeldSat | undefined;
@@ -83,7 +83,7 @@ export interface ChannelShare {
   readonly isBacked: boolean;
   /** True if the wallet covers the worst case of this channel and of all channels that rank before it. */
   readonly fits: boolean;
-  /** The channel must be backed, or the unbacked HTLCs would exceed their limit. */
+  /** True if the channel must be backed to keep the total of unbacked HTLCs within `maxUnbackedMsat`. */
   readonly isRequired: boolean;
   /** The wallet must keep this much for the channel. */
   readonly neededSat: Sat;
@@ -94,7 +94,7 @@ export interface ChannelShare {
 export interface Enforcement {
   /** The channels are in the order in which they are backed. */
   readonly shares: ReadonlyMap<number, ChannelShare>;
-  /** The wallet could pay for all channels if their commitments had only the HTLCs at stake. */
+  /** True if the wallet could pay for all channels, assuming commitments with only the HTLCs at stake. */
   readonly coversUnpadded: boolean;
   /** The sum of the HTLCs that depend on a channel which is not backed. */
   readonly unbackedMsat: Msat;
@@ -108,9 +108,9 @@ export interface Enforcement {
 
 /**
  * Allocates the wallet's funds to the channels. Each channel first gets its base fees, so that one peer's padding
- * cannot leave the honest close of another channel unfunded. The remaining funds back the channels in descending order
- * of stake, stopping at the first channel that cannot be fully backed. Any leftover stays with that channel, since it
- * may still be enough to enforce its HTLCs.
+ * cannot leave the honest close of another channel unfunded. The remaining funds then go to the channels' worst cases,
+ * starting with the channel that has the most at stake. The allocation stops at the first channel that cannot be fully
+ * backed. That channel keeps the leftover funds, which may still be enough to enforce its HTLCs.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
   const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last, heldSat } = terms;

@@ -80,9 +80,9 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
 /**
  * Returns the target feerate of a transaction.
  *
- * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate rises towards the limit
- * with the cube of the time since that broadcast, so most of the budget is spent only at the very end. The result is
- * capped by the limits and by `MAX_FEERATE_PER_KW`, so it may be below the estimate.
+ * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate rises towards the
+ * limit. The rise follows the cube of the time since the first broadcast, so most of the budget is spent only at the
+ * very end. The result is capped by the limits and by `MAX_FEERATE_PER_KW`, so it may be below the estimate.
  */
 export function wantedFeerate(
   estimates: FeeEstimates,

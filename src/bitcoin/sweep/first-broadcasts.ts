@@ -30,9 +30,9 @@ export class FirstBroadcasts {
   }
 
   /**
-   * Pauses the fee ramp of a job that has always been rejected for a reason other than its fee, since miners have had
-   * no chance to confirm it. The fee still rises in the last blocks before the deadline, so that a peer gains nothing
-   * by blocking the job until then.
+   * Keeps a job's fee from rising if every broadcast so far was rejected for a reason other than the fee. Miners have
+   * had no chance to confirm such a job. The fee still rises in the last blocks before the deadline, so that a peer
+   * gains nothing by blocking the job until then.
    */
   refused(job: Job, { kind, sinceHeight }: Rejection, height: number): void {
     const { deadline } = job;

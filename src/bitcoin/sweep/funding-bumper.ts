@@ -153,9 +153,9 @@ export class FundingBumper {
   }
 
   /**
-   * Broadcasts the CPFP transaction, and returns the reason if it is rejected. A rejected transaction is forgotten,
-   * since it would waste its fee once the funding transaction confirms. If the backend does not respond, we keep the
-   * transaction, because it may have been accepted.
+   * Broadcasts the CPFP transaction, and returns the reason if it is rejected. We forget a rejected CPFP transaction.
+   * Otherwise it could confirm after the funding transaction, and its fee would be wasted. If the backend does not
+   * respond, we keep the CPFP transaction, which may already be in the mempool.
    */
   async #offer(bump: FeeBump): Promise<string | undefined> {
     const { wallet, logger } = this.#options;
@@ -176,9 +176,9 @@ export class FundingBumper {
   }
 
   /**
-   * Broadcasts the CPFP transaction alone first, and then as a package. The peer can use a commitment to exhaust the
-   * funding transaction's descendant limit. The CPFP carve-out then admits one more child, but not in a package. The
-   * package is needed if the funding transaction was evicted from the mempool.
+   * Broadcasts the CPFP transaction alone first, and then as a package. The first attempt is needed if the peer has
+   * used a commitment to exhaust the funding transaction's descendant limit. The CPFP carve-out then admits one more
+   * child, but not in a package. The second attempt is needed if the funding transaction was evicted from the mempool.
    */
   async #broadcast(cpfp: Transaction): Promise<void> {
     const { wallet, chain } = this.#options;

@@ -10,7 +10,10 @@ const MAX_WEIGHT = 100_000;
 const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
-/** An output that nobody else can spend before its deadline becomes urgent this many blocks before that deadline. */
+/**
+ * If nobody else can spend an output before its deadline, our claim becomes urgent only this many blocks before the
+ * deadline.
+ */
 const LAST_BLOCKS = 6;
 
 /** Returns the earliest deadline. */
@@ -27,9 +30,9 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
 }
 
 /**
- * Returns true if any conflicting spend of these outputs also serves us, so that outbidding it would only pay miners.
- * While only the revocation key can spend an output, a conflict must be a penalty from this node or its watchtowers. A
- * conflicting spend of a shared anchor fee-bumps the same commitment.
+ * Returns true if every possible conflicting spend of these outputs would benefit us too. Outbidding such a spend would
+ * only waste fees. While only the revocation key can spend an output, a conflict must be a penalty from this node or
+ * its watchtowers. A conflicting spend of a shared anchor fee-bumps the same commitment.
  */
 export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
@@ -59,14 +62,14 @@ export interface BatchContext {
  * - Outputs that only we can ever spend are batched across channels. Cold storage and the wallet get separate batches,
  *   since a transaction pays to one script.
  * - Closes of stream channels are batched across channels, until shortly before the payer can claim its refund. A close
- *   whose voucher arrived late is never batched.
- * - HTLC transactions are batched by channel and by lock time, which the peer's signatures cover. Urgent ones form a
- *   separate batch. They are still batched, since each would otherwise need its own fee UTXO.
+ *   is never batched if its voucher (the payer's signed payment) arrived late.
+ * - HTLC transactions are batched by channel and by lock time, since the peer's signatures fix the lock time. Urgent
+ *   HTLC transactions form a separate batch. We do not send them singly, since each would then need its own fee UTXO.
  * - Outputs that the peer can spend, now or after a deadline, are batched by channel and by witness kind. Near its
  *   deadline, such a claim gets its own transaction if that is economical.
  * - A claim in `apart` is not batched, because its earlier batch was rejected on account of one input.
- * - A claim in `maxBatchSizes` gets a small batch. The peer has spent one input of its earlier batch, and could do so
- *   again in each block.
+ * - A claim in `maxBatchSizes` gets a small batch. The peer has spent one input of the claim's earlier batch, and could
+ *   do so again in each block.
  */
 export function groupClaims(claims: readonly ChannelClaim[], batchContext: BatchContext): ChannelClaim[][] {
   const groups = new Map<string, ChannelClaim[]>();
@@ -107,8 +110,8 @@ function groupOf(
   }
   if (!isContested && deadline === undefined) return payoutScript === undefined ? 'uncontested' : 'uncontested, cold';
   const isDue = isContested ? urgent : (blocksLeft({ deadline, height }) ?? Infinity) <= LAST_BLOCKS;
-  // The kind shows how a claim can be contested: a revoked HTLC may be spent by its HTLC transaction at any time, but
-  // `to_local` only after its delay.
+  // The witness kind shows when the peer can spend the output. It can spend a revoked HTLC output at any time, with an
+  // HTLC transaction. It can spend `to_local` only after the delay.
   const isAlone = isDue && isWorthAlone(claim, feeratePerKw);
   return isAlone ? `alone ${key}` : `contested ${channelIndex} ${claim.witness.kind}`;
 }

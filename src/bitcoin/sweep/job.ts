@@ -41,11 +41,14 @@ export interface Job {
    * rising.
    */
   readonly presentPaddingSat?: Sat;
-  /** The part of `budgetSat` that our funds in the channel do not justify. `EmptyCloses` limits its use. */
+  /**
+   * The part of `budgetSat` that the wallet subsidises because our channel balance is too small. `EmptyCloses` limits
+   * these subsidies.
+   */
   readonly maxSubsidySat?: Sat | undefined;
   /**
-   * True if wallet UTXOs pay the fee. This applies to HTLC transactions, whose whole input goes to an output that the
-   * peer signed, and to outputs that would be dust after the fee.
+   * True if wallet UTXOs pay the fee. An HTLC transaction needs them, because its whole input goes to an output that
+   * the peer signed. They are also needed to sweep an output that would be dust after the fee.
    */
   readonly isFunded: boolean;
 }
@@ -65,8 +68,8 @@ const HTLC_TRANSACTION_WEIGHT = 1_102;
  */
 const MIN_BUDGET_PER_KW = 300;
 /**
- * After a peer fails a zero-fee channel, we wait this many blocks for it to fee-bump its own commitment, in which our
- * output has no delay.
+ * After a peer fails a zero-fee channel, we wait this many blocks for the peer to fee-bump its own commitment. We
+ * prefer that commitment, because it pays us without a delay.
  */
 const PEERS_TURN_BLOCKS = 3;
 /**
@@ -75,7 +78,10 @@ const PEERS_TURN_BLOCKS = 3;
  */
 const MIN_ZERO_FEE_BUDGET_SAT = 2_500n;
 
-/** Returns the job that sweeps these claims. Claims with a paired output must come first. */
+/**
+ * Returns the job that sweeps these claims. Claims with a `pairedOutput` must come first, since each such input and its
+ * output need the same index.
+ */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
   const job: Job = {
@@ -109,8 +115,9 @@ function withMinBudget(job: Job): Job {
 }
 
 /**
- * Returns the budget for overcoming a peer's splice or conflicting transaction that blocks our commitment. The budget
- * is 0 until a deadline is near, and then half of the value at stake. Our balance has no deadline, so it is excluded.
+ * A peer can block our commitment with a splice or a conflicting transaction. Returns the budget for confirming or
+ * replacing that obstacle. The budget is 0 until a deadline is near, and then half of the value at stake. Our balance
+ * has no deadline, so it is excluded.
  */
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
@@ -242,8 +249,9 @@ export function budgetFeerates(job: Job): FeerateLimits {
 }
 
 /**
- * Returns the maximum feerate to which a rejected transaction is bumped. Anybody can outbid us on a shared anchor and
- * then evict their own spend. So in that case our balance is excluded from the budget.
+ * Returns the maximum feerate to which a rejected transaction is bumped. If we were outbid on a shared anchor, our
+ * balance does not count towards the budget. Otherwise anybody could drive up our fee, by outbidding us and then
+ * evicting their own spend.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
   const { max, maxForUrgency } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });

@@ -8,8 +8,9 @@ export interface KeptFunds {
   /** The reserve of the backed channels that either rank before this channel or are required to be backed. */
   readonly backedSat: Sat;
   /**
-   * The reserve of the channels with more at stake, which this channel must leave if it pays more than its base fees.
-   * It includes unbacked channels, which may be unbacked only because our unconfirmed transactions tie up UTXOs.
+   * The reserve of the channels that have more at stake. If this channel pays more than its base fees, it must leave
+   * this amount in the wallet. Unbacked channels count too, since they may be unbacked only while our unconfirmed
+   * transactions tie up UTXOs.
    */
   readonly largerSat: Sat;
   /** All other channels together need this much. */
@@ -18,15 +19,15 @@ export interface KeptFunds {
   readonly singlesSat: readonly Sat[];
 }
 
-/** Without a channel, the result is for a transaction of the wallet. */
+/** If `channelIndex` is omitted, returns the funds that an ordinary wallet transaction must leave. */
 export function keptFunds(
   all: Pick<Enforcement, 'shares'> | undefined,
   channelIndex: number = -1,
   heldSat?: HeldSat,
 ): KeptFunds {
   const share = all?.shares.get(channelIndex);
-  // If rising feerates have cost this channel its backing, it may use the safety margin of the other channels. It must
-  // still leave their fees at the estimated feerate.
+  // Rising feerates may have left this channel unbacked. It may then use the safety margin in the other channels'
+  // reserves, but must leave enough to pay their fees at the estimated feerate.
   const margin = share?.isRequired && !share.fits ? BigInt(FEERATE_MULTIPLE) : 1n;
   const kept = { share, backedSat: 0n, largerSat: 0n, allSat: 0n, singlesSat: [] as Sat[] };
   let isEarlier = share !== undefined;

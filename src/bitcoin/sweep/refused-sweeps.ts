@@ -29,8 +29,8 @@ export async function freeRefused(
 ): Promise<void> {
   const refused = book.active().filter((sweep) => {
     if (walletInputsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
-    // Keep a rejected split while any job is urgent. It may still confirm, since the wallet rebroadcasts it in a
-    // package with its unconfirmed parent.
+    // Keep a rejected split (see `UtxoSupply`) while any job is urgent. The split may still confirm, since the wallet
+    // rebroadcasts it in a package with its unconfirmed parent.
     if (sweep.claimed.length === 0) return rejectionOf(sweep.txid) !== undefined && !hasUrgentClaim(round);
     const job = jobOfSweep(sweep, round);
     const rejection = refusalOf(job, rejectionOf);

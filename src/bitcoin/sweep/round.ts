@@ -28,7 +28,7 @@ export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeE
   return { height, estimates, claims: all, parents };
 }
 
-/** Sets `isLastChance` on the close of a stream channel whose payer will soon be able to claim a full refund. */
+/** Sets `isLastChance` on the close of a stream channel if the payer will soon be able to claim a full refund. */
 function judged(each: ChannelClaim, height: number): ChannelClaim {
   const { claim } = each;
   const isLastChance = claim.witness.kind === 'stream_closing' && isUrgent(claim.deadline, height);

@@ -36,11 +36,14 @@ interface Trial {
   readonly height: number;
   /** Both strategies have been available since this height. */
   readonly sinceHeight: number;
-  /** True if the mempool rejects the CPFP transaction of the follow strategy regardless of its fee. */
+  /**
+   * True if the "follow" strategy cannot work, because the mempool rejects its CPFP transaction at any fee.
+   * `StrategyChooser` describes both strategies.
+   */
   isBlocked: boolean;
   /** The assumed total fee of the conflicting transactions. It is raised each time our replacement is rejected. */
   displacedSat: Sat;
-  /** True if the replace strategy was chosen at this height, automatically or for a manual fee bump. */
+  /** True if the "replace" strategy was chosen at this height, automatically or for a manual fee bump. */
   wasChosen?: true;
   /** The last CPFP transaction that was rejected. */
   refused?: { readonly txid: DisplayTxid; readonly rejection: Rejection };
@@ -57,7 +60,8 @@ interface Trial {
  * - Replace: evict those transactions with our own commitment and its CPFP transaction.
  *
  * Only the mempool knows which descendants a replacement must outbid, and whether they are replaceable at all. A
- * rejection costs nothing, so we double our bid until it is accepted, exceeds its budget, or costs more than following.
+ * rejection costs nothing, so we keep doubling our bid. We stop when the bid is accepted, exceeds the budget, or costs
+ * more than the "follow" strategy.
  */
 export class StrategyChooser {
   readonly #options: StrategyChooserOptions;
@@ -84,7 +88,7 @@ export class StrategyChooser {
     return changes.includes(true);
   }
 
-  /** Returns the rejection of this CPFP transaction of the replace strategy. */
+  /** Returns the rejection of `txid`, if it is a CPFP transaction that the "replace" strategy has tried. */
   refusalOf(txid: DisplayTxid): Rejection | undefined {
     return [...this.#trials.values()].find(({ refused }) => refused?.txid === txid)?.refused?.rejection;
   }
@@ -107,8 +111,9 @@ export class StrategyChooser {
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
     const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, { height, estimates });
-    // Keep a strategy that already has a CPFP transaction. The owner may have chosen it, and no package can replace a
-    // splice with two descendants. A light node alternates between the strategies, so it keeps each for one block only.
+    // Keep a strategy that already has a CPFP transaction. The owner may have chosen that strategy. Also, once a splice
+    // has both a commitment and a CPFP transaction on top of it, no package can replace the splice. A light node
+    // alternates between the strategies, so it keeps each for one block only.
     const isLight = this.#options.isLight();
     const isOutbidding = (this.#cpfpOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
     if (isOutbidding && (!isLight || trial.wasChosen)) return own;
@@ -128,7 +133,8 @@ export class StrategyChooser {
     // If both strategies cost about the same, prefer to follow the mempool.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    // Without enough UTXOs we can only fee-bump the peer's commitment, from our balance output, even if it costs more.
+    // If the wallet cannot pay for the replacement, we fee-bump the peer's commitment even if that costs more. Our
+    // balance output in that commitment then pays the fee.
     const lacksUtxos = bump.balance !== undefined && this.#options.utxosSat() < priceSat(replacing, feeratePerKw);
     if ((!isCheaper || lacksUtxos) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;

@@ -43,7 +43,10 @@ export class SweepBook {
     return [...this.#sweeps.values()].filter(({ endedHeight }) => endedHeight === undefined);
   }
 
-  /** The unconfirmed split that `UtxoSupply` created, if any. It is the only sweep without claims. */
+  /**
+   * The unconfirmed split, if any. A split divides one wallet UTXO into several: see `UtxoSupply`. It is the only sweep
+   * without claims.
+   */
   get split(): Sweep | undefined {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }

@@ -142,8 +142,8 @@ export class SweepBuilder {
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    // Select again without the replaced transaction's UTXOs, since fewer inputs may suffice. Each input uses up budget,
-    // and makes it more expensive to exceed the feerate of a tiny pin.
+    // Select again without the replaced transaction's UTXOs, since fewer inputs may suffice. Each extra input uses up
+    // budget. It also adds weight, so we need a higher fee to beat the feerate of a tiny pinning transaction.
     if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;

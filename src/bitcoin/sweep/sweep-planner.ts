@@ -85,8 +85,8 @@ export class SweepPlanner {
   /** The claims that must not be batched, because their earlier batch was rejected. */
   readonly #apart = new Set<string>();
   /**
-   * The maximum batch size for each claim. It is set when a confirmed transaction invalidates the claim's batch by
-   * spending another of its inputs.
+   * The maximum batch size for each claim. A claim gets a limit when a confirmed transaction double-spends another
+   * input of the claim's batch.
    */
   readonly #maxBatchSizes = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
@@ -108,14 +108,14 @@ export class SweepPlanner {
     return this.#urgent.has(txid);
   }
 
-  /** Returns the key of the anchor through which the last round fee-bumped our commitment with this txid. */
+  /** Given the txid of our commitment, returns the `outpointKey` of the anchor that the last round used for CPFP. */
   anchorOf(txid: DisplayTxid, round = this.#round): string | undefined {
     return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
   /**
-   * Returns the rejection stored under this name, unless it was caused by a conflicting transaction that also serves
-   * us.
+   * Returns the rejection stored under this name. Ignores a rejection for a conflict that benefits us too: see
+   * `hasOnlyBenignConflicts`.
    */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
@@ -226,8 +226,8 @@ export class SweepPlanner {
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    // Misbehaving Bitcoin peers can make any transaction look unrelayed. So an unrelayed sweep is fee-bumped only for
-    // its deadline, and its batch is broken up only if somebody else can spend one of the outputs.
+    // Misbehaving Bitcoin peers can make any transaction look unrelayed. So an unrelayed sweep is fee-bumped only as
+    // its deadline nears. Its batch is broken up only if somebody else can spend one of the outputs.
     const hasConflict = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
     if (hasConflict && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
@@ -236,7 +236,7 @@ export class SweepPlanner {
     const wanted = this.#wanted(job, round);
     this.#watchBudget(job, round);
     if (rejection?.kind === 'fee') {
-      // The fee of the conflicting transaction is unknown. So we raise the feerate by half per block until it is
+      // The fee of the conflicting transaction is unknown. So we raise our feerate by 50% per block until the sweep is
       // accepted.
       if (sweep.madeHeight >= round.height) return;
       const raised = Math.max(wanted, Math.min(Math.ceil(sweep.feeratePerKw * 1.5), highestBid(job, rejection)));
@@ -265,9 +265,8 @@ export class SweepPlanner {
   }
 
   /**
-   * Replaces a batch with a sweep of only its most urgent claims, which frees the other claims for separate sweeps. If
-   * the urgent claims cannot pay for the RBF, the new sweep keeps half of the batch, and the next round divides it
-   * again.
+   * Replaces a batch with a sweep of only its most urgent claims. The other claims can then get separate sweeps. If the
+   * urgent claims cannot pay for the RBF, the new sweep keeps half of the batch, and the next round divides it again.
    */
   #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
     const [first = []] = groupClaims(claims, this.#batchContext(round));

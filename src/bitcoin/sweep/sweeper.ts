@@ -80,8 +80,8 @@ export class Sweeper {
   readonly #fundingBumper: FundingBumper | undefined;
   #next: SweepRequest | undefined;
   /**
-   * The request of the last round, set once its transactions are built. Older requests may list outputs that are now
-   * spent.
+   * The request of the last round, set once that round has built its transactions. Older requests may list outputs that
+   * are now spent.
    */
   #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
@@ -190,8 +190,8 @@ export class Sweeper {
 
   /**
    * A light node alternates between two conflicting commitments, and miners may have either. So after a manual fee bump
-   * through the anchor `key`, this bumps the other commitment to the same feerate. A newer request aborts the attempt.
-   * A commitment on a peer's splice is skipped, since the owner has seen no estimate of that cost.
+   * through the anchor `key`, we bump the other commitment to the same feerate. A newer request aborts the attempt. We
+   * skip a commitment that spends a peer's splice, since the owner has seen no cost estimate for it.
    */
   async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
     const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
@@ -277,8 +277,8 @@ export class Sweeper {
       const cpfp = this.#book.takerOf(key);
       if (cpfp !== undefined) children.add(cpfp.txid);
       const isHeldBack = cpfp === undefined && !goesAlone(bump, estimates);
-      // The peer may have exhausted the commitment's descendant limit. The CPFP carve-out then admits one more child,
-      // but not as part of a package.
+      // Leave out a commitment that is already in the mempool, since the peer may have exhausted the commitment's
+      // descendant limit. The CPFP carve-out then admits one more child, but not as part of a package.
       const transactions = [
         ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
         ...(cpfp === undefined ? [] : [{ name: key, transaction: cpfp.transaction, feeratePerKw: cpfp.feeratePerKw }]),

@@ -29,7 +29,7 @@ export interface UtxoSupplyOptions {
   readonly logger: Logger;
 }
 
-/** A UTXO that can be split. `holder` is the sweep that spends the UTXO now, which the split would replace. */
+/** A UTXO that can be split. `holder` is the sweep that spends the UTXO now. The split would replace that sweep. */
 interface Source {
   readonly utxo: Outpoint;
   readonly pieces: number;
@@ -48,8 +48,8 @@ const GROWTH = 1.25;
 /** The weight of a split with one output. */
 const SPLIT_WEIGHT = 440;
 /**
- * A fee counts as too large to waste if it exceeds the next-block fee for this weight. The fee of a padded commitment
- * is a typical case.
+ * A sweep is too expensive to replace if it pays more than a transaction of this weight needs for the next block. A
+ * typical case is the CPFP transaction of a padded commitment.
  */
 const COSTLY_WEIGHT = 4_000;
 
@@ -112,9 +112,9 @@ export class UtxoSupply {
   }
 
   /**
-   * Replaces an urgent job's transaction with a split of its UTXO, and returns true on success. The split evicts any
-   * abandoned transaction of ours that still spends the UTXO in the mempool, such as a CPFP transaction whose
-   * commitment confirmed without it.
+   * Replaces an urgent job's transaction with a split of that transaction's wallet UTXO, and returns true on success.
+   * An abandoned transaction of ours may still spend the UTXO in the mempool, and the split evicts it. For example, a
+   * CPFP transaction is left behind if the commitment confirms without it.
    */
   reclaimUtxo(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
     const [utxo] = walletInputsOf(holder);
@@ -133,7 +133,7 @@ export class UtxoSupply {
   /**
    * Returns the high-fee sweeps that no split may replace in this round. Replacing a sweep means paying its fee again,
    * and the reserve covers that fee only once. Instead we bump one of these sweeps to the next-block feerate, and fund
-   * the job from its change. This takes one block per waiting job.
+   * the job from that sweep's change. This takes one block per waiting job.
    */
   #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
@@ -175,8 +175,8 @@ export class UtxoSupply {
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
     const helps = ({ utxo, holder }: Source): boolean => {
-      // A split frees all UTXOs of the sweep that it replaces. If it spends change, it also confirms the parent's other
-      // change outputs.
+      // A split frees all UTXOs of the sweep that it replaces. A split of unconfirmed change also gets the parent
+      // confirmed, and so frees the parent's other change outputs.
       const siblings = wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
@@ -227,11 +227,12 @@ export class UtxoSupply {
 /**
  * Throws `WalletError` `insufficient_funds` if a job's fee would use funds that are reserved for enforcing HTLCs.
  *
- * - Every job must leave the reserve of the channels that rank before its own. Otherwise a peer could use a small HTLC
- *   to drain the reserve of a large HTLC.
+ * - Every job must leave the reserve of the channels that rank before the job's channel. Otherwise a peer could use a
+ *   small HTLC to drain the reserve of a large HTLC.
  * - A job without a deadline must leave the reserve of all other channels, including those that are still open.
- * - The same applies to a CPFP transaction whose fee exceeds its urgency budget plus its backed padding budget, or that
- *   pays to overcome a peer's splice or conflicting transaction.
+ * - A CPFP transaction must also leave the reserve of all other channels in two cases. Either it pays to overcome a
+ *   peer's splice or conflicting transaction, or its fee exceeds a limit. That limit is `urgencyBudgetSat`, plus
+ *   `paddingBudgetSat` if the channel is backed.
  * - A confirmed commitment is useless if its HTLC transactions cannot be funded. So a job must also leave the fees for
  *   its own channel's HTLCs, up to half of the wallet.
  */
@@ -261,8 +262,9 @@ export function checkKeptFunds(
 }
 
 /**
- * Returns true if a job without a deadline must not use wallet UTXOs yet, because urgent jobs have more at stake than
- * the free balance. Urgent jobs cannot recover a fee once it is broadcast, since a replacement must pay it too.
+ * Returns true if a job without a deadline must not use wallet UTXOs yet. It must wait while urgent jobs have more at
+ * stake than the wallet's free balance. Once the job is broadcast, its fee is lost to the urgent jobs, because any
+ * replacement must pay that fee too.
  */
 function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
   if (!job.isFunded || job.deadline !== undefined) return false;

@@ -13,7 +13,10 @@ export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
 }
 
-/** Returns true if a channel that closed without a breach stays unresolved until the claim's output is spent. */
+/**
+ * Returns true if the channel stays unresolved until the claim's output is spent. Applies only to closes without a
+ * breach.
+ */
 export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
   ['delayed', 'to_remote', 'htlc_timeout', 'htlc_success', 'htlc_transaction'].includes(kind);
 
@@ -37,14 +40,14 @@ export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNo
 export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) === 0n;
 
 /**
- * Returns the claim's value to us. This includes the paired output of an HTLC transaction, but not the paired output of
- * a stream channel's close, which belongs to the payer.
+ * Returns the claim's value to us. This includes the paired output of an HTLC transaction. When a stream channel
+ * closes, the paired output belongs to the payer, so it is not included.
  */
 export const valueSat = (claim: Claim): Sat => (isFundedByWallet(claim) ? claim.amountSat : remainderSat(claim));
 
 /**
  * Returns true if the output is worth the fee that it adds to a batch. The output of an HTLC transaction needs a second
- * sweep, which the budget of half of the value leaves room for.
+ * sweep. The budget is only half of the value, so the other half can pay for that sweep.
  */
 export function isEconomical(claim: Claim, feeratePerKw: number): boolean {
   const output = claim.pairedOutput === undefined ? 0 : outputWeight(claim.pairedOutput.script);
@@ -57,8 +60,8 @@ export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
 }
 
 /**
- * Returns true if the stream channels have earned enough since the sweep was built to justify an RBF attempt. Each
- * payer's output has the same index as the channel's input.
+ * Stream channels may receive more payments after their sweep was built. Returns true if those payments exceed the
+ * extra fee of an RBF attempt. Each payer's output has the same index as the channel's input.
  */
 export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
   const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {

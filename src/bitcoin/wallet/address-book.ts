@@ -18,7 +18,10 @@ export interface WalletAddress {
   readonly script: Uint8Array;
   /** The address's index on its BIP84 chain. */
   readonly index: number;
-  /** Present if the address was given out before, since a restore would not find a new one. */
+  /**
+   * Present if the address was given out before. We reuse an address when a restore from the seed would not find a new
+   * one.
+   */
   readonly isReused?: true;
 }
 
@@ -63,7 +66,7 @@ export class AddressBook {
   /**
    * Returns the change address to which channels pay out. The address changes only after a payment to it confirms.
    * Otherwise repeated RBF attempts would leave a gap of unused addresses, and a restore from the seed would not look
-   * beyond it.
+   * beyond that gap.
    */
   payout(): WalletAddress {
     const index = this.#store.payoutIndex();
@@ -88,15 +91,18 @@ export class AddressBook {
   }
 
   /**
-   * Permanently watches `gap` unused addresses. The lost wallet may have given them out, so they may be paid at any
-   * time.
+   * Permanently watches `gap` unused addresses. The wallet that is being restored may have given them out before it was
+   * lost, so they may be paid at any time.
    */
   watchForRestore(gap: number): void {
     this.#store.widenRestoreGap(gap);
     for (const chain of [0, 1] as const) this.watchGap(chain);
   }
 
-  /** Returns the gap that a restore needs to find all addresses that were given out, if `RESTORE_GAP` is too small. */
+  /**
+   * Returns the gap limit with which a restore finds every address that was given out. Returns undefined if
+   * `RESTORE_GAP` is enough.
+   */
   widerGapNeeded(): number | undefined {
     const last = this.#store.nextIndex(0) - 1;
     const gap = last < RESTORE_GAP ? 0 : gapToFind([...this.#store.paidIndexes(0, 1), last]);

@@ -57,9 +57,9 @@ export class BumpStore {
   }
 
   /**
-   * Returns the CPFP transaction of `txid` that confirmed at `blockHeight`, or that is unconfirmed if `blockHeight` is
-   * undefined. Any such child must be a CPFP transaction, since the wallet creates no other spend of `txid` before it
-   * confirms.
+   * Returns a CPFP transaction for the parent `txid`. The result is confirmed at `blockHeight`, or unconfirmed if
+   * `blockHeight` is undefined. Any such child must be a CPFP transaction, since the wallet creates no other child
+   * while this parent is unconfirmed.
    */
   cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(

@@ -12,7 +12,7 @@ export interface Payment {
 export interface Selection {
   readonly utxos: readonly Utxo[];
   readonly feeSat: Sat;
-  /** The change, or 0 if a change output would be dust. The fee then includes it. */
+  /** The change, or 0 if a change output would be dust. Dust is added to the fee. */
   readonly changeSat: Sat;
 }
 
@@ -42,7 +42,7 @@ export function feeFor(weight: number, feeratePerKw: number): Sat {
 
 /**
  * Returns the dust limit of Bitcoin Core's default policy: an output is dust if spending it at 3 sat per byte costs
- * more than a third of it. BOLT 3's "Dust Limits" has the same figures.
+ * more than a third of its value. BOLT 3's "Dust Limits" has the same figures.
  */
 export function dustLimit(script: Uint8Array): Sat {
   const [version, programLength] = script;

@@ -109,7 +109,7 @@ export class FeeBumper {
     const [free] = largestFirst((isClose ? utxos.free() : utxos.ownChange()).filter((utxo) => utxo.txid === txid));
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
-      // A channel that is being opened may spend the change. RBF would invalidate its funding transaction.
+      // The funding transaction of a new channel may spend the change. RBF would invalidate that funding transaction.
       if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, utxos: this.#walletInputsOf(own.transaction) }, feeratePerKw);
@@ -278,8 +278,8 @@ export class FeeBumper {
   }
 
   /**
-   * Returns the lowest target feerate at which an RBF attempt would pay `feeSat`, including any shortfall of its
-   * ancestors.
+   * Returns the lowest target feerate at which an RBF attempt would pay `feeSat`. That fee includes whatever the
+   * unconfirmed ancestors lack to reach the feerate.
    */
   #minFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
     const ancestors = this.#ancestors(txid);

@@ -20,8 +20,8 @@ type Amount = { readonly amountSat: Sat };
 
 /**
  * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
- * HTLC transactions no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet must fee-bump them to
- * meet deadlines. The amounts are lnd's.
+ * HTLC transactions pay no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet must fee-bump them
+ * to meet deadlines. The amounts are lnd's.
  */
 export function feeReserveSat(anchorChannels: number): Sat {
   const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);

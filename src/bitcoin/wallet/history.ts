@@ -51,8 +51,8 @@ interface MovementRow {
 const HEIGHT = 'COALESCE(t.block_height, 2147483647)';
 
 /**
- * The wallet's history, newest first, without replaced or double-spent transactions. The received amounts minus the
- * spent amounts add up to the wallet's balance.
+ * The wallet's history, newest first, without replaced or double-spent transactions. The total received minus the total
+ * spent equals the wallet's balance.
  */
 export class WalletHistory {
   readonly #database: Database;
@@ -154,7 +154,7 @@ export class WalletHistory {
     );
   }
 
-  /** Returns the heights of blocks with the wallet's transactions whose times are not stored yet. */
+  /** Returns the heights of the blocks that contain wallet transactions but have no stored block time yet. */
   heightsWithoutTime(): number[] {
     return this.#database
       .all<{ height: number }>(

@@ -98,7 +98,7 @@ export class Ledger {
     );
   }
 
-  /** Marks all transactions that conflict with this confirmed transaction as invalid, along with their descendants. */
+  /** Invalidates all transactions that conflict with this confirmed transaction, and their descendants. */
   #markConflicts(transaction: Transaction, height: number): void {
     const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
     // Computing a txid hashes the whole transaction, so do it only if there is a possible conflict.
@@ -109,8 +109,8 @@ export class Ledger {
   }
 
   /**
-   * Resolves conflicts among unconfirmed transactions, such as a sweep and its RBF attempt after a reorg. The
-   * transaction that was most recently recorded or reorged out wins, since miners have that version. The losers and
+   * Resolves conflicts among unconfirmed transactions, such as a sweep and its RBF attempt after a reorg. The winner is
+   * the transaction that was most recently recorded or reorged out, since miners have that version. The losers and
    * their descendants stay stored, in case the winner is replaced or removed.
    */
   #resolveConflicts(): void {

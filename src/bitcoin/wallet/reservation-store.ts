@@ -27,9 +27,9 @@ export class ReservationStore {
   }
 
   /**
-   * Frees the UTXOs that are reserved under a reference. Change addresses that only this reservation used are given out
-   * again. Otherwise abandoned transactions would leave a gap of unused addresses, and a restore from the seed would
-   * not look beyond it.
+   * Frees the UTXOs that are reserved under a reference. A change address is given out again if only this reservation
+   * used it. Otherwise abandoned transactions would leave a gap of unused addresses, and a restore from the seed would
+   * not look beyond that gap.
    */
   release(reference: string): void {
     this.#database.run('DELETE FROM wallet_reservations WHERE reference = ?', reference);

@@ -30,10 +30,10 @@ type ReserveOptions = Pick<
  * Checks that wallet transactions preserve the fee reserve. `leftSat` checks every payment, funding transaction and
  * splice. `sparesHtlcs` is an extra check for splices, and `checkBump` checks fee bumps.
  *
- * The reserve consists of confirmed UTXOs. A transaction that spends confirmed UTXOs must leave enough UTXOs that
- * confirm no later than the transaction itself. Its own change counts, so a wallet with a single UTXO can still pay.
- * The change of a transaction with a lower feerate does not count, since it may stay unconfirmed for weeks or be
- * evicted.
+ * The reserve consists of confirmed UTXOs. If a new transaction spends some of them, the reserve must be complete again
+ * by the time that transaction confirms. The new transaction's change counts, so a wallet with a single UTXO can still
+ * pay. Change from a transaction with a lower feerate does not count, since such a transaction may be evicted or stay
+ * unconfirmed for weeks.
  */
 export class ReserveRule {
   readonly #utxoSet: UtxoSet;
@@ -83,7 +83,7 @@ export class ReserveRule {
 
   /**
    * Returns the amount that these UTXOs can pay in fees. Zero-fee channels need each amount of `singlesSat` in a single
-   * UTXO. If that is not the case, only the largest UTXO is counted, which makes every reserve check fail.
+   * UTXO. If these UTXOs do not meet that need, only the largest UTXO is counted, which makes every reserve check fail.
    */
   worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
@@ -124,7 +124,8 @@ export class ReserveRule {
   leftSat({ utxos, changeSat, feeratePerKw }: Spending): Sat {
     const confirmed = this.#utxoSet.confirmed();
     const left = without(confirmed, utxos);
-    // A transaction that spends no confirmed UTXO does not delay the reserve, so all unconfirmed change counts.
+    // If the transaction spends no confirmed UTXO, the confirmed reserve is untouched. All unconfirmed change then
+    // counts, whatever its feerate.
     const isTimely = ({ txid }: Outpoint): boolean =>
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#utxoSet.ownChange(), utxos).filter(isTimely);
@@ -139,8 +140,8 @@ export class ReserveRule {
 
   /**
    * Throws `WalletError` `fee_reserve` if a fee bump spends confirmed UTXOs that HTLCs in flight may need. The bump's
-   * own change counts as remaining. A bump may use the rest of the reserve, since the reserve may be tied up in the
-   * very transaction being bumped.
+   * own change counts as remaining. A bump may use the part of the reserve that no HTLC needs, since the reserve may be
+   * tied up in the very transaction being bumped.
    */
   checkBump({ ins }: Transaction, changeSat: Sat): void {
     const utxos = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));

@@ -1,7 +1,7 @@
 /**
  * Computes which addresses a restore from the seed finds. A restore reads the blocks in order, and watches a gap of
- * addresses beyond the last one that it has seen paid (BIP44, "Address gap limit"). The wallet gives out no address
- * beyond that.
+ * addresses beyond the last paid address so far (BIP44, "Address gap limit"). The wallet gives out no address beyond
+ * that.
  */
 
 /** The number of receive addresses that a restore watches beyond the last paid address. */
@@ -9,7 +9,8 @@ export const RESTORE_GAP = 20_000;
 
 /**
  * A payment needs this many confirmations before it extends the range of addresses that may be given out. Otherwise a
- * reorg could move it behind a payment to one of the new addresses, which a restore would then miss.
+ * reorg could move this payment after a payment to one of the new addresses. A restore would then miss the payment to
+ * the new address.
  */
 export const SETTLED_CONFIRMATIONS = 6;
 

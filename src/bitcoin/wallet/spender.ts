@@ -203,7 +203,8 @@ export class Spender {
     const lengths = outputs.map(({ script }) => script.length);
     const isWithChange = selection.utxos.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
-    // If the change would depend on a parent with a lower feerate, only the confirmed UTXOs can be sent.
+    // Our change does not count towards the reserve if it depends on an unconfirmed parent with a lower feerate. In
+    // that case, compute the sendable amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;

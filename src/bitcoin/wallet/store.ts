@@ -200,7 +200,10 @@ export class WalletStore {
     return { count: row?.count ?? 0, isOwn: row?.foreign_count === 0 };
   }
 
-  /** Marks an unconfirmed transaction as in conflict with a block of this height. Earlier conflicts stay. */
+  /**
+   * Marks an unconfirmed transaction as in conflict with a block of this height. If it already conflicts with another
+   * block, the stored height is kept.
+   */
   setConflict(txid: DisplayTxid, height: number): void {
     this.#database.run(
       `UPDATE wallet_transactions SET conflict_height = ?

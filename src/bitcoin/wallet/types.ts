@@ -108,7 +108,7 @@ export interface WaitingPackage {
   readonly firstAncestors: readonly DisplayTxid[];
 }
 
-/** The recorded transaction that raises another one's fee, ready to be broadcast. */
+/** A transaction that fee-bumps another transaction. It is already recorded, and ready to be broadcast. */
 export interface FeeBump {
   /** `replacement` replaces `bumpedTxid` by RBF (BIP 125). `child` spends the change of `bumpedTxid` for CPFP. */
   readonly kind: 'replacement' | 'child';
@@ -126,7 +126,7 @@ export interface WalletOptions {
   readonly signer: OnchainSigner;
   /** The chain's name, in bitcoind's words. */
   readonly network: string;
-  /** The number of addresses that are watched on each chain beyond those given out (BIP44: 20). */
+  /** The number of addresses to watch beyond those given out, on both the receive and the change chain (BIP44: 20). */
   readonly gapLimit?: number;
   /** Returns the fee reserve for channels, which payments must leave in the wallet. The default is 0. */
   readonly reserveSat?: () => Sat;
@@ -136,15 +136,18 @@ export interface WalletOptions {
   readonly maxFeeInputs?: () => number;
   /** Returns the txids of our unconfirmed zero-conf funding transactions. By default there are none. */
   readonly zeroConfFundingTxids?: () => readonly DisplayTxid[];
-  /** A peer can still spend these UTXOs by a transaction that this node has signed. By default there are none. */
+  /**
+   * Returns the UTXOs that a peer can still spend by broadcasting a transaction that we have signed. By default there
+   * are none.
+   */
   readonly contestedUtxos?: () => readonly Outpoint[];
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
   /** Returns the feerate that the reserve is sized for. The default is 0, at which every UTXO is economical. */
   readonly reserveFeeratePerKw?: () => number;
   /**
-   * Returns the unconfirmed mutual closes with their fees. They may pay this wallet, which cannot compute those fees
-   * itself.
+   * Returns the unconfirmed mutual closes with their fees. A close may pay this wallet, but the wallet cannot compute
+   * the close's fee.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
   readonly cold?: ColdWallet | undefined;

@@ -6,8 +6,8 @@ import type { WalletOptions } from './types.ts';
 import { MAX_UNCONFIRMED_CHAIN, without, type UtxoSet } from './utxo-set.ts';
 
 /**
- * Decides which unconfirmed change a new transaction may spend. HTLCs depend on our zero-conf funding transactions
- * before they confirm, so each of these transactions must stay valid and must remain bumpable by CPFP.
+ * Decides which unconfirmed change a new transaction may spend. HTLCs can depend on our zero-conf funding transactions
+ * that are still unconfirmed. So each of these transactions must stay valid and must remain bumpable by CPFP.
  */
 export class UnconfirmedChangeRule {
   readonly #utxoSet: UtxoSet;
@@ -25,9 +25,9 @@ export class UnconfirmedChangeRule {
   }
 
   /**
-   * Excludes one change output of each zero-conf funding transaction, which is kept for CPFP. A more distant descendant
-   * would not work: Bitcoin Core needs a direct child to bump a parent that was evicted or has reached its descendant
-   * limit.
+   * Returns the unconfirmed change that may be spent. Each zero-conf funding transaction keeps one change output for
+   * CPFP. A more distant descendant cannot serve for CPFP: if the parent was evicted or has reached its descendant
+   * limit, Bitcoin Core needs a direct child.
    */
   spendableChange(isForZeroConf: boolean): Utxo[] {
     const change = this.#utxoSet.ownChange();
@@ -39,8 +39,9 @@ export class UnconfirmedChangeRule {
 
   /**
    * Returns true if a zero-conf funding transaction may spend the change of `txid`. The unconfirmed chain needs room
-   * for the funding transaction and its CPFP transaction, and must contain no fee bump. After RBF, the replaced version
-   * may still confirm. A CPFP transaction has no second output through which it could be bumped itself.
+   * for the funding transaction and its CPFP transaction. The chain must also contain no fee bump. An RBF attempt is
+   * unsafe to build on, because the replaced version may still confirm. A CPFP transaction is unsafe because it has
+   * only one output: once that output is spent, none is left for a further fee bump.
    */
   #carriesZeroConf(txid: DisplayTxid): boolean {
     const chain = [txid, ...this.#bumps.unconfirmedAncestors(txid)];

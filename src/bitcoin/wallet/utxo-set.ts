@@ -3,7 +3,7 @@ import type { Utxo, Outpoint } from './records.ts';
 import type { WalletStore } from './store.ts';
 import type { WalletBalance, WalletOptions } from './types.ts';
 
-/** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, with the new one. */
+/** Bitcoin Core's limit on the length of a chain of unconfirmed transactions, including the transaction being added. */
 export const MAX_UNCONFIRMED_CHAIN = 25;
 
 /** Returns the UTXOs that are not among `taken`. */

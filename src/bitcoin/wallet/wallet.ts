@@ -56,9 +56,9 @@ export type * from './types.ts';
  * within the open database transaction, or opens its own.
  *
  * `fundTransaction` or `buildSend` signs a transaction and reserves its UTXOs. Then either `release` frees them, or
- * `recordTransaction` records the transaction, right before it is broadcast. `abandonTransaction` undoes that if the
- * broadcast is rejected. The sweeper reserves nothing: it calls `addFunds`, `signInputs` and `recordTransaction` in one
- * database transaction.
+ * `recordTransaction` records the transaction, right before it is broadcast. `abandonTransaction` removes the record if
+ * the broadcast is rejected. The sweeper reserves nothing: it calls `addFunds`, `signInputs` and `recordTransaction` in
+ * one database transaction.
  */
 export class Wallet implements SweepWallet {
   readonly #database: Database;
@@ -142,8 +142,8 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns the scripts to match against block filters. Returns undefined while a third party's payment is unconfirmed,
-   * since we do not know its input scripts and so need full blocks to detect a double spend.
+   * Returns the scripts to match against block filters. Returns undefined while a third party's payment is unconfirmed.
+   * We do not know the input scripts of such a payment, so we need full blocks to detect a double spend.
    */
   watchedScripts(): Uint8Array[] | undefined {
     return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());

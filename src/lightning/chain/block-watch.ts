@@ -29,7 +29,8 @@ export class BlockWatch {
   /** The outputs whose spend concerns a channel: funding outputs, including those of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
   /**
-   * Outputs of unknown splices that may be the new funding output. Only the witness of a later spend can confirm this.
+   * Candidates for the new funding output after an unknown splice. Only the witness of a later spend shows whether a
+   * candidate really is the funding output.
    */
   readonly #possible = new Map<string, LiveChannel[]>();
   /** The channels whose stored state may lack the real funding outpoint, keyed by the funding script to search for. */
@@ -98,8 +99,8 @@ export class BlockWatch {
   }
 
   /**
-   * Records the transaction for each channel that watches one of its inputs, and watches its outputs for those
-   * channels. `closing` lists the channels that this transaction closes.
+   * Records the transaction for each channel that watches an output spent by it. Those channels then watch the
+   * transaction's outputs too. `closing` lists the channels that this transaction closes.
    */
   noteSpends(transaction: Transaction, closing: readonly LiveChannel[]): void {
     for (const channel of closing) {
@@ -126,7 +127,10 @@ export class BlockWatch {
     );
   }
 
-  /** Returns the outputs that match a channel which is searching for its funding output, and starts watching them. */
+  /**
+   * Some channels are still searching for their funding output. Returns the outputs that pay to the funding script of
+   * such a channel, and starts watching these outputs.
+   */
   fundingOutputsFoundIn(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly funding: Funding; readonly output: Transaction['outs'][number] }[] {

@@ -33,8 +33,9 @@ interface Evicted {
 /**
  * Returns the options for confirming a commitment, between which the sweeper chooses:
  * - `bump` follows the mempool. It is the peer's commitment, or a commitment on top of a splice in the mempool. If the
- *   mempool has neither, it is the peer's evicted commitment if we stored one, and otherwise ours.
- * - `replacement` is our commitment on the locked funding output, which would replace those transactions.
+ *   mempool has neither, `bump` is the peer's evicted commitment. If we have not stored one, `bump` is our own
+ *   commitment.
+ * - `replacement` is our commitment on the locked funding output. It would replace the transactions in the mempool.
  *
  * A light node passes its block height as `turn`.
  */
@@ -69,7 +70,7 @@ export function commitmentBump(
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }
-  // A light node cannot know which commitment miners have, or whether its CPFP transaction was accepted. So it
+  // A light node cannot know which commitment miners have, or whether our CPFP transaction was accepted. So it
   // alternates between the peer's commitments and ours with each block, and broadcasts each as a package.
   const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
     const spends = mempool.closingSpends(channel, on?.splice);

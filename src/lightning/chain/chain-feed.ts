@@ -47,7 +47,10 @@ export class ChainFeed {
   #tip: BlockRef | undefined;
   #savedTip: BlockRef | undefined;
   #rewound: BlockRef | undefined;
-  /** The last block before a channel was frozen. Such a channel may have dropped events of later blocks. */
+  /**
+   * The last block before a channel was frozen because of a fault. Such a channel may have dropped events of later
+   * blocks.
+   */
   #frozenAt: BlockRef | undefined;
   #savedFrozenAt: BlockRef | undefined;
 
@@ -82,7 +85,7 @@ export class ChainFeed {
     return this.#tip?.height ?? 0;
   }
 
-  /** Whether a block without transactions changes nothing but the height, so that many of them may share a turn. */
+  /** True if a block without transactions would change only the height. Many such blocks may then share a turn. */
   get isIdle(): boolean {
     return this.#streams.all().length === 0 && ![...this.#channels.all()].some(isConcerned);
   }
@@ -132,8 +135,9 @@ export class ChainFeed {
 
   /**
    * Sends a block's events to these channels. `placed` pairs transactions with their index in the block, and must
-   * include all that concern the channels. While catching up (`isBuried`), funding depth updates and funding timeouts
-   * wait for the last block, which saves a write per channel and block. Must be called within a turn.
+   * include every transaction that concerns the channels. While catching up (`isBuried`), we postpone funding depth
+   * updates and funding timeouts until the last block. This saves one write per channel and block. Must be called
+   * within a turn.
    */
   tellChannels(
     channels: readonly LiveChannel[],

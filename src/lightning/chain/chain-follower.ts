@@ -35,7 +35,7 @@ export interface BlockHandlers {
  * fault.
  */
 const MAX_ATTEMPTS = 10;
-/** The timeout of a status query's call to the chain backend. */
+/** A status query waits this long for the chain backend. */
 const TIP_TIMEOUT_MS = 1_000;
 /** The maximum number of skipped blocks that share one turn and one disk write. After a crash they are read again. */
 const SKIPPED_PER_TURN = 200;
@@ -69,8 +69,8 @@ export class ChainFollower {
         reject(error);
         handlers.onEnd(error);
       };
-      // Wait for the backend to report that we are caught up. If it lost blocks in a crash, its tip may at first be
-      // below ours.
+      // Wait for the backend to report that we are caught up. If the backend lost blocks in a crash, its tip may at
+      // first be below ours.
       const caughtUp = (): void => {
         resolve();
         handlers.onCaughtUp?.();

@@ -20,8 +20,8 @@ export interface ClosingParts extends PayoutParts {
 }
 
 /**
- * Returns a channel's cold storage script. The channel's close, sweeps and penalties share it until a payment to it
- * confirms.
+ * Returns a channel's cold storage script. The channel's close, sweeps and penalties all use the same script until a
+ * payment to that script confirms.
  */
 export const coldScriptOf = ({ cold }: Pick<Wallet, 'cold'>, { index }: LiveChannel): Uint8Array | undefined =>
   cold.isSet ? cold.scriptFor(`channel-${index}`) : undefined;

@@ -52,7 +52,10 @@ export interface DualFundingWatchOptions {
  */
 export class DualFundingWatch {
   readonly #options: DualFundingWatchOptions;
-  /** The current timed phase, if any, of each dual-funded channel whose funding transaction is not locked yet. */
+  /**
+   * Has an entry for each dual-funded channel whose funding transaction is not locked yet. The value is the channel's
+   * current phase in `PHASES`, if any.
+   */
   readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
 
   constructor(options: DualFundingWatchOptions) {
@@ -114,8 +117,9 @@ export class DualFundingWatch {
   }
 
   /**
-   * Double-spends one of our inputs if the open has stalled. This invalidates all attempts, since each reuses our
-   * inputs from the first. The channel's state is unchanged, because its funding transaction may still confirm.
+   * Double-spends one of our inputs if the open has stalled. This invalidates all attempts, since every RBF attempt
+   * reuses our inputs from the first attempt. The channel's state is unchanged, because its funding transaction may
+   * still confirm.
    */
   async #reclaim(channel: LiveChannel, height: number): Promise<void> {
     const { wallet, chain, funding, logger } = this.#options;
@@ -132,8 +136,8 @@ export class DualFundingWatch {
     const rival = spender && attemptWithTxid(channel.data, spender.getHash());
     const waiting = this.#waitingReclaim(utxo);
     if (waiting !== undefined) {
-      // The lock time is the height at which the transaction was made. A light node cannot tell a pin from a full
-      // block.
+      // The lock time is the height at which the transaction was made. A light node always assumes a pin, since it
+      // cannot tell whether a pin or full blocks cause the delay.
       const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }
@@ -149,8 +153,8 @@ export class DualFundingWatch {
       { txid },
       `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
     );
-    // The reorged block released the reservation of our other inputs. Renew it, since the funding transaction may still
-    // confirm.
+    // Our other inputs lost their reservation when the funding transaction confirmed. That block was reorged out, so
+    // reserve them again: the funding transaction may confirm once more.
     if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
@@ -159,7 +163,7 @@ export class DualFundingWatch {
     });
   }
 
-  /** Returns the wallet's unconfirmed transaction that spends nothing but this UTXO, to one output. */
+  /** Returns the wallet's unconfirmed transaction that has this UTXO as its only input, and has a single output. */
   #waitingReclaim(utxo: Outpoint): Transaction | undefined {
     const { wallet } = this.#options;
     const spender = wallet.history.spenderOf(utxo);

@@ -14,8 +14,8 @@ export interface Excerpt {
 
 /**
  * Scans old blocks for the history of some funding outputs: the funding transactions, their spends, and the children of
- * those spends. If a child's witness has one of our funding keys, its parent was a splice, and the scan follows it. A
- * restored channel has no HTLCs, so no deeper descendants matter.
+ * those spends. If a child's witness has one of our funding keys, the child's parent was a splice, and the scan
+ * continues from that splice. A restored channel has no HTLCs, so no deeper descendants matter.
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;

@@ -39,7 +39,7 @@ interface PendingBroadcast {
   offersLeft: number;
   /**
    * True if a fee bump can help, because the transaction was accepted or was rejected only for its fee. No fee helps if
-   * it spends a funding output that an attacker has made up.
+   * the transaction spends a funding output that an attacker has made up.
    */
   isPayable: boolean;
   /** Splices get their alarms from `SpliceAlarms`, since the advice depends on the channel. */
@@ -224,8 +224,8 @@ export class Funding {
 
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
-    // Date new transactions to the height of the last `watch` call, so that their age is right even if many blocks
-    // arrive at once.
+    // Repeat the last `watch` call, so that transactions created since then count as waiting from that height. Their
+    // age is then right even if many blocks arrive at once.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
@@ -306,8 +306,9 @@ export class Funding {
   }
 
   /**
-   * Handles a broadcast in light mode, which reports no rejections. We infer from the channels whether a close spends a
-   * real funding output. An unrelayed close raises no alarm here, since it may just conflict with the peer's close.
+   * Handles a broadcast in light mode, where Bitcoin peers report no rejections. We infer from the channels whether a
+   * close spends a real funding output. An unrelayed close raises no alarm here, since it may just conflict with the
+   * peer's close.
    */
   #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
     const fundingOutputs = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>

@@ -41,9 +41,9 @@ import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.
 const PATIENCE_BLOCKS = 6;
 
 /**
- * The interval for polling the mempool and rebroadcasting claims, while a claim has a deadline or an HTLC that we
- * offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and reveals its
- * preimage each time.
+ * The interval for polling the mempool and rebroadcasting claims. We poll while any claim has a deadline, and while any
+ * HTLC that we offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and
+ * reveals its preimage each time.
  */
 const POLL_INTERVAL_MS = 30_000;
 
@@ -76,7 +76,7 @@ export interface OnchainResolverOptions {
    * the output.
    */
   readonly isCurrent: () => boolean;
-  /** Calls back soon, so that all channels that one turn changes share one update. */
+  /** Calls `run` soon, but not at once. So a turn that changes several channels causes only one update. */
   readonly schedule: (run: () => void) => void;
 }
 
@@ -272,8 +272,8 @@ export class OnchainResolver {
   }
 
   /**
-   * Keeps our balance output out of the CPFP transaction if it is meant for cold storage and not needed for the fee.
-   * The CPFP transaction would send it to the hot wallet.
+   * Keeps our balance output out of the CPFP transaction if our balance is meant for cold storage and not needed for
+   * the fee. The CPFP transaction would send the balance to the hot wallet.
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
     if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
@@ -281,8 +281,9 @@ export class OnchainResolver {
   }
 
   /**
-   * Returns true if the peer's commitment must be fee-bumped from our balance output, because the wallet cannot pay. An
-   * existing CPFP transaction keeps its source of funds, since that transaction itself distorts the wallet's balance.
+   * Returns true if the peer's commitment must be fee-bumped from our balance output, because the wallet cannot pay. If
+   * a CPFP transaction already exists, we keep its source of funds. Checking the reserve again would mislead us, since
+   * that transaction has itself changed the wallet's balance.
    */
   #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
     const { sweeper, hasFeeReserve } = this.#options;

@@ -13,8 +13,9 @@ const MIN_COLD_SAT = 10_000n;
  * Returns the script to which the node and its watchtowers pay a channel's penalties. `presignedSat` is the amount of a
  * presigned penalty.
  *
- * Without cold storage we use the channel's shutdown script, which a restore from the seed finds, and which does not
- * link channels to each other. If the owner chose an external shutdown script, the penalty goes to the wallet instead.
+ * Without cold storage we use the channel's shutdown script. A restore from the seed finds that script, and using it
+ * does not link our channels to each other. If the owner chose an external shutdown script, the penalty goes to the
+ * wallet instead.
  */
 export function penaltyScript(
   wallet: Pick<Wallet, 'owns' | 'payoutScript' | 'cold'>,

@@ -1,8 +1,8 @@
 /**
- * A *reclaim transaction* spends one of our UTXOs in a stalled dual-funded open back to the wallet, which invalidates
- * all attempts (BOLT 2, "Liquidity griefing"). It has to outbid the attempt in the mempool and all its descendants (BIP
- * 125, rules 3 and 4). The peer controls those descendants, so we raise the fee in steps, within a budget, until the
- * mempool accepts the replacement.
+ * A *reclaim transaction* cancels a stalled dual-funded open by spending one of our inputs back to the wallet. This
+ * invalidates all attempts (BOLT 2, "Liquidity griefing"). The reclaim transaction has to outbid the attempt in the
+ * mempool and all descendants of that attempt (BIP 125, rules 3 and 4). The peer controls those descendants, so we
+ * raise the fee in steps, within a budget, until the mempool accepts the replacement.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';

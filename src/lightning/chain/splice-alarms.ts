@@ -40,8 +40,8 @@ export interface SpliceAlarmsOptions {
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
   /**
-   * A timer for each channel whose payments a splice blocks, keyed by channel index. The entry stays after the timer
-   * fires.
+   * Holds a timer, keyed by channel index, while a splice blocks the channel's payments. The entry stays after the
+   * timer fires.
    */
   readonly #timers = new Map<number, () => void>();
   /** The unconfirmed splice attempts, keyed by channel index. */

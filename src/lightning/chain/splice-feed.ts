@@ -72,7 +72,10 @@ export const contributedInputs = (data: ChannelData, { transaction }: Splice): F
     .ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }))
     .filter((utxo) => !isSameOutpoint(utxo, data.funding));
 
-/** Returns the depth events of the confirmed double spends of pending splices, given the height of the chain tip. */
+/**
+ * Returns a depth event for each confirmed transaction that double-spends a pending splice. `height` is the height of
+ * the chain tip.
+ */
 export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): RivalDepth[] =>
   attemptsOf(data).flatMap(({ funding: { txid }, rival }) => {
     if (rival === undefined) return [];

@@ -29,7 +29,7 @@ export class UnconfirmedWatch {
   /**
    * `waiting` lists all transactions that are unconfirmed at `height`. In a chain of them, only the oldest ancestor
    * gets an alarm. `commitments` maps each force-closing channel to its commitment's txid. That txid changes when a
-   * splice confirms, which does not restart the wait.
+   * splice confirms, but the wait does not restart.
    */
   update(waiting: readonly Transaction[], height: number, commitments: ReadonlyMap<number, string> = new Map()): void {
     this.#closingSince = new Map(

@@ -39,8 +39,8 @@ const STEP_MS = 5_000;
 const CHAIN_POLL_MS = 250;
 
 /**
- * Runs the statechart that resynchronises the node after a start or a system sleep. Every query first checks the clock
- * for a sleep that no timer has detected yet, so that no caller acts on stale state.
+ * Runs the statechart that resynchronises the node after a start or a system sleep. A timer may not have detected the
+ * latest sleep yet. So every query first checks the clock, and no caller acts on stale state.
  */
 export class Waking {
   readonly #options: Options;
@@ -69,7 +69,7 @@ export class Waking {
     this.#actor.stop();
   }
 
-  /** Whether the chain may have later blocks than the node has read, so that no HTLC may be sent or accepted. */
+  /** True if the chain may have blocks that the node has not read yet. No HTLC may be sent or accepted meanwhile. */
   get isChainOld(): boolean {
     const { cause, phase } = this.#state();
     const isReading = phase === 'reading' ? cause === 'waking' : ['woken', 'stalled', 'behind'].includes(phase);

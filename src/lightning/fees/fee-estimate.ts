@@ -15,8 +15,8 @@ export interface FeeEstimateOptions {
 }
 
 /**
- * Tracks the fee estimate from which channels derive their limits on the commitment feerate. Each channel gets it as an
- * event, so that its journal replays without a chain backend.
+ * Tracks the fee estimate from which channels derive their limits on the commitment feerate. Each channel gets the
+ * estimate as an event, so that the channel's journal can be replayed without a chain backend.
  */
 export class FeeEstimate {
   readonly #options: FeeEstimateOptions;

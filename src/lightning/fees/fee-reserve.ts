@@ -132,8 +132,8 @@ export class FeeReserve {
 
   /**
    * Recomputes the allocation of the wallet for these HTLCs, which include one that the node is about to accept. With
-   * `countsChange`, the wallet's unconfirmed change counts too. That is right for a channel on our own unconfirmed
-   * funding transaction, whose change confirms before any commitment can.
+   * `countsChange`, the wallet's unconfirmed change counts too. Set it for a channel whose funding transaction is ours
+   * and still unconfirmed. The change of that transaction confirms before any commitment can.
    */
   proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { countsChange });
@@ -157,8 +157,9 @@ export class FeeReserve {
   }
 
   /**
-   * Returns the reason to reject an HTLC that would change the allocation from `before` to `after`, if any. A forward
-   * puts our own funds at risk, so it also requires that the wallet can at least pay for unpadded force closes.
+   * Returns the reason to reject an HTLC, if any. `before` and `after` are the wallet's allocation without and with the
+   * HTLC. A forward puts our own funds at risk, so for a forward we also require that the wallet can at least pay for
+   * unpadded force closes.
    */
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
@@ -234,8 +235,8 @@ export class FeeReserve {
     if (outputs.length === 0) return false;
     const htlcs = this.#atStake();
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // Channels with the same format and HTLC limit, and nothing at stake, are equivalent. Check only the one with the
-    // largest part.
+    // Channels with nothing at stake are equivalent if they have the same format and HTLC limit. Check only the one
+    // with the largest part.
     const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
     let leftMsat = totalMsat;
     for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {

@@ -69,8 +69,8 @@ export class FeeUpdater {
   }
 
   #updateCommitment(channel: LiveChannel, todays: number, height: number): void {
-    // Cap the proposal, since the channel's limits, and possibly the peer's, still reflect the previous block's
-    // estimate.
+    // Cap the proposal, since the channel's feerate limits still reflect the previous block's estimate. The peer's
+    // limits may lag too.
     const wanted = Math.min(todays, Math.max(highestProposal(channel.data), channel.data.feeratePerKw));
     const {
       index,
@@ -93,7 +93,7 @@ export class FeeUpdater {
         closing: { feeratePerKw, refusedFeeratePerKw },
       },
     } = channel;
-    // A close that has begun keeps its feerate, to which the owner may have agreed.
+    // Once a close has begun, the cap does not lower its feerate, since the owner may have agreed to that feerate.
     const isBegun = !isOpen(channel.lifecycle);
     const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
     const isRefused = feeratePerKw === refusedFeeratePerKw;

@@ -19,8 +19,8 @@ export const COMMITMENT_TARGET_BLOCKS = 12;
  */
 const BOUND_TARGET_BLOCKS = 100;
 /**
- * The margin above the mempool minimum. We update a feerate only when it is no longer `isNear` the estimate, and the
- * minimum may rise just as much in the meantime.
+ * The margin above the mempool minimum. We update a feerate only when it is no longer `isNear` the estimate. Until that
+ * update, the mempool minimum may rise as much as the estimate does.
  */
 const FLOOR_MARGIN = 1.25;
 

@@ -36,7 +36,8 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   const format = formatOf(data);
   if (data.fundingSpend !== undefined) return { channelIndex, format };
   const { offered, received } = countOutputs(channel);
-  // These limits never change, unlike the peer's balance (BOLT 2, "Adding an HTLC: update_add_htlc").
+  // Bound the padding by these limits, which never change, and not by the peer's balance, which can grow
+  // (BOLT 2, "Adding an HTLC: update_add_htlc").
   const { maxAcceptedHtlcs, maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
   const byValue = maxHtlcValueInFlightMsat / maxOf(htlcMinimumMsat, toMsat(dustLimitSatoshis));
   const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(maxAcceptedHtlcs), byValue)) : 0;
@@ -44,7 +45,10 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   return { channelIndex, format, outputs: { now: own + received, max: own + Math.max(slots, received) } };
 }
 
-/** Lists the accepted HTLCs that the wallet may have to enforce. Our own payments lose nothing by waiting. */
+/**
+ * Lists the accepted HTLCs that the wallet may have to enforce. Our own payments are left out, since we lose nothing if
+ * they resolve late.
+ */
 export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: readonly AcceptedHtlc[]): HtlcAtStake[] {
   const unoffered = unofferedByChannel(
     channels,
