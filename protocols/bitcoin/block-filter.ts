@@ -64,7 +64,10 @@ export const filterHeaderOf = (filterHash: Uint8Array, previous: Uint8Array): Ui
 /** BIP 158, "Contents", omits empty scripts and those that begin with OP_RETURN. */
 const isElement = (script: Uint8Array): boolean => script.length > 0 && script[0] !== OP_RETURN;
 
-/** Returns how many of the scripts match. It reads to the end, so a malformed filter throws whatever the scripts are. */
+/**
+ * Returns how many of the scripts match. The whole filter is always read, so a malformed filter throws for any list of
+ * scripts.
+ */
 function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): number {
   const { count, start } = readCount(filter);
   const wanted = sortedHashes(blockHash, scripts, count);

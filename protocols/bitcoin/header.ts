@@ -43,14 +43,14 @@ export function targetOf(bits: number): bigint {
   return (bits & SIGN_BIT) !== 0 || target >> 256n !== 0n ? 0n : target;
 }
 
-/** Returns the compact form of a target, which rounds it down. */
+/** Returns the compact form of a target. The conversion rounds the target down. */
 export function bitsOf(target: bigint): number {
   // The extra byte leaves room for the sign bit.
   const length = Math.floor(target.toString(2).length / 8) + 1;
   return length * 2 ** 24 + Number(target >> BigInt(8 * (length - 3)));
 }
 
-/** Returns how many hashes a block with these bits takes on average. Invalid bits prove no work. */
+/** Returns the average number of hashes needed to mine a block with this compact target. Invalid bits prove no work. */
 export function workOf(bits: number): bigint {
   const target = targetOf(bits);
   return target === 0n ? 0n : (1n << 256n) / (target + 1n);

@@ -1,6 +1,7 @@
 /**
  * Computes SipHash-2-4 of `data` with a key of 16 bytes, and writes the result to `out`: the low 32 bits, then the high
- * ones. Matching filters takes millions of these hashes, so this works on halves of 32 bits and allocates nothing.
+ * ones. A scan of block filters needs millions of these hashes. For speed, the function keeps each 64-bit word as two
+ * 32-bit halves and allocates nothing.
  */
 export function sipHash(key: Uint8Array, data: Uint8Array, out: Int32Array): void {
   const k0Low = wordAt(key, 0);

@@ -1,6 +1,6 @@
 /**
- * Locates the parts of a serialized transaction without parsing it into objects. An attacker's 4 MB of empty witness
- * items would use 900 MB once parsed, so the raw bytes are checked first.
+ * Locates the parts of a serialized transaction without parsing it into objects. An attacker could send 4 MB of empty
+ * witness items, which would take 900 MB of memory once parsed. We therefore check the raw bytes first.
  */
 import { BitcoinWireError } from './fields.ts';
 

@@ -11,8 +11,8 @@ export function sha256(data: Uint8Array): Uint8Array {
 }
 
 /**
- * A reusable buffer for hashing strings without allocation. It fits strings of up to a third of its size, since a
- * character can need 3 bytes.
+ * A reusable buffer for hashing strings without allocation. A character can need 3 bytes, so a string may have at most
+ * a third as many characters as the buffer has bytes.
  */
 const textRoom = NodeBuffer?.alloc(32_768);
 

@@ -1,6 +1,6 @@
 /**
- * Runnel uses secp256k1 through this interface. It has three implementations (libsecp256k1, the same as WebAssembly,
- * and noble), which are tested against the same vectors.
+ * Runnel uses secp256k1 through this interface. It has three implementations (libsecp256k1, its WebAssembly build, and
+ * noble), which are tested against the same vectors.
  *
  * Secret keys and scalars are 32 bytes big-endian, public keys 33 bytes compressed, signatures 64 bytes compact (r ‖ s,
  * low-S, RFC 6979 nonce), message hashes 32 bytes. A malformed argument throws `CryptoError`. Only `verify` and
@@ -19,7 +19,7 @@ export interface Secp256k1 {
   recover(signature: Uint8Array, hash: Uint8Array): Uint8Array;
   /** Returns a signature of BIP 340, 64 bytes. Its auxiliary data is zero, so the same input gives the same bytes. */
   signSchnorr(hash: Uint8Array, secretKey: Uint8Array): Uint8Array;
-  /** Checks a signature of BIP 340, for which only the x coordinate of the 33-byte key counts. */
+  /** Verifies a BIP 340 signature. Only the x coordinate of the 33-byte key is used. */
   verifySchnorr(signature: Uint8Array, hash: Uint8Array, publicKey: Uint8Array): boolean;
   /** Returns the SHA256 of the compressed shared point, which is the ECDH of BOLT 4 and BOLT 8. */
   ecdh(publicKey: Uint8Array, secretKey: Uint8Array): Uint8Array;

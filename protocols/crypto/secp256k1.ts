@@ -30,9 +30,10 @@ export const libsecp256k1: Secp256k1 | undefined = load('secp256k1/bindings.js',
 export const loadWasm = (): Secp256k1 | undefined => load('tiny-secp256k1', fromLibrary);
 
 /**
- * All of Runnel uses this secp256k1. It is libsecp256k1 where its prebuilt library loads, elsewhere its WebAssembly,
- * and noble where neither does. All three sign with plain RFC 6979 nonces (no low-R grinding). `verify` accepts only
- * low-S signatures, since BOLT 2 fails a channel over a signature that breaks Bitcoin's LOW-S standardness rule.
+ * All of Runnel uses this secp256k1. The first choice is the prebuilt native libsecp256k1. If that does not load, we
+ * use its WebAssembly build, and noble as a last resort. All three sign with plain RFC 6979 nonces (no low-R grinding).
+ * `verify` accepts only low-S signatures, since BOLT 2 fails a channel over a signature that breaks Bitcoin's LOW-S
+ * standardness rule.
  */
 export let secp256k1: Secp256k1 = libsecp256k1 ?? loadWasm() ?? noble;
 

@@ -18,7 +18,7 @@ export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   bolt11_blinded_paths: 'required',
 });
 
-/** lnd's limit on hops per path, which is the most that fit into one invoice field with lnd's hop data. */
+/** lnd's limit on hops per path. With the data that lnd gives each hop, no more hops fit into one invoice field. */
 export const MAX_INVOICE_PATH_HOPS = 7;
 
 const bigsizeBytes: Codec<Uint8Array> = {

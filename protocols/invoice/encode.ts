@@ -9,8 +9,8 @@ import { bytesToWords, numberToWords, signedHash } from './words.ts';
 
 /**
  * Writes an invoice (BOLT 11). `signRecoverable` signs a hash of 32 bytes with the payee's key. It returns 64 bytes and
- * the recovery id, from which the payer learns the payee's key. Fields that are left out or have their default value
- * are not written. Throws `InvoiceError` for a field that cannot be written, or if all together are too long.
+ * the recovery id, from which the payer learns the payee's key. A field is not written if it is absent or has its
+ * default value. Throws `InvoiceError` if a field cannot be written, or if the whole invoice is too long.
  */
 export function encodeInvoice(invoice: InvoiceFields, signRecoverable: (hash: Uint8Array) => Uint8Array): string {
   const prefix = encodePrefix(invoice.currency, invoice.amountMsat);

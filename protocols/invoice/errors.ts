@@ -11,8 +11,8 @@ import { RunnelError } from '../errors.ts';
  * - `invoice_missing_field`: a required field is missing
  * - `invoice_conflicting_fields`: both a description and the hash of one, or both route hints and blinded paths
  * - `invoice_unknown_feature`: it requires a feature that Runnel does not have
- * - `invoice_missing_dependency`: it sets a feature without another that the first depends on
- * - `invoice_bad_signature`: no key has signed it, or not the payee's
+ * - `invoice_missing_dependency`: it sets a feature but omits a dependency of that feature
+ * - `invoice_bad_signature`: the signature is invalid, or was not made with the payee's key
  */
 export type InvoiceErrorCode =
   | 'invoice_not_bech32'

@@ -17,7 +17,7 @@ const MAX_FIELD_WORDS = 1023;
 /** `c` is compared with block heights, which have 32 bits everywhere in the BOLTs. */
 const MAX_CLTV = 0xffffffff;
 
-/** An invoice for AMP requires this feature, which only lnd has. */
+/** The feature bit that an AMP invoice requires. Only lnd supports AMP. */
 const AMP_BIT = 30;
 
 /** The invoice features that Runnel supports, both when creating and when paying invoices. */

@@ -36,8 +36,8 @@ export interface InvoiceFields {
   /** Each hint is a route to the payee, as a list of channels in the direction of the payment. The best comes first. */
   readonly routeHints?: readonly (readonly RouteHint[])[];
   /**
-   * If present, the payee is paid only over these paths, and signs with a key other than its node key. They cannot be
-   * combined with route hints. A decoded invoice omits this field if it has no paths.
+   * If present, the payee is paid only over these paths, and signs with a key other than its node key. Blinded paths
+   * cannot be combined with route hints. A decoded invoice omits this field if it has no paths.
    */
   readonly blindedPaths?: readonly PayablePath[];
   /** A BOLT 9 feature bitfield, encoded as in wire messages. */

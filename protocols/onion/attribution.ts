@@ -26,7 +26,7 @@ const NO_PACKET = new Uint8Array();
 /**
  * Returns the attribution data that a hop sends upstream (BOLT 4, "Initialization of `attribution_data`",
  * "Transformation of `attribution_data`" and "Update of `attribution_data`"). `packet` is the error packet before this
- * hop obfuscates it; a success has none. `downstream` is the data of the next hop, if that sent any.
+ * hop obfuscates it; a success has none. `downstream` is the data of the next hop, if that hop sent any.
  */
 export function attribute(
   sharedSecret: Uint8Array,
@@ -52,8 +52,9 @@ export function attribute(
 
 /**
  * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). The list stops before the first
- * hop with an invalid HMAC. That happens if the hop lacks the feature, if it comes after the failing hop, or if it or
- * its predecessor altered the data. `packet` is the error packet as received, and is absent for a successful payment.
+ * hop with an invalid HMAC. A hop's HMAC is invalid if the hop does not support attribution data, or comes after the
+ * failing hop. The HMAC is also invalid if the hop or its predecessor altered the data. `packet` is the error packet as
+ * received, and is absent for a successful payment.
  */
 export function readHoldTimes(
   sharedSecrets: readonly Uint8Array[],
@@ -78,8 +79,9 @@ export function readHoldTimes(
 }
 
 /**
- * Returns a function that builds the input for one HMAC of row 0. Column c assumes that 20 − c hops remain, and covers
- * the error packet and those hops' hold times and HMACs. Each call overwrites the previous result.
+ * Returns a function that builds the input for one HMAC of row 0. The HMAC in column c assumes that 20 − c hops remain.
+ * It covers the error packet, and the hold times and HMACs of the remaining hops. Each call overwrites the previous
+ * result.
  */
 function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) => Uint8Array {
   const buffer = new Uint8Array(packet.length + 2 * MAX_HOPS * WORD);

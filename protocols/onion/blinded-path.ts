@@ -69,7 +69,7 @@ function requireHops(count: number): number {
   return count;
 }
 
-/** Reads and writes a `blinded_path`. One without hops leads nowhere and is refused. */
+/** Reads and writes a `blinded_path`. A path without hops leads nowhere and is refused. */
 export const blindedPath = struct<BlindedPath>({
   firstNode: sciddirOrPubkey,
   firstPathKey: curvePoint,

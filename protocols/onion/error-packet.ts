@@ -53,8 +53,8 @@ export function wrapErrorPacket(sharedSecret: Uint8Array, packet: Uint8Array): U
  * in the order of the route. A packet is not readable if no hop of the route made it, or if a hop altered it. Then
  * nothing shows which hop was at fault.
  *
- * The packet is decrypted equally often for every route and every failing hop. Otherwise the time until the next
- * attempt would tell the failing hop its distance from the payer.
+ * The packet is decrypted the same number of times for every route and every failing hop. Otherwise the time until the
+ * next attempt would tell the failing hop its distance from the payer.
  */
 export function readErrorPacket(sharedSecrets: readonly Uint8Array[], packet: Uint8Array): ErrorPacketResult {
   let result: ErrorPacketResult = { readable: false };

@@ -49,7 +49,7 @@ export function shareSecrets(sessionKey: Uint8Array, hops: readonly { readonly n
   });
 }
 
-/** Returns the factor by which one hop's ephemeral key becomes the next one's. */
+/** Returns the blinding factor. Multiplying a hop's ephemeral key by this factor gives the next hop's ephemeral key. */
 export function blindingFactor(publicKey: Uint8Array, sharedSecret: Uint8Array): Uint8Array {
   return sha256(concat([publicKey, sharedSecret]));
 }

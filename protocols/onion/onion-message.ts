@@ -20,8 +20,9 @@ export const LARGE_PACKET_LENGTH = 32_834;
 const NO_ASSOCIATED_DATA = new Uint8Array();
 
 /**
- * Makes the message for the first hop of a path, in the smaller packet if it fits. `sessionKey` is a random secret key
- * for this message only. Throws `OnionRouteError` if it does not fit into the large packet either.
+ * Makes the message for the first hop of a path. The smaller of the two packet sizes is used if the payloads fit.
+ * `sessionKey` is a random secret key for this message only. Throws `OnionRouteError` if the payloads do not fit into
+ * the large packet either.
  */
 export function createOnionMessage(options: {
   readonly sessionKey: Uint8Array;
@@ -87,8 +88,9 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
   const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
-    // If the final hop's data names a next hop, the sender has truncated a blinded path. That data has no path id, so
-    // we would respond as if addressed directly, and reveal our identity (BOLT 4, "Route Blinding").
+    // If the final hop's data names a next hop, the sender has truncated a blinded path. Such data has no path id, so
+    // the message would look as if it were addressed directly to us. A response would then reveal that we are a hop of
+    // that path (BOLT 4, "Route Blinding").
     if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;

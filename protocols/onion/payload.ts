@@ -213,8 +213,8 @@ function decodePayload(bytes: Uint8Array) {
  * use them for messages (34349334) and account names (112111100). lnd accepts every custom type
  * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops them (its pull request 5645).
  *
- * Ignoring them is safe, since a payer that reveals the preimage cannot attach conditions. The exception does not apply
- * to a payload with a payment secret, which may pay an invoice.
+ * Ignoring these records is safe, since a payer that reveals the preimage cannot attach conditions. The exception does
+ * not apply to a payload with a payment secret, since such a payload may pay an invoice.
  */
 function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload> {
   try {
@@ -243,8 +243,8 @@ function required<T>(value: T | undefined, tlvType: bigint, name: string): T {
 }
 
 /**
- * Returns the type and the offset of the first record that cannot be read, which `invalid_onion_payload` reports (BOLT
- * 4, "Failure Messages").
+ * Returns the type and the offset of the first record that cannot be read. `invalid_onion_payload` reports these two
+ * values (BOLT 4, "Failure Messages").
  */
 function locateFault(bytes: Uint8Array): { tlvType: bigint; offset: number } {
   const reader = new Reader(bytes);

@@ -15,7 +15,7 @@ export interface PaymentRelay {
   readonly feeBaseMsat: Msat;
 }
 
-/** A blinded hop rejects HTLCs outside these limits, so that a payer cannot identify it by probing. */
+/** A blinded hop rejects HTLCs outside these limits, so that a payer cannot identify the hop by probing. */
 export interface PaymentConstraints {
   readonly maxCltvExpiry: number;
   readonly htlcMinimumMsat: Msat;

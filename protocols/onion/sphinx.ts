@@ -41,11 +41,12 @@ export interface PeeledOnion {
 
 /**
  * Makes the packet that carries one payload to each hop of a route (BOLT 4, "Packet Construction"). Also returns the
- * secret shared with each hop, in the order of the route. Error packets are read with these.
+ * secret shared with each hop, in the order of the route. These secrets decrypt error packets.
  *
  * `sessionKey` is a random secret key for this packet only. All hops must see the same `associatedData`, which is the
- * payment hash for a payment. Throws `OnionRouteError` if there is no hop, a payload is shorter than two bytes, or all
- * do not fit into the packet, and `CryptoError` for an invalid key. Only onion messages have another `packetLength`.
+ * payment hash for a payment. Throws `OnionRouteError` if there is no hop, a payload is shorter than two bytes, or the
+ * payloads together exceed the packet. Throws `CryptoError` for an invalid key. Only onion messages have another
+ * `packetLength`.
  */
 export function createOnion(options: {
   readonly sessionKey: Uint8Array;
@@ -83,7 +84,8 @@ export function createOnion(options: {
  *
  * `ecdh` computes the shared secret with our node key, since only the signer has that key. Throws `OnionError` for a
  * packet that is not of version 0, has no valid ephemeral key, or whose HMAC does not match. The HMAC fails if a hop
- * altered the packet or if it came with other associated data. The caller must detect replays: see `onionReplayKey`.
+ * altered the packet or if the packet came with different associated data. The caller must detect replays: see
+ * `onionReplayKey`.
  */
 export function peelOnion(
   packet: Uint8Array,

@@ -4,8 +4,8 @@ import type { Reader } from './reader.ts';
 import type { Writer } from './writer.ts';
 
 /**
- * Reads and writes an unsigned integer of up to 64 bits in 1, 3, 5 or 9 bytes. It must use the fewest bytes that hold
- * it (BOLT 1, "Appendix A: BigSize Test Vectors").
+ * Reads and writes an unsigned integer of up to 64 bits in 1, 3, 5 or 9 bytes. The encoding must be the shortest
+ * possible (BOLT 1, "Appendix A: BigSize Test Vectors").
  */
 export const bigsize: Codec<bigint> = { read: readBigSize, write: writeBigSize };
 

@@ -4,8 +4,8 @@ interface Feature {
   /** BOLT 9 assumes that every node has the feature, whether or not it says so. */
   readonly assumed?: true;
   /**
-   * The feature only announces a restriction of its sender, and needs no support from us. So we accept it even as a
-   * compulsory bit.
+   * The feature only announces that the sending node restricts itself, so it needs no support from us. We therefore
+   * accept the feature even if its compulsory bit is set.
    */
   readonly isRestriction?: true;
   readonly dependsOn?: string;
@@ -123,7 +123,8 @@ export function namedFeatures(features: Uint8Array): string[] {
 
 /**
  * Lists the features that the other side requires and we do not offer, like `option_anchors` or `bit 100`. BOLT 1
- * closes the connection over any of them, and BOLT 7 does not route over such a channel or node.
+ * requires us to disconnect from a peer that requires such a feature. BOLT 7 forbids routing over a channel or node
+ * that requires one.
  */
 export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] {
   return featureBits(theirs).flatMap((bit) => {

@@ -9,8 +9,8 @@ export interface MessageTable<P> extends Codec<P> {
 export type PayloadOf<T> = T extends MessageTable<infer P> ? P : never;
 
 /**
- * Declares a message: its fields in wire order, then the records of its TLV stream. A record that the table does not
- * name is dropped when its type is odd and refused when it is even (BOLT 1, "Lightning Message Format").
+ * Declares a message: its fields in wire order, then the records of its TLV stream. An undeclared record is dropped if
+ * its type is odd, and refused if its type is even (BOLT 1, "Lightning Message Format").
  */
 export function message<F extends object, R extends object = Record<never, never>>(
   typeNumber: number,

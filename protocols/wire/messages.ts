@@ -4,7 +4,7 @@
  * 1. No read passes the end of its message or TLV record. Malformed bytes throw `WireError`.
  * 2. A TLV stream of a message has rising types and minimal encodings, and no unknown even type (BOLT 1).
  * 3. An onion's payload is read only after its HMAC has matched (BOLT 4).
- * 4. A BOLT 11 invoice is decoded only with a signature of the payee that the result names.
+ * 4. A BOLT 11 invoice is decoded only if its signature is valid for the payee in the decoded result.
  * 5. Decoding does no I/O, and the bytes in a decoded message are copies that do not change with the input buffer.
  */
 import { blipMessages } from './blips.ts';
@@ -42,7 +42,7 @@ export type Message = { [N in MessageName]: MessageOf<N> }[MessageName];
 /** A message about a stream channel between two nodes. */
 export type StreamMessage = MessageOf<keyof typeof streamMessages>;
 
-/** Messages have these type numbers. */
+/** The type number of each message, by message name. */
 export const MESSAGE_TYPE_NUMBERS = Object.fromEntries(
   Object.entries(messageTables).map(([name, { typeNumber }]) => [name, typeNumber]),
 ) as Readonly<Record<MessageName, number>>;

@@ -17,8 +17,8 @@ const outpoint = struct({ txid, outputIndex: u16 });
 export const STREAM_STATUS = { waiting: 0, open: 1, closing: 2 } as const;
 
 /**
- * Runnel nodes pay each other through stream channels by these messages. Their type numbers are in the range that BOLT 1
- * leaves to experiments, and odd, so that other nodes ignore them ("Lightning Message Format").
+ * The messages with which Runnel nodes pay each other through stream channels. The type numbers are in the experimental
+ * range of BOLT 1. They are odd, so other nodes ignore these messages ("Lightning Message Format").
  */
 export const streamMessages = {
   /** The payer requests the payee's terms for stream channels. */

@@ -10,7 +10,10 @@ import type { PaymentSender } from './sending/payment-sender.ts';
  * Notified within the turn that makes a change, so that the listener's own rows are written in the same transaction.
  */
 export interface PaymentsListener {
-  /** The amount received by a BOLT 12 invoice changed, because it was paid or one of its HTLCs was lost on chain. */
+  /**
+   * Called when a BOLT 12 invoice's received amount changes: either the invoice was paid, or one of its HTLCs was lost
+   * on chain.
+   */
   received(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
   /** The payment of a BOLT 12 invoice has ended. `problem` says why, if it failed. */
   ended(paymentHash: Uint8Array, problem: string | undefined): void;

@@ -1,6 +1,6 @@
 /**
  * Detects the financial changes that a turn made to an invoice or payment. It compares the new state with the stored
- * state, so a notice that a channel replays after a restart is not reported twice.
+ * state. A change is therefore reported only once, even if a channel replays its notice after a restart.
  */
 import type { Msat } from '../../../protocols/units.ts';
 import type { LiveInvoice } from './receiving/live-invoice.ts';

@@ -51,8 +51,8 @@ interface PayOnce {
 }
 
 /**
- * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to
- * `HtlcSwitch`. The dispatcher also reaches those actors through this class.
+ * The API's entry point for payments, invoices and tips. Each request runs in a turn and is delegated to `HtlcSwitch`.
+ * The dispatcher also reaches `HtlcSwitch` and its actors through this class.
  */
 export class PaymentService extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
@@ -117,7 +117,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
 
   /**
    * Creates an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
-   * `InvoiceError`. `onMade` runs in the turn that makes it.
+   * `InvoiceError`. `onMade` runs in the turn that creates the invoice.
    */
   createInvoice(
     { label, ...request }: InvoiceRequest & Label,
@@ -160,9 +160,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Starts paying an invoice, and resolves with the payment, usually still in flight. If the invoice (even an expired
-   * one) or the idempotency `key` was already paid, it returns that payment. The budget of `tokenId` is charged.
-   * Rejects with `InvoiceError`, `OfferError`, `PaymentError` or `TokenError`, in which case nothing is sent.
+   * Starts paying an invoice, and resolves with the payment, usually still in flight. If the invoice was already paid,
+   * resolves with the earlier payment, even if the invoice has expired since. The same applies if the idempotency `key`
+   * was already paid. The budget of `tokenId` is charged. Rejects with `InvoiceError`, `OfferError`, `PaymentError` or
+   * `TokenError`, in which case nothing is sent.
    */
   async pay(
     { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
@@ -242,8 +243,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Sets or removes the label of the invoice and the payment with this hash. Usually only one of them exists. Rejects
-   * with `PaymentError` if there is neither, or if another invoice has the label.
+   * Sets or removes a label. It applies to both the invoice and the payment with this hash, although usually only one
+   * of the two exists. Rejects with `PaymentError` if there is neither, or if another invoice has the label.
    */
   setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
     const { payments, invoices } = this.stores;
@@ -370,8 +371,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Handles an invoice that is not payable now. Returns its hash if we paid it earlier. Throws `refusal` only if no
-   * payment succeeded or is in flight, since that error could lead the caller to pay again.
+   * Handles an invoice that is not payable now. Returns its hash if we paid it earlier. If a payment succeeded or is in
+   * flight, we must not throw `refusal`, since that error could lead the caller to pay again.
    */
   #paidBefore(invoice: string, refusal: unknown): Uint8Array {
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;

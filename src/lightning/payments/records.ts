@@ -160,7 +160,7 @@ export type PaymentsNotice =
   /** The jam that was reported with this key has ended. */
   | { readonly type: 'jamOver'; readonly key: string }
   | LossNotice
-  /** The funds that were reported at risk with this key are safe again. */
+  /** The funds are safe again. `key` identifies the earlier notice that reported them at risk. */
   | { readonly type: 'lossAverted'; readonly key: string };
 
 /** Reports that a forward was rejected because its incoming peer has used up its share of the outgoing channel. */

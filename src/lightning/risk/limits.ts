@@ -5,7 +5,7 @@ import type { Stake, Threat } from './stakes.ts';
 
 /** The default node-wide limit is this multiple of the per-peer limit. */
 const PEERS_AT_LIMIT = 10n;
-/** The reserved part of the default node-wide limit is sized for this many peers with small exposure. */
+/** Part of the default node-wide limit is reserved for peers with small exposure. It has room for this many of them. */
 const SMALL_PEERS = 100n;
 
 export interface RiskLimit {
@@ -13,13 +13,13 @@ export interface RiskLimit {
   readonly maxSat: Sat;
   /**
    * Whether the limit is the default. If so, one zero-conf channel per peer is exempt, provided that the owner opened,
-   * sold or allowed it. Such a channel carries payments of any size, so no fixed limit would suit it.
+   * sold or allowed that channel. Such a channel carries payments of any size, so no fixed limit would suit it.
    */
   readonly isDefault: boolean;
   /**
-   * The maximum value of HTLCs that we accept without UTXOs to pay for their claims. Unbacked HTLCs count towards this
-   * risk limit only up to that value. Any excess arises when the fee reserve later falls short, which a peer can
-   * provoke, and must not block dust payments.
+   * The maximum value of unbacked HTLCs that we accept. An HTLC is unbacked if we lack the UTXOs to pay for claiming it
+   * on chain. Unbacked HTLCs can still exceed this value if the fee reserve falls short later, and a peer can provoke
+   * that. The excess does not count towards this risk limit, so that it cannot block dust payments.
    */
   readonly maxUnbackedSat: Sat;
 }
@@ -34,7 +34,10 @@ export type LimitOptions = Pick<
   'maxPeerRiskSat' | 'maxRiskSat' | 'maxUnbackedSat' | 'maxPurchaseRiskSat' | 'channelPolicy'
 >;
 
-/** The default per-peer limit is the larger of the unbacked and purchase limits, plus twice the dust exposure limit. */
+/**
+ * The default per-peer limit is the sum of two amounts: twice the dust exposure limit, and the larger of
+ * `maxUnbackedSat` and `maxPurchaseRiskSat`.
+ */
 export function riskLimits(options: LimitOptions): RiskLimits {
   const { maxPeerRiskSat, maxRiskSat, maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, maxPurchaseRiskSat = 0n } = options;
   const largestSat = maxOf(maxUnbackedSat, maxPurchaseRiskSat);
@@ -81,7 +84,10 @@ export function countedMsat(stakes: readonly Stake[], { isDefault, maxUnbackedSa
   return sumMsat + minOf(unbackedMsat, toMsat(maxUnbackedSat));
 }
 
-/** Returns the index of each peer's owner-approved zero-conf channel with the highest exposure. */
+/**
+ * Returns one channel index per peer. Among the peer's zero-conf channels that the owner approved, it selects the
+ * channel with the highest exposure.
+ */
 function largestChosen(stakes: readonly Stake[]): Map<NodeId, number> {
   const sums = new Map<number, Msat>();
   const largest = new Map<NodeId, number>();

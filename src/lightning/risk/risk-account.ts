@@ -76,7 +76,7 @@ export interface RiskParts {
 }
 
 export interface LimitedSum extends RiskSum {
-  /** The part of the total that counts towards the limit. */
+  /** How much of the total counts towards the limit. */
   readonly countedSat: Sat;
   readonly limitSat: Sat;
 }
@@ -87,7 +87,8 @@ export interface RiskReport extends LimitedSum {
    */
   readonly worstFeesSat: Sat;
   /**
-   * The exposure per peer. A forward counts for both peers, since either could steal it, but only once in the total.
+   * The exposure per peer. A forward counts for both of its peers, since either could steal it. In the node's total,
+   * the forward counts only once.
    */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
 }
@@ -208,7 +209,9 @@ export class RiskAccount {
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
-  /** Returns whether a new channel, which puts `amountMsat` at risk from the start, may be used before it confirms. */
+  /**
+   * Returns whether a new channel may be used before it confirms. `amountMsat` is the amount at risk from the start.
+   */
   mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
     // Require room for at least 1 msat more, since a zero-conf channel that cannot receive is useless.
     const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;

@@ -13,7 +13,8 @@ export interface Threat {
   readonly peer: NodeId;
   readonly part: RiskPart;
   /**
-   * The channel index, if the amount depends on the funding transaction of a zero-conf channel that the owner approved.
+   * The index of a zero-conf channel that the owner approved. Set if the amount depends on that channel's funding
+   * transaction.
    */
   readonly chosenIndex?: number | undefined;
 }
@@ -76,7 +77,10 @@ interface Offered {
   readonly isPaid: boolean;
 }
 
-/** Lists our offered HTLCs. Once a commitment confirms, HTLC rows are no longer updated, so its outputs are used. */
+/**
+ * Lists our offered HTLCs. Once a commitment confirms, the HTLC rows are no longer updated, so we read the commitment's
+ * outputs instead.
+ */
 function* offeredHtlcs({ data, htlcs }: LiveChannel, isUndoable: boolean): Iterable<Offered> {
   if (data.fundingSpend === undefined || isUndoable) {
     for (const { details, removal } of htlcs.rows())

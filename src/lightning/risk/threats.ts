@@ -80,8 +80,8 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
 }
 
 /**
- * Returns a cheap upper bound on a channel's exposure that counts towards the limits, excluding unbacked HTLCs. It
- * overestimates, since it includes HTLCs that we reject and counts a forward in both of its channels.
+ * Returns a cheap upper bound on how much a channel counts towards the risk limits. Unbacked HTLCs are excluded. The
+ * bound overestimates, since it includes HTLCs that we reject and counts a forward in both of its channels.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
   let boundMsat = isBalanceAtRisk(data, conditions) ? maxOf(data.toLocalMsat, 0n) : 0n;

@@ -16,13 +16,15 @@ export interface StreamSpend {
   readonly returnedSat: Sat;
 }
 
-/** The events in one block that affect a stream channel. */
+/** What happened to a stream channel in one block. */
 export interface StreamBlockEvents {
   isFunded?: boolean;
   spend?: StreamSpend;
   /** The transaction in which the payer swept its change from the closing transaction. */
   sweepTxid?: Txid;
-  /** The output that the payer's refund or sweep spends, and that transaction's total number of inputs. */
+  /**
+   * The output spent by the payer's refund or sweep transaction, and the total number of inputs of that transaction.
+   */
   taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }
 

@@ -12,7 +12,9 @@ export function paidMsat(stream: Stream): Msat {
   return toMsat(stream.terms.capacitySat - stream.spend.returnedSat);
 }
 
-/** Once the closing transaction is confirmed, the amount received is capped at the amount that it claimed. */
+/**
+ * Once the closing transaction is confirmed, the amount received is capped at the amount that this transaction claimed.
+ */
 function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
   const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
   return takenSat > 0n ? minOf(voucher.totalMsat, toMsat(takenSat)) : voucher.totalMsat - lateMsat;
@@ -30,8 +32,8 @@ export function leftMsat(stream: Stream): Msat {
 
 /**
  * Returns the amount that a channel charges to a token's budget in the period since `sinceMs`. Locked funds always
- * count, since they can be spent at any time. The amount paid counts from the time of the close. The fee of the refund
- * or sweep counts from its confirmation.
+ * count, since they can be spent at any time. The amount paid is charged at the time of the close. The fee of the
+ * refund or sweep is charged when that transaction confirms.
  */
 export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
   const { state, spend, createdAtMs, spentAtMs = createdAtMs, returnFee } = stream;

@@ -53,7 +53,9 @@ export function payeeReverted(before: PayeeStream, height: number, steps: Steps)
   return stream;
 }
 
-/** Opens the channel once it has enough confirmations. If a close was requested meanwhile, it starts immediately. */
+/**
+ * Opens the channel once it has enough confirmations. If a close was requested meanwhile, the close starts immediately.
+ */
 export function opened(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const { state, confirmedHeight } = stream;
   if (state !== 'funding' || confirmedHeight === undefined) return stream;
@@ -76,7 +78,10 @@ export function askedToClose(stream: PayeeStream, steps: Steps): PayeeStream {
 export const raised = (stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream =>
   closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
 
-/** Whether the voucher is still claimable and exceeds our stored total, as after restoring a stale database. */
+/**
+ * Whether the voucher (a total signed by the payer) is still claimable and exceeds our stored total. This can happen
+ * after a stale database is restored.
+ */
 export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
   wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
 
@@ -102,7 +107,10 @@ function reasonToClose(stream: PayeeStream, height: number, { margins }: Steps):
   return height - paidAtHeight >= margins.idleBlocks ? 'idle' : undefined;
 }
 
-/** If the channel was open before a reorg unconfirmed its funding transaction, we wait until its expiry. */
+/**
+ * A reorg may undo the funding confirmation of a channel that was already open. Such a channel times out only at its
+ * expiry.
+ */
 const isTimedOut = ({ state, confirmedHeight, openedAtHeight, wasOpen, terms }: PayeeStream, height: number): boolean =>
   state === 'funding' &&
   confirmedHeight === undefined &&

@@ -13,7 +13,10 @@ export function stepPayer(stream: PayerStream, event: StreamPayerEvent, { onUnex
   return { ...stream, state, data };
 }
 
-/** Records the payee's announcement that it closes at this total. It may never broadcast, if the fee is too high. */
+/**
+ * Records the payee's announcement that it closes at this total. The payee might never broadcast the closing
+ * transaction if the fee is too high.
+ */
 export function payerAnnounced(stream: PayerStream, signedMsat: Msat, steps: Steps): PayerStream {
   const isPaying = stream.state === 'open' || stream.state === 'funding';
   return isPaying ? stepPayer({ ...stream, signedMsat }, { type: 'announced' }, steps) : stream;
@@ -47,7 +50,7 @@ export function payerConnected(
   return afterBlock(stream, height, steps);
 }
 
-/** The inputs to a channel's cost accounting that do not come from the block. */
+/** The data needed to compute a channel's costs, besides the block itself. */
 export interface Costs {
   readonly nowMs: () => number;
   /** Returns the fee of this node's latest transaction that spends an output. */
@@ -55,7 +58,8 @@ export interface Costs {
 }
 
 /**
- * Records when the channel was spent and the fee of our refund or sweep, for the budget of the token that funded it.
+ * Records when the channel was spent, and what fee our refund or sweep paid. The budget of the token that funded the
+ * channel depends on both.
  */
 export function withCosts(
   before: PayerStream,

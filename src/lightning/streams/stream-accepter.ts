@@ -27,7 +27,9 @@ export interface StreamOffer {
   readonly voucher: Voucher;
   /** The name of the shop that receives the payments, or the node id of the paying peer. */
   readonly shop: string;
-  /** Whether the sender claims that the channel has already carried payments, of which we have lost the record. */
+  /**
+   * Whether the sender claims that the channel has already carried payments. If so, we have lost our record of them.
+   */
   readonly isServed?: boolean;
 }
 
@@ -45,8 +47,8 @@ export interface StreamAccepterOptions {
 }
 
 /**
- * We keep only the newest unconfirmed channels. A confirmed channel costs an attacker on-chain fees, but an unconfirmed
- * funding transaction can still be double-spent.
+ * We keep only the newest unconfirmed channels. A confirmed channel costs an attacker on-chain fees. Unconfirmed
+ * channels are cheaper to create, since the attacker can still double-spend their funding transactions.
  */
 const MAX_UNCONFIRMED = 100;
 const MAX_CHANNELS = 10_000;
@@ -74,7 +76,8 @@ export class StreamAccepter {
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
     if (stream.shop === offer.shop) return stream;
-    // A channel cannot serve two shops: each tracks spending separately, so one total would pay twice.
+    // A channel cannot serve two shops. Each shop tracks spending separately, so the payer could spend the same signed
+    // total at both.
     //
     // After data loss, a paywall may still have served requests against a peer's channel. Reject the offer, but keep
     // the total that the paywall earned.
@@ -100,7 +103,8 @@ export class StreamAccepter {
     const { streams, signer, chain, dispatcher, clock, tip } = this.#options;
     const terms = { ...offered, payeeKey: derivePublicKey(signer.payeePoint, payeeSalt) };
     const known = streams.payeeOf(outpointKey(terms.outpoint));
-    // The terms must match, or a payer could get the paywall to accept signatures from keys that are invalid on chain.
+    // The terms must match. Otherwise a payer could name other keys, and the paywall would accept signatures that are
+    // invalid on chain.
     if (known !== undefined && isSame(known.terms, terms)) return known;
     const { refusal } = this;
     if (refusal !== undefined) throw refusal;
@@ -142,8 +146,8 @@ export class StreamAccepter {
 
   /**
    * Validates a channel whose record we have lost. No minimum remaining lifetime applies, since the funds are already
-   * earned. We trust the paywall on this. We trust a peer only if the channel would have met our policy when it
-   * confirmed.
+   * earned. If a paywall says that the channel has carried payments, we believe it. We believe a peer only if the
+   * channel met our policy at the time of its confirmation.
    */
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;

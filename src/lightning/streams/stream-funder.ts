@@ -55,8 +55,8 @@ export interface StreamFunderOptions {
 const TARGET_BLOCKS = 6;
 
 /**
- * Funds outgoing stream channels. Everything needed for the refund is stored before the funding transaction is
- * broadcast, atomically with the wallet's record of that transaction.
+ * Funds outgoing stream channels. Before we broadcast the funding transaction, we store everything that the refund
+ * needs. That data is written atomically with the wallet's record of the transaction.
  */
 export class StreamFunder {
   readonly #options: StreamFunderOptions;
@@ -126,10 +126,12 @@ export class StreamFunder {
         'stream_terms',
         `expected at least ${formatSat(minCapacitySat)} to lock, got ${formatSat(capacitySat)}`,
       );
-    // The payee chooses the lifetime. Cap it, since a malicious or vanished payee keeps our funds locked until then.
+    // The payee chooses the lifetime. Cap it, since a malicious or vanished payee keeps our funds locked until the
+    // channel expires.
     if (blocks > mostBlocks)
       throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
-    // Only an HTTP server (paid by a client with the spending key) or a node (paid by us) can be a payee.
+    // The payee must be an HTTP server or a node. A client pays a server with the channel's spending key, and we pay a
+    // node ourselves.
     if (!/^https?:\/\/[^/]/.test(payee) && !isNodeId(payee))
       throw new StreamError(
         'stream_terms',

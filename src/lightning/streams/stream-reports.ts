@@ -15,7 +15,10 @@ export interface StreamReport {
   /** The funding outpoint, as `txid:index`. */
   readonly channel: string;
   readonly voucher: Voucher;
-  /** The total price of the requests served. A paywall that is restored from stale data recovers it from the node. */
+  /**
+   * The total price of the requests served. A paywall that is restored from stale data recovers this amount from the
+   * node.
+   */
   readonly spentMsat?: Msat | undefined;
   /** Whether the payer requests a close. The voucher's total is then the amount actually spent. */
   readonly close: boolean;
@@ -40,7 +43,7 @@ export class StreamReports {
     this.#options = options;
   }
 
-  /** Applies the reports, and returns the updated channels. Channels that do not pay one of our shops are skipped. */
+  /** Applies the reports, and returns the updated channels. A channel is skipped unless it pays one of our shops. */
   async take(reports: readonly StreamReport[]): Promise<PayeeStream[]> {
     const { streams, dispatcher, schedule } = this.#options;
     const good: StreamReport[] = [];
@@ -122,8 +125,8 @@ export class StreamReports {
 }
 
 /**
- * Whether a report changes anything. A total can decrease only when payer and paywall agree on a close, because the
- * payer signed for more than it spent. The agreed total is final.
+ * Whether a report changes anything. A total can decrease only when payer and paywall agree on a close. The payer may
+ * have signed for more than it spent, and then pays only the amount spent. The agreed total is final.
  */
 function isNews(stream: PayeeStream, report: StreamReport): boolean {
   const { voucher, spentMsat = 0n, isAgreed, state } = stream;
@@ -132,6 +135,6 @@ function isNews(stream: PayeeStream, report: StreamReport): boolean {
   return report.voucher.totalMsat > voucher.totalMsat || spentAfter(stream, report) > spentMsat;
 }
 
-/** The amount spent never decreases, and a report cannot raise it above its signed total. */
+/** The amount spent never decreases. A report can raise it at most to the signed total in that report. */
 const spentAfter = ({ spentMsat = 0n }: PayeeStream, report: StreamReport): Msat =>
   maxOf(spentMsat, minOf(report.spentMsat ?? 0n, report.voucher.totalMsat));

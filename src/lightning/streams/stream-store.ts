@@ -118,7 +118,7 @@ export class StreamStore {
     this.#database.run('DELETE FROM streams WHERE channel_index = ?', channelIndex);
   }
 
-  /** Adds up `chargeOf` for the channels of a token that have ended. */
+  /** Adds up `chargeOf` over a token's ended channels. */
   chargedSince(tokenId: number, sinceMs: number): Msat {
     const row = this.#database.get<{ sum_msat: Msat }>(
       `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)

@@ -54,8 +54,9 @@ export interface PayeeStream extends CommonStream {
   /** The highest signed total that the paywall or the paying peer has reported to us. */
   readonly voucher: Voucher;
   /**
-   * The part of the total that a peer presented after the close was already due. We try to claim it, but the payer's
-   * refund may win the race. It therefore counts as paid only once the closing transaction is confirmed.
+   * The amount by which a peer raised the total after the close was already due. We try to claim this amount, but the
+   * payer's refund may confirm first. The amount therefore counts as paid only once the closing transaction is
+   * confirmed.
    */
   readonly lateMsat?: Msat;
   /** The total price of the requests that the paywall has reported as served. The payer may have signed for more. */

@@ -10,7 +10,7 @@ import type { Steps } from './steps.ts';
 import type { StreamStore } from './stream-store.ts';
 import { isEnded, type PayeeStream, type Stream } from './stream.ts';
 
-/** Called once a turn that changed a stream channel is on disk. `before` is undefined for a new one. */
+/** Called after a change to a stream channel is on disk. `before` is undefined for a new channel. */
 export type StreamListener = (stream: Stream, before: Stream | undefined) => void;
 
 export interface StreamsOptions extends Steps {

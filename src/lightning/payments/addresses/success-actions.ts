@@ -36,8 +36,9 @@ function readAction(json: string, preimage: Uint8Array): SuccessAction {
 }
 
 /**
- * Stores the `successAction` of each invoice fetched from an LNURL server. It is stored as soon as the invoice arrives,
- * since a later call may pay that invoice, for example after a fee estimate or a failed attempt.
+ * Stores the `successAction` of each invoice fetched from an LNURL server. The action is stored as soon as the invoice
+ * arrives, because a later call may pay that invoice. This happens, for example, after a fee estimate or a failed
+ * attempt.
  */
 export class SuccessActions {
   readonly #database: Database;

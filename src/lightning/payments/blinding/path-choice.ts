@@ -39,7 +39,8 @@ const MAX_PATHS = 6;
 /** We skip peers whose policy exceeds these limits. Payments would fail, and the aggregated policy could overflow. */
 const PEER_LIMITS = { feeBaseMsat: 1e9, feeProportionalMillionths: 1e9, cltvExpiryDelta: 1_008 };
 /**
- * A path is extended by a third party's channel only within these limits, since the payer cannot avoid that channel.
+ * We add a third party's channel to a path only if the channel's policy is within these limits, since the payer cannot
+ * route around that channel.
  */
 const THIRD_PARTY_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
 
@@ -53,8 +54,8 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
   if (hiding === 'required') return routesOver(directory, all.slice(0, MAX_PATHS), request);
   // Payers cannot find unannounced channels in gossip, so these channels get paths, which act as route hints.
   const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
-  // If we offer a path that starts at this node, lnd ignores all others. Without an announced channel, only our direct
-  // peers could then pay.
+  // If we offer a path that starts at this node, lnd ignores all others. If we also have no announced channel, only our
+  // direct peers can reach that path and pay.
   const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return routesOver(directory, all.slice(0, MAX_PATHS), request);
@@ -65,15 +66,17 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
 const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
 /**
- * Returns the inbound liquidity of our announced channels, which limits a path that starts at this node. That path must
- * be able to carry the whole amount: lnd ignores all other paths, and Core Lightning's `pay` uses only the first.
+ * Returns the inbound liquidity of our announced channels. A path that starts at this node can carry no more than that.
+ * Such a path must be able to carry the whole payment, because lnd ignores all other paths, and Core Lightning's `pay`
+ * uses only the first.
  */
 const announcedRoomMsat = (lastHops: readonly LastHop[]): Msat =>
   sumOf(lastHops.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
- * First adds paths that start at our peers until they cover the amount, since we know the liquidity of only our own
- * channels. Any further paths start one hop before a peer where possible.
+ * Builds the routes in two steps. The first routes start at our peers, and are added until they can carry the amount.
+ * They use only our own channels, since we know the liquidity of no others. Any further routes start one hop before a
+ * peer where possible.
  */
 function routesOver(directory: Directory, lastHops: readonly LastHop[], request: PathRequest): InboundRoute[] {
   let missingMsat = request.amountMsat ?? 1n;
@@ -82,7 +85,8 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
     missingMsat -= roundedDown(minOf(own.receivableMsat, channel.htlcMaximumMsat));
     return isNeeded;
   });
-  // If we lack inbound liquidity, do not limit the paths by it, since more may arrive before the payment.
+  // If our inbound liquidity is below the amount, it does not cap the paths. We may gain liquidity before the payment
+  // arrives.
   const over = ({ own }: LastHop, channels: readonly InboundChannel[]): InboundRoute => ({
     channels,
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
@@ -112,8 +116,9 @@ function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[]
 }
 
 /**
- * Finds the largest channel into a peer that can be the first hop of a path. The choice is deterministic, since every
- * additional introduction node that a payer sees helps to locate this node.
+ * Among the channels into a peer, finds the largest channel that can be the first hop of a path. The choice is
+ * deterministic. If it varied, a payer would see more introduction nodes, and each of them would help to locate this
+ * node.
  */
 function channelBefore(
   directory: Directory,

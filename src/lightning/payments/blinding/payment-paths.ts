@@ -42,7 +42,7 @@ export function paymentPaths(routes: readonly InboundRoute[], terms: PathTerms, 
   });
 }
 
-/** A path that starts at a peer gets a dummy hop at this node, so that it looks like a path over two channels. */
+/** If a path starts at a peer, we add a dummy hop at this node. The path then seems to cross two channels. */
 function planPath(route: InboundRoute, terms: PathTerms): PlannedPath {
   const { self, pathId, blockHeight, expirySeconds } = terms;
   const { channels } = route;

@@ -42,7 +42,9 @@ export interface BudgetsOptions {
   /** The payments in flight, and those that have ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
-  /** Returns the amount that a token has locked in stream channels, plus their cost since `sinceMs`. */
+  /**
+   * Returns the amount that a token has locked in stream channels, plus what those channels have cost since `sinceMs`.
+   */
   readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
 }
 
@@ -82,8 +84,9 @@ export class Budgets {
   }
 
   /**
-   * Sets an allowance to the requested amount, capped by the payer's remaining daily limits, and returns the granted
-   * amount. Throws `PaymentError` `budget_exceeded` if less than `minMsat` is available.
+   * Sets an allowance, which reserves part of the payer's daily limits for stream channels. Returns the granted amount:
+   * the requested amount, capped by what remains of those limits. Throws `PaymentError` `budget_exceeded` if less than
+   * `minMsat` is available.
    */
   allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
     const { purchases, clock } = this.#options;

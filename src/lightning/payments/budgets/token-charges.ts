@@ -8,12 +8,15 @@ interface Window {
   chargedMsat: Msat;
 }
 
-/** A window that is older than this is recomputed, since the payments to subtract from it may have been archived. */
+/**
+ * If a window has to slide further than this, its sum is recomputed. Sliding subtracts the payments that have left the
+ * window, and these may have been archived by then.
+ */
 const LONGEST_SLIDE_MS = 3_600_000;
 
 /**
- * Sums the cost of completed payments per token. Every payment needs this sum for its budget check, so it is cached as
- * a sliding window. Each call reads only the payments that left the window since the previous call.
+ * Sums the cost of completed payments per token. Every payment needs this sum for its budget check, so the sum is
+ * cached as a sliding window. Each call reads only the payments that left the window since the previous call.
  */
 export class TokenCharges {
   readonly #database: Database;

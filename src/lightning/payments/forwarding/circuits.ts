@@ -39,7 +39,10 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 
 const REFERENCE = 'forward/';
 
-/** Manages the unfinished forwarding circuits. Their number is bounded by the HTLCs in our channels. */
+/**
+ * Manages the unfinished circuits. A circuit links the incoming and outgoing HTLC of a forward. The number of circuits
+ * is bounded by the HTLCs in our channels.
+ */
 export class Circuits {
   readonly held: HeldForwards;
   readonly queue: ForwardQueue;
@@ -151,8 +154,8 @@ export class Circuits {
   }
 
   /**
-   * Runs at the start of a turn, and resolves HTLC requests from earlier turns that got no response. Each onion is
-   * unique, so its hash shows whether the channel has offered the HTLC.
+   * Runs at the start of a turn, and resolves the unanswered HTLC requests of earlier turns. Each onion is unique, so
+   * its hash shows whether the channel has offered the HTLC.
    */
   reconcile(): void {
     // Iterate over a copy, to skip circuits that make a new request during the loop.
@@ -214,7 +217,9 @@ export class Circuits {
     }
   }
 
-  /** Selects the best channel to the next node. If there is none, the failure refers to the onion's channel. */
+  /**
+   * Selects the best channel to the next node. If there is none, the failure refers to the channel named in the onion.
+   */
   #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
     const { directory } = this.#options;
     const { actor, refusedBy } = circuit;
@@ -275,7 +280,7 @@ export class Circuits {
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 
-  /** Finds a circuit that we already failed, for an outgoing HTLC that was fulfilled after all. */
+  /** Finds the circuit of an outgoing HTLC that was fulfilled after we had already failed the circuit. */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
     const row = this.#options.store.failedByOutgoingHtlc(channelIndex, id);
     return row && restoredCircuit(row, undefined);

@@ -34,7 +34,7 @@ export class ForwardQueue {
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
-  /** `resume` gets the key of a waiting circuit once its lane has room, or it has waited for too long. */
+  /** `resume` is called with the key of a waiting circuit when its lane has room, or when the wait times out. */
   constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
     this.lanes = new Lanes(options);
     this.awaitsPeer = options.awaitsPeer ?? (() => false);
@@ -49,7 +49,10 @@ export class ForwardQueue {
     return peer === undefined || outgoingIndex === undefined ? undefined : this.lanes.of(peer, outgoingIndex);
   }
 
-  /** Checks the circuit against the incoming peer's share of a channel. It waits while the channel is quiescent. */
+  /**
+   * Checks the circuit against the incoming peer's share of a channel. The circuit waits while the channel is
+   * quiescent.
+   */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
     if (lane === undefined) return 'pass';

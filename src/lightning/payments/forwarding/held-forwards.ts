@@ -11,7 +11,7 @@ import type { LiveCircuit } from './live-circuit.ts';
 
 /** A part is held for this long (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
-/** A short channel id that is reserved for a just-in-time channel has no `channel_update`. */
+/** There is no `channel_update` for the reserved short channel id of a just-in-time channel. */
 const NO_UPDATE = new Uint8Array();
 
 /** Implemented by the LSP feature, which controls forwards to just-in-time channels. Always called within a turn. */

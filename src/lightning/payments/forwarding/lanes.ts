@@ -54,7 +54,8 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
   }
 
   /**
-   * Marks forwards created at or before `beganByMs` as held. Each is marked once, so the amortized cost is constant.
+   * Marks forwards created at or before `beganByMs` as held, meaning that they are slow to resolve downstream. Each
+   * forward is marked once, so the amortized cost is constant.
    */
   age(beganByMs: number): this {
     for (const forward of this.#young) {

@@ -26,7 +26,10 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
    * are failed, and held circuits decode their onion again.
    */
   request: ForwardRequest | undefined;
-  /** Reads the onion of a circuit that came from disk, once the incoming channel has reported its HTLC again. */
+  /**
+   * Decodes the onion of a circuit that was restored from disk. Available once the incoming channel has reported the
+   * HTLC again.
+   */
   readAgain?: () => ForwardRequest | undefined;
   /** The outgoing HTLC was still unsigned when the node restarted, and was therefore dropped. */
   isWithdrawn?: boolean;

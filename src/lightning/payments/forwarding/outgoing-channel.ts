@@ -5,7 +5,8 @@ import type { NextHop } from '../switch/onion-reader.ts';
  * Finds the outgoing channel of a forward, and its short channel id.
  *
  * For a blinded forward, no channel is returned if the peer lacks route blinding. `path_key` is an even TLV of
- * `update_add_htlc`, so that peer would disconnect on every retransmission, and anybody could trigger this.
+ * `update_add_htlc`, so that peer would disconnect on every retransmission. Anybody could cause these disconnects by
+ * sending us such a forward.
  */
 export function outgoingChannel(
   directory: Pick<ChannelDirectory, 'byShortChannelId' | 'byPeer' | 'hasRouteBlinding'>,

@@ -3,7 +3,10 @@ import type { Database } from '../../../common/storage/database.ts';
 import { ALLOWANCE_MS, type Standing } from './allowance-terms.ts';
 import type { Buyer } from './purchases.ts';
 
-/** A part of the daily budget that is reserved for a client's stream channel payments, or for a channel's fees. */
+/**
+ * An allowance reserves part of the daily budget, either for a client's stream channel payments or for a channel's
+ * fees.
+ */
 export interface AllowanceRecord extends Buyer {
   readonly id: string;
   readonly amountMsat: Msat;
@@ -12,8 +15,8 @@ export interface AllowanceRecord extends Buyer {
 }
 
 /**
- * Stores the amounts that clients may spend through stream channels. The node does not see these payments, so it treats
- * each allowance as fully spent at the moment when it expires.
+ * Stores the amounts that clients may spend through stream channels. The node does not see these payments. It therefore
+ * counts each allowance as if the whole amount were spent when the allowance expires.
  */
 export class Allowances {
   readonly #database: Database;
@@ -28,7 +31,10 @@ export class Allowances {
     return this.#database.get<{ amount_msat: Msat }>(sql, keyOf(tokenId), id)?.amount_msat ?? 0n;
   }
 
-  /** Adds up a token's allowances that could be used after `sinceMs`. With `host`, only those for that host count. */
+  /**
+   * Adds up a token's allowances that could be used after `sinceMs`. If `host` is given, allowances for other hosts are
+   * left out.
+   */
   since(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ amount_msat: Msat }>(
       `SELECT COALESCE(SUM(amount_msat), 0) AS amount_msat FROM allowances

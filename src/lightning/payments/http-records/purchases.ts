@@ -125,7 +125,7 @@ export class Purchases {
     this.#begun.set(payment.key, { ...buyer, challenge: terms.challenge });
   }
 
-  /** Restores the buyer of a payment that resumes after a restart, or is retried without `PurchaseTerms`. */
+  /** Restores a payment's buyer when the payment resumes after a restart, or is retried without `PurchaseTerms`. */
   resume(payment: LivePayment): void {
     const buyer = this.#begun.get(payment.key) ?? this.get(payment.actor.data.paymentHash);
     if (buyer !== undefined) this.#buyers.set(payment, buyer);
@@ -137,7 +137,8 @@ export class Purchases {
   }
 
   /**
-   * Returns the cost of a token's purchases that ended after `sinceMs`. With `host`, only those from that host count.
+   * Returns the cost of a token's purchases that ended after `sinceMs`. If `host` is given, purchases from other hosts
+   * are left out.
    */
   chargedSince(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ charged_msat: Msat }>(
@@ -225,7 +226,10 @@ export class Purchases {
     return { total, purchases: rows.map(fromRow), next };
   }
 
-  /** Returns how many purchases succeeded, the requests that were paid from them, and their cost with fees. */
+  /**
+   * Returns the number of successful purchases, the number of requests that they paid for, and their total cost
+   * including fees.
+   */
   total(): { readonly purchases: number; readonly requests: number; readonly chargedMsat: Msat } {
     const row = this.#database.get<Pick<SumRow, 'purchases' | 'requests' | 'charged_msat'>>(
       'SELECT purchases, requests, charged_msat FROM purchase_totals',
@@ -244,8 +248,8 @@ export class Purchases {
   }
 
   /**
-   * Stores the payer's usage report. Concurrent reports may arrive out of order, so a report with fewer requests than
-   * the stored one is ignored. Amounts are capped at the amount of the purchase.
+   * Stores the payer's usage report. Concurrent reports may arrive out of order, so we ignore a report that has fewer
+   * requests than the stored report. Amounts are capped at the amount of the purchase.
    */
   update(paymentHash: Uint8Array, { requests, spentMsat, leftMsat }: Usage, isClosed: boolean | undefined): void {
     this.#database.run(

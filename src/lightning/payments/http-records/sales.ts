@@ -59,7 +59,10 @@ export type SalesGroup = 'route' | 'shop' | 'day';
 const KEYS = { route: ['shop', 'route'], shop: ['shop'] } as const;
 const SUMS = 'SUM(requests) AS requests, SUM(amount_msat) AS amount_msat';
 
-/** Route names may contain untrusted input, so a shop's routes beyond this number are merged into one entry. */
+/**
+ * The maximum number of routes per shop, since route names may contain untrusted input. Further routes are merged into
+ * one entry.
+ */
 const MAX_ROUTES = 1_000;
 const OTHER_ROUTES = 'other routes';
 
@@ -81,8 +84,8 @@ export class Sales {
   }
 
   /**
-   * Adds a report. Returns false if it, or a later one of the same source, was added before. Throws `PaymentError`
-   * `amount_invalid` if total sales would exceed the bitcoin supply.
+   * Adds a report. Returns false if we already have this report, or a later report from the same source. Throws
+   * `PaymentError` `amount_invalid` if total sales would exceed the bitcoin supply.
    */
   add({ shop, source, sequence, rows }: SalesReport): boolean {
     return this.#database.transaction(() => {

@@ -18,8 +18,7 @@ interface SumsQuery {
 }
 
 /**
- * Adds up the rows of a source that have the same values in `keys`. Returns one page of the sums, the largest amount
- * first.
+ * Groups a source's rows by `keys`, and adds up each group. Returns one page of the sums, the largest amount first.
  */
 export function readSums<Row extends object>(
   database: Database,

@@ -46,7 +46,10 @@ export interface InvoiceRequest {
   readonly write?: (terms: BlindedTerms) => string;
 }
 
-/** An invoice's only route hint, which names a channel that an LSP opens when the payment comes (bLIP 52). */
+/**
+ * The route hint for a just-in-time channel, which an LSP opens when the payment arrives (bLIP 52). The invoice has no
+ * other hint.
+ */
 export interface JitHint {
   readonly hop: RouteHint;
   readonly isOnePart: boolean;
@@ -93,8 +96,8 @@ export interface MadeInvoice {
 export const DEFAULT_EXPIRY_SECONDS = 3_600;
 /**
  * BOLT 2, "`cltv_expiry_delta` Selection": the `min_final_cltv_expiry_delta` of our invoices. It exceeds the BOLT 11
- * default, which is so close to expiry that we would force close to claim the HTLC. It also includes a margin for
- * blocks that are mined while we wait for the remaining parts of an MPP payment.
+ * default. With that default, an HTLC would arrive so close to its expiry that we would force close to claim it. Our
+ * value also includes a margin for blocks that are mined while we wait for the remaining parts of an MPP payment.
  */
 export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_FULFILL + 3;
 

@@ -15,7 +15,10 @@ const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
   lost: 'canceled',
 };
 
-/** A hold invoice is reported as accepted only once all parts have arrived, since its owner may then deliver. */
+/**
+ * A hold invoice is reported as accepted only once all parts have arrived, since the owner may deliver the goods on
+ * seeing that status.
+ */
 export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
   state === 'collecting' && data.isHold ? 'open' : STATUS[state];
 

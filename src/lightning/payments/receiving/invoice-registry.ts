@@ -56,7 +56,7 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   /** Deletes an invoice's data from other tables. It runs in the turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
   readonly onReceived: PaymentsListener['received'];
-  /** Called after the commit in which all HTLCs that paid an invoice are irrevocably resolved. */
+  /** Called once all HTLCs of a paid invoice are irrevocably resolved, and that state is on disk. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onMoney?: MoneyListener;
   readonly jit?: () => JitGate;
@@ -66,7 +66,10 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
 /** The cache size for new open invoices. Most are paid within moments, so the cache saves a database read. */
 const RECENT_INVOICES = 1_024;
 
-/** Manages invoices. Only those with HTLCs or with changes in this turn are live; the rest are loaded on demand. */
+/**
+ * Manages invoices. An invoice is live (kept in memory) only while it has HTLCs or has changed in this turn. Other
+ * invoices are loaded on demand.
+ */
 export class InvoiceRegistry {
   readonly #options: InvoiceRegistryOptions;
   readonly #live = new Map<string, LiveInvoice>();
@@ -137,7 +140,8 @@ export class InvoiceRegistry {
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
-      // Settling obliges the invoice's creator to deliver, so another token may settle only if it has the preimage.
+      // Settling obliges the invoice's creator to deliver the goods. A restricted token that did not create the invoice
+      // must therefore provide the preimage.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
         throw new PaymentError(
           'invoice_of_another',
@@ -172,7 +176,10 @@ export class InvoiceRegistry {
     if (invoice?.actor.state === 'cancelled' || invoice?.actor.state === 'expired') this.#remove(paymentHash);
   }
 
-  /** Handles an HTLC for which we are the final hop. It pays an invoice, is a keysend payment, or is failed. */
+  /**
+   * Handles an HTLC for which we are the final hop. The HTLC is failed unless it pays an invoice or is a keysend
+   * payment.
+   */
   arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
     const { upstream, directory, clock, jit, store } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;

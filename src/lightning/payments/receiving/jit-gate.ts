@@ -5,12 +5,13 @@ import type { Msat } from '../../../../protocols/units.ts';
 
 /** Implemented by the LSP client, which decides what may be received over just-in-time channels (bLIP 52). */
 export interface JitGate {
-  /** Returns a promise if the HTLC must wait while we look for the funding transaction. It never rejects. */
+  /** Returns a promise if the HTLC must wait while we look for the funding transaction. The promise never rejects. */
   fundingCheck(channelIndex: number, htlc: HtlcDetails): Promise<void> | undefined;
   /** Returns whether the HTLC is within the owner's limit on funds entrusted to LSPs. */
   admits(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
   /**
-   * Returns whether the channel accepts this payment hash. A new channel accepts only payments that can pay its fee.
+   * Returns whether the channel accepts this payment hash. A new channel accepts only payments that can cover its
+   * opening fee.
    */
   isPayable(channelIndex: number, paymentHash: Uint8Array): boolean;
   /** Returns the total fee that this channel's peer may deduct from all parts of a payment. */

@@ -21,7 +21,7 @@ export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'pre
   /** The encoded invoice. It changes when the route hints are refreshed. */
   invoice: string | undefined;
   readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
-  /** For a hold invoice, the owner may provide the preimage only when settling. */
+  /** May be undefined for a hold invoice, since the owner need not provide the preimage before settling. */
   preimage: Uint8Array | undefined;
   readonly partSecrets: Map<string, Uint8Array>;
   /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
@@ -95,8 +95,8 @@ export function spontaneousInvoice(
  * Returns a secret substitute hash for an HTLC that matches a blinded invoice but did not arrive over one of its paths.
  * The HTLC is looked up and recorded under the substitute, so we behave as if the invoice did not exist.
  *
- * Otherwise a payer could reuse the invoice's preimage in keysend payments, and identify us as the only node that
- * rejects them.
+ * Otherwise a payer could reuse the invoice's preimage in keysend payments to many nodes. We would be the only node to
+ * reject such a payment, which would identify us.
  */
 export function substituteHash(
   { isHidden, actor: { data } }: LiveInvoice,

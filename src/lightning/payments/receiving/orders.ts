@@ -16,7 +16,10 @@ export const orderMigrations: readonly Migration[] = [
 
 /** An invoice with a checkout page. The order has no status of its own, only that of the invoice. */
 export interface Order {
-  /** The secret in the checkout URL. The payment hash is unsuitable, since every node on the route learns it. */
+  /**
+   * The secret in the checkout URL. The payment hash cannot serve as this secret, since every node on the route learns
+   * it.
+   */
   readonly orderId: string;
   readonly paymentHash: Uint8Array;
   readonly returnUrl: string | undefined;

@@ -62,6 +62,9 @@ export function notAccepted(invoice: StoredInvoice): PaymentError {
   });
 }
 
-/** Creates the error for settling with a stale tip. The payer could learn the preimage and still time out the HTLC. */
+/**
+ * Creates the error for settling with a stale tip. If we settled, the payer could learn the preimage and still time out
+ * the HTLC.
+ */
 export const chainOld = (): PaymentError =>
   new PaymentError('chain_old', 'this node lacks the latest blocks, so the payment may have expired already');

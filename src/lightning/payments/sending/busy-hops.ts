@@ -23,7 +23,7 @@ import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 
 /**
- * At most this many failures of one payment are attributed to busy hops. Later failures count as a lack of liquidity,
+ * For each payment, we attribute at most this many failures to busy hops. Later failures count as a lack of liquidity,
  * which limits how long a malicious node can delay the payment.
  */
 export const MAX_BUSY_REFUSALS = 32;
@@ -58,21 +58,21 @@ interface Hop {
   /** The hop's latest failure, if we concluded from it that the hop is busy. */
   lastRefusal?: { readonly atMs: number; readonly sequence: number } | undefined;
   /**
-   * The sequence number of the first failure since an HTLC last passed. If all HTLCs sent before that failure also
-   * fail, the hop lacks liquidity.
+   * The sequence number of the hop's first failure after the last HTLC that passed the hop. If all HTLCs sent before
+   * that failure also fail, the hop lacks liquidity.
    */
   firstFailureSequence?: number | undefined;
   /** The number of waiting payments that may retry because slots were freed. */
   freed: number;
 }
 
-/** The exclusions with which a payment avoids a busy hop until it may retry that hop. */
+/** The route exclusions that keep a payment away from a busy hop, until the payment may retry that hop. */
 interface Detour {
   readonly exclusions: Exclusions[];
   readonly sinceMs: number;
   /**
-   * Whether to avoid the whole hop. True if our other HTLCs over the hop carry at least the failed amount, so that
-   * neither a smaller part nor a parallel channel would help.
+   * Whether to avoid the whole hop. True if our other HTLCs over the hop carry at least the failed amount. In that
+   * case, neither a smaller part nor a parallel channel would help.
    */
   avoidsHop: boolean;
 }
@@ -93,7 +93,9 @@ function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): 
 
 const flightKey = (payment: LivePayment, part: number): string => `${payment.key}/${part}`;
 
-/** Returns how many of the route's hops the HTLC is known to have passed, and whether the next may have been full. */
+/**
+ * Returns how many of the route's hops the HTLC is known to have passed, and whether the next hop may have been full.
+ */
 function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: number; readonly isRefused: boolean } {
   if (outcome?.type !== 'failed')
     return { passed: outcome?.type === 'settled' ? Infinity : 0, isRefused: outcome?.type === 'failed_blinded' };
@@ -154,7 +156,7 @@ export class BusyHops {
     return busy;
   }
 
-  /** Creates the payment avoid the busy hop that failed this part. */
+  /** Makes the payment avoid the busy hop that failed this part. */
   avoid({ payment, part }: LivePart, key: string, exclude: Exclusions): void {
     const { count, detours } = this.#refused.get(payment) ?? { count: 0, detours: new Map<string, Detour>() };
     const hop = this.#hops.get(key);
@@ -171,7 +173,7 @@ export class BusyHops {
     return [...this.#detoursOf(payment)].flatMap(([, { exclusions }]) => exclusions);
   }
 
-  /** Returns the channels of a route that belong to hops which the payment avoids altogether. */
+  /** Returns the route's channels whose whole hop the payment avoids (see `Detour.avoidsHop`). */
   avoidedIn(payment: LivePayment, route: Route): ChannelDirection[] {
     const detours = this.#refused.get(payment)?.detours;
     return hopsOf(payment, route).flatMap((key, at) => {
@@ -239,7 +241,10 @@ export class BusyHops {
     return this.#refused.get(payment)?.detours ?? [];
   }
 
-  /** If no other payment of ours uses the hop, we will not see a slot being freed, so one payment retries anyway. */
+  /**
+   * Returns whether a waiting payment may retry the hop. We notice a freed slot only through our other payments over
+   * the hop. If there are none, one payment retries anyway after `TICK_MS`.
+   */
   #hasRoom(hop: Hop, payment: LivePayment, nowMs: number): boolean {
     if (hop.freed > 0) return true;
     return oldestBeside(hop, payment) === undefined && Math.abs(nowMs - (hop.lastRefusal?.atMs ?? 0)) >= TICK_MS;
@@ -248,7 +253,7 @@ export class BusyHops {
   #passed(hop: Hop, { payment, amountMsat, sequence }: Flight): void {
     hop.lastPass = { paymentKey: payment.key, amountMsat, atMs: this.#clock.now(), sequence: ++this.#sequence };
     hop.firstFailureSequence = undefined;
-    // If the hop failed nothing while this HTLC was in flight, it may have spare slots, so release two payments.
+    // The hop may have spare slots if it rejected no HTLC while this one was in flight. Then let two payments retry.
     const freed = sequence > (hop.lastRefusal?.sequence ?? 0) ? 2 : 1;
     hop.freed = Math.min(hop.freed + freed, hop.waiting.size);
   }
@@ -278,7 +283,7 @@ export class BusyHops {
     return false;
   }
 
-  /** Creates the payment's exclusions for a hop permanent, since the hop turned out to lack liquidity. */
+  /** Makes the payment's exclusions for a hop permanent, since the hop turned out to lack liquidity. */
   #excludePermanently(payment: LivePayment, key: string): void {
     const detours = this.#refused.get(payment)?.detours;
     for (const exclude of detours?.get(key)?.exclusions ?? [])
@@ -317,7 +322,10 @@ function isCrowded({ flights, lastPass }: Hop, payment: LivePayment): boolean {
   return 10n * othersMsat >= payment.actor.data.amountMsat;
 }
 
-/** Returns the oldest HTLC of any other payment. The payment's own parts free no slot before it completes. */
+/**
+ * Returns the oldest HTLC of any other payment. This payment's own parts are ignored, since they keep their slots until
+ * the whole payment completes.
+ */
 function oldestBeside({ flights }: Hop, payment: LivePayment): Flight | undefined {
   for (const flight of flights.values()) if (flight.payment !== payment) return flight;
   return undefined;

@@ -48,7 +48,9 @@ export class IdempotencyKeys {
     database.migrate('payment keys', paymentKeyMigrations);
   }
 
-  /** Returns the hash of the key's latest payment. Throws `PaymentError` if its parameters were different. */
+  /**
+   * Returns the hash of the key's latest payment. Throws `PaymentError` if the key was used with different parameters.
+   */
   paymentOf(key: IdempotencyKey): Uint8Array | undefined {
     const row = this.#find(key);
     if (row === undefined || equals(row.terms, key.terms)) return row?.payment_hash;

@@ -23,7 +23,9 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   finishedAtMs: number | undefined;
   /** The payment's state as last written to disk. Undefined if it is not stored yet. */
   saved: SavedPayment | undefined;
-  /** A failed payment with the same hash is on disk. It is deleted when this payment is first written. */
+  /**
+   * A failed payment with the same hash is on disk. The failed payment is deleted when this payment is first written.
+   */
   readonly replacesFailed: boolean;
 }
 

@@ -41,7 +41,9 @@ export class LivePayments {
     this.#asking.clear();
   }
 
-  /** Finds a part by its HTLC request reference. Returns undefined unless it belongs to a payment in memory. */
+  /**
+   * Finds a part by its HTLC request reference. Returns undefined unless the reference belongs to a payment in memory.
+   */
   byReference(reference: string): LivePart | undefined {
     const asked = parseReference(reference);
     const payment = asked && this.#byKey.get(asked.key);
@@ -49,7 +51,7 @@ export class LivePayments {
     return payment && part && { payment, part };
   }
 
-  /** Finds the part by its HTLC, while that is in flight. */
+  /** Finds the part that an in-flight HTLC belongs to. */
   byHtlc(htlc: HtlcLocation): LivePart | undefined {
     return this.#byHtlc.get(htlcKey(htlc));
   }
@@ -74,7 +76,7 @@ export class LivePayments {
       const key = htlcKey(part.htlc);
       const known = this.#byHtlc.get(key);
       if (part.outcome === undefined) this.#byHtlc.set(key, { payment, part });
-      // If the HTLC was dropped before being signed, another part may have reused its id.
+      // If the HTLC was dropped before being signed, another part may have reused the HTLC's id.
       else if (known?.payment === payment && known.part.number === part.number) this.#byHtlc.delete(key);
     }
   }

@@ -19,8 +19,9 @@ export interface PartOnion extends Omit<PartSecrets, 'channelIndex'> {
 }
 
 /**
- * Creates the onion of one part with a session key of its own, and the secrets that are to be stored with the part.
- * Throws `OnionRouteError` if the route does not fit into an onion, `RoutingError` or `CryptoError` if it is not valid.
+ * Creates the onion of one part, using a fresh session key. Also returns the secrets to store with the part. Throws
+ * `OnionRouteError` if the route does not fit into an onion. Throws `RoutingError` or `CryptoError` if the route is
+ * invalid.
  */
 export function makePartOnion(
   route: Route,

@@ -94,8 +94,8 @@ const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, r
 const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
 
 /**
- * Validates an invoice by BOLT 12, "Invoices". We have no `invoice_request` for an invoice that the user pasted, so its
- * issuer and amount are checked against the request fields that the invoice mirrors.
+ * Validates an invoice by BOLT 12, "Invoices". If the user pasted the invoice, we have no `invoice_request` to compare
+ * it with. We therefore check the issuer and amount against the request fields that are mirrored in the invoice.
  */
 function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Payable {
   const invoice = readBolt12Invoice(text);

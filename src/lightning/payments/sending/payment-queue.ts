@@ -1,7 +1,10 @@
 import type { Tasks } from '../../../common/runtime/tasks.ts';
 import type { LivePayment } from './live-payment.ts';
 
-/** Bounds the memory used by queued payments. It exceeds the number of concurrent calls that one API stream allows. */
+/**
+ * Bounds the memory used by queued payments. The limit exceeds the number of concurrent calls that one API stream
+ * allows.
+ */
 export const MAX_QUEUED = 5_000;
 
 /** A failed route search is slow, so the retry interval grows with the number of payments that wait for gossip sync. */

@@ -115,7 +115,8 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
-  // A blinded path hides that it ends at this node, so recognize our own invoices by their key or text.
+  // We cannot see from a blinded path that it ends at this node. We recognize our own invoices by their signing key or
+  // their text instead.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
   const { details, ...end } =
@@ -173,7 +174,7 @@ export function planKeysend(
   return { ...unasked, purpose: 'payment', isKeysend: true };
 }
 
-/** Plans a payment to a payee who made no invoice, in one part. Throws `PaymentError` or `RoutingError`. */
+/** Plans a single-part payment without an invoice. Throws `PaymentError` or `RoutingError`. */
 export function planWithoutInvoice(
   request: KeysendRequest,
   paymentHash: Uint8Array,

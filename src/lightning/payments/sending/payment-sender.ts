@@ -83,8 +83,9 @@ export class PaymentSender {
   }
 
   /**
-   * Begins a payment. A payment that succeeded before is not made again, and costs no budget. One that failed before is
-   * replaced. Throws `PaymentError` `payment_in_flight`, `payment_archived` or `budget_exceeded`, and `TokenError`.
+   * Begins a payment. If a payment with this hash has already succeeded, nothing is sent and no budget is charged. If
+   * an earlier payment failed, the new payment replaces it. Throws `PaymentError` `payment_in_flight`,
+   * `payment_archived` or `budget_exceeded`, and `TokenError`.
    */
   pay(plan: PaymentPlan): void {
     const { paymentHash, purchase } = plan;
@@ -151,8 +152,8 @@ export class PaymentSender {
   }
 
   /**
-   * Runs at the start of a turn, and resolves requests from earlier turns that got no response. A route search is
-   * repeated. For an HTLC request, the hash of the unique onion shows whether the channel has offered the HTLC.
+   * Runs at the start of a turn, and resolves the unanswered requests of earlier turns. A route search is repeated. For
+   * an HTLC request, the hash of the unique onion shows whether the channel has offered the HTLC.
    */
   reconcile(): void {
     for (const payment of this.#live.asking()) {
@@ -198,7 +199,8 @@ export class PaymentSender {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
-      // If a block settles several parts of a failed payment, it is loaded once per part. Report its success once.
+      // If a block settles several parts of a failed payment, the payment is loaded once per part. Report its success
+      // only once.
       const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
       if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
@@ -224,13 +226,14 @@ export class PaymentSender {
       purchases.resume(payment);
       this.#live.add(payment);
       for (const part of outstanding(row.data)) this.#busy.sent(payment, part);
-      // We do not store which channel was full. The dummy id 0 is never full, so the next turn searches again. After a
-      // restart, no peer is connected by then, and the payment fails.
+      // We do not store which channel was full, so the payment is queued for the dummy channel id 0. That channel is
+      // never full, so the next turn searches for a route again. After a restart, no peer is connected by then, and the
+      // payment fails.
       if (row.state === 'queued') this.#queue.add(0n, payment);
     }
   }
 
-  /** Finds the part of a payment that we already failed, for an HTLC that was fulfilled after all. */
+  /** Finds the part for an HTLC that was fulfilled after we had already marked its payment as failed. */
   #failedBefore(htlc: HtlcLocation, paymentHash: Uint8Array): LivePart | undefined {
     const row = this.#options.store.getIfReadable(paymentHash);
     if (row?.state !== 'failed') return undefined;
@@ -298,7 +301,7 @@ export class PaymentSender {
     }
   }
 
-  /** Channels with queued payments count as full for a new payment, so that it cannot jump the queue. */
+  /** A new payment must not jump the queue, so it treats a channel as full if other payments wait for that channel. */
   #busyChannels(isNew: boolean): readonly bigint[] {
     const full = this.#options.directory.fullChannels();
     return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
@@ -365,7 +368,7 @@ export class PaymentSender {
 
   /**
    * Gives the part's outcome to the router. A part may have two outcomes, if it is settled after it seemed to have
-   * failed permanently. The findings of both are kept.
+   * failed permanently. We keep what the router learned from both outcomes.
    */
   #learn({ payment, part }: LivePart, outcome: AttemptOutcome): RetryAdvice {
     const advice = this.#options.router.reportOutcome(outcome);

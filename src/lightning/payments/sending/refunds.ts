@@ -80,7 +80,8 @@ export class Refunds {
     });
     if (returned.amountMsat === undefined) {
       const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
-      // We never received the LSP's fee, so a new node may be unable to refund it. If so, leave it for a later refund.
+      // The LSP deducted its fee before the payment reached us, so a new node may lack the funds to refund that fee. In
+      // that case, refund the rest now and leave the fee for a later refund.
       const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
       if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
@@ -170,7 +171,10 @@ function exceeds(neededMsat: Msat, leftMsat: Msat): PaymentError {
   return new PaymentError('refund_exceeds', message, { neededMsat, leftMsat });
 }
 
-/** Lets callers wait until an invoice's HTLCs are irrevocably settled, shortly after its status becomes `paid`. */
+/**
+ * Lets callers wait until an invoice's HTLCs are irrevocably settled. That happens shortly after the invoice's status
+ * becomes `paid`.
+ */
 class SettledInvoices {
   readonly #clock: Clock;
   readonly #waiting = new Map<string, Set<() => void>>();

@@ -21,7 +21,10 @@ import type { ChannelDirectory } from '../switch/directory.ts';
 import type { BusyHops } from './busy-hops.ts';
 import type { LivePayment } from './live-payment.ts';
 
-/** The maximum number of searches to avoid the parallel channels of busy hops. Route hints may list hundreds. */
+/**
+ * The search is repeated if a route uses a parallel channel of a busy hop. This limits the number of searches, since
+ * route hints may list hundreds of such channels.
+ */
 const MAX_DETOURS = 10;
 
 /** The calls that payments make to the router. */
@@ -34,7 +37,7 @@ export interface RouteSources {
   readonly router: PaymentRouter;
   readonly directory: ChannelDirectory;
   readonly clock: Clock;
-  /** Whether a sync of the graph is running that may bring new routes. */
+  /** Whether a gossip sync is in progress and may still add new routes. */
   readonly isGraphLoading?: () => boolean;
   /** Whether the node has just started, and the channel's peer has not reconnected yet. */
   readonly awaitsPeer?: (channelIndex: number) => boolean;
@@ -110,7 +113,10 @@ export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): Pay
 const without = (request: RouteRequest, exclude: Exclusions): RouteRequest =>
   withAdvice(request, { retry: true, exclude });
 
-/** Returns whether more gossip could yield a route. It cannot if our own channels are the cause (see `causeOf`). */
+/**
+ * Returns whether more gossip could yield a route. Gossip cannot help if the search failed because of our own channels
+ * (see `causeOf`).
+ */
 function mayBeInGraph({ reason, ruledOut }: NoRoute): boolean {
   if (reason === 'constrained')
     return ruledOut.local_balance + ruledOut.local_offline + ruledOut.local_htlc_limits === 0;
@@ -122,7 +128,7 @@ const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   routes: parts.map(({ route }) => route),
 });
 
-/** Returns the router's request for the part of a payment's amount that is not in flight. */
+/** Returns the router's request for the remaining amount: the payment's amount minus the parts in flight. */
 function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
   return requestBeside(
     { ...request, amountMsat: data.amountMsat },
@@ -153,7 +159,10 @@ export function requestBeside(request: RouteRequest, routes: readonly Route[]): 
   };
 }
 
-/** Returns the liquidity that a route uses in remote channels and its blinded path. Our own channels track theirs. */
+/**
+ * Returns the liquidity that a route uses in remote channels and in its blinded path. Our own channels are left out,
+ * since they track their liquidity themselves.
+ */
 function reservedBy(route: Route): ReservedLiquidity[] {
   const htlcs = htlcsOf(route);
   const inChannels = route.hops.slice(1).map(({ nodeId, shortChannelId }, index) => ({

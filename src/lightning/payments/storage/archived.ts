@@ -19,7 +19,10 @@ export const archivedMigration: Migration = {
   `,
 };
 
-/** A 16-byte prefix is enough. It does not collide by chance, and a collision only gets the second hash rejected. */
+/**
+ * A 16-byte prefix is enough. Two prefixes do not collide by chance. A deliberate collision would only make us reject
+ * the second hash.
+ */
 const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
 
 /** `charges` is totaled per token and `forwards settled` per outgoing channel. The other totals have no `subject`. */

@@ -46,7 +46,7 @@ interface CircuitRow {
 /** The totals of all forwards that this node ever made. */
 export interface ForwardTotals {
   readonly earnedMsat: Msat;
-  /** The amount of the outgoing HTLCs that were paid while the incoming ones were not. */
+  /** The total that we paid downstream in forwards for which we were not paid upstream. */
   readonly lostMsat: Msat;
 }
 
@@ -244,8 +244,8 @@ function gainedMsat(state: CircuitState, { incoming, outgoing }: CircuitData): M
 }
 
 /**
- * Drops the error packet of a finished circuit. Only the payment's sender can read it, it has been passed on
- * irrevocably, and a peer may have made it 64 kB long.
+ * Drops the error packet of a finished circuit. We no longer need the packet: it has been passed on irrevocably, and
+ * only the payment's sender can read it. A peer can also make it as large as 64 kB.
  */
 function withoutReason(failure: CircuitFailure): CircuitFailure {
   return failure.by === 'us' ? failure : { by: 'downstream', reason: new Uint8Array() };

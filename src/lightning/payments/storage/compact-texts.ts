@@ -72,7 +72,7 @@ const ofRoute = (field: string, compact: string): string =>
 export const PART_MSAT = ofRoute('totalAmountMsat', 'route');
 export const PART_FEE_MSAT = ofRoute('totalFeeMsat', "substr(route, instr(route, ' '))");
 
-/** Encodes findings, with each node id of the route replaced by `@` and its hop index. */
+/** Encodes what the router learned from a part. Each node id of the route is replaced by `@` and its hop index. */
 export function findingsText(findings: readonly Finding[] | undefined, { hops }: Route): string | undefined {
   if (findings === undefined || findings.length === 0) return undefined;
   return hops.reduce((text, { nodeId }, hop) => text.replaceAll(`"${nodeId}"`, `"@${hop}"`), encodeJson(findings));
@@ -106,7 +106,7 @@ export function endedSearchText({ details, request }: PaymentSearch, routes: rea
 /** Decodes a search. For a completed payment, the final hop's records are zero-filled and all limits are 0. */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
-  // A payment that an earlier version stored has no `maxParts`: its parts went one at a time.
+  // Earlier versions stored no `maxParts`, since they sent one part at a time.
   if ('request' in kept) return { maxParts: 1, ...kept };
   const { secret, metadata, preimage, records, circular, paths } = kept;
   const limits = { blockHeight: 0, finalCltvDelta: 0, maxFeeMsat: 0n, maxTotalCltvDelta: 0 };

@@ -95,8 +95,8 @@ const WHERE: Readonly<Record<InvoiceStatus, string>> = {
 };
 
 /**
- * Open invoices by the time of their expiry. SQLite would choose `invoices_by_state` by itself, and read all open
- * or all expired invoices to find the next one.
+ * Open invoices by the time of their expiry. Without `INDEXED BY`, SQLite would choose `invoices_by_state`. It would
+ * then read all open or all expired invoices to find the next one.
  */
 const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
 /** Anybody can create open invoices, so `openMsat` sums at most this many. */

@@ -35,8 +35,8 @@ const positions = {
  * repeated or skipped when new rows are inserted. The cursor also carries the total, so only the first page counts
  * rows.
  *
- * `totals` names a table of precomputed counts, which must have the columns used in `conditions`. It replaces the
- * counting unless the query has a time filter.
+ * `totals` names a table of precomputed counts, which must have the columns used in `conditions`. The total is read
+ * from that table unless the query has a time filter.
  */
 export function readPage<Row extends object>(
   database: Database,
@@ -85,8 +85,9 @@ const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Rea
 };
 
 /**
- * Returns the SQL conditions that filter rows by settlement time. Lists are ordered by creation time, so the conditions
- * also bound the creation time, which lets SQLite skip all other rows. Pass those bounds in `made` if they are known.
+ * Returns the SQL conditions that filter rows by settlement time. Lists are ordered by creation time. The conditions
+ * therefore also give the earliest and latest creation time of the matching rows, so that SQLite can skip all rows
+ * outside that range. Pass these two times in `made` if they are known.
  */
 export function paidWithin(
   database: Database,

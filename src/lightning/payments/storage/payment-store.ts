@@ -228,8 +228,9 @@ export class PaymentStore {
     status: string | undefined,
     { tokenId, ...page }: Omit<PaymentQuery, 'status'>,
   ): { readonly total: number; readonly stored: readonly StoredPayment[]; readonly next: string | undefined } {
-    // Filters by token or by in-flight status match few rows, so the unary `+` makes SQLite use their indexes instead
-    // of the index on `purpose`. A channel filter may match most rows, so it scans by time until the page is full.
+    // Few rows match a filter by token or by in-flight status. The unary `+` makes SQLite use the index of such a
+    // filter instead of the index on `purpose`. Most rows may match a channel filter, so in that case SQLite scans by
+    // time until the page is full.
     const areFew = status === IN_FLIGHT || tokenId !== undefined;
     const conditions: Condition[] = [[`${areFew ? '+' : ''}purpose = '${purpose}'`]];
     if (status !== undefined) conditions.push([status]);
@@ -283,8 +284,8 @@ export class PaymentStore {
   }
 
   /**
-   * While a payment is in flight, its search is stored in a separate table. Shrinking the payment's own row on
-   * completion would leave unused space in the page permanently.
+   * While a payment is in flight, its search is stored in a separate table. If the search were in the payment's own
+   * row, that row would shrink on completion. The freed space in the database page would never be reused.
    */
   #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
     const key = [createdAtMs, data.paymentHash];
@@ -357,7 +358,10 @@ const endedSearchOf = ({ finishedAtMs, search, data }: StoredPayment): string | 
         data.parts.map(({ route }) => route),
       );
 
-/** The shared secrets are erased once the part has an outcome, and the onion hash once its HTLC id is known. */
+/**
+ * The shared secrets are erased once the part has an outcome, and the onion hash is erased once the part's HTLC id is
+ * known.
+ */
 function progressAndKeyOf(payment: StoredPayment, { number, route, htlc, outcome }: PaymentPart): SqlParameter[] {
   const secrets = payment.partSecrets.get(number);
   const needed = outcome === undefined ? secrets : undefined;

@@ -204,7 +204,7 @@ export const paymentsMigrations: readonly Migration[] = [
     sql: 'ALTER TABLE invoices ADD COLUMN custom_records BLOB;',
   },
   {
-    // Rows ordered by hash land on random pages, so each one would add a 4 kB page write to the commit.
+    // Rows ordered by hash land on random pages, so each row would add a 4 kB page write to the commit.
     name: 'rows in the order of time',
     sql: `
       ALTER TABLE payment_parts RENAME TO parts_by_hash;

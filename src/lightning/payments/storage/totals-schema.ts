@@ -15,8 +15,9 @@ function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => stri
  * The overview, the metrics and the first page of a list show totals of the whole history. SQLite can only count row by
  * row, so triggers keep these totals in the transaction that changes the rows.
  *
- * The stores write these tables with `OR FAIL`. Otherwise SQLite would copy each page that a statement with triggers
- * touches, to undo that statement alone. An error discards the whole turn anyway.
+ * The stores write these tables with `OR FAIL`. Without that clause, SQLite prepares to roll back any single statement
+ * that has triggers, by copying each page that the statement touches. We need no such rollback, since an error discards
+ * the whole turn.
  */
 export const totalsMigration: Migration = {
   name: 'totals of payments, invoices and forwards',

@@ -58,7 +58,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
           ...policies.of(channel.index),
         },
         olderFees: policies.olderFees(channel.index),
-        // A closing channel's `channel_update` disables it, so failures must report it as disabled, not unknown.
+        // Our `channel_update` marks a closing channel as disabled. Failures must therefore report the channel as
+        // disabled, not as unknown.
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isOffline: channel.value.connection !== 'online',
@@ -110,7 +111,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
     fullChannels() {
-      // An HTLC whose expiry is based on a stale tip may already have expired, which would cause a force close.
+      // If we base an HTLC's expiry on a stale tip, the HTLC may already have expired. That would cause a force close.
       const isOld = isChainOld();
       return [...channels.all()]
         .filter((each) =>

@@ -3,7 +3,10 @@ import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import type { Turn, TurnEvent } from '../../../common/runtime/turn.ts';
 
-/** The current turn. Payment, invoice and circuit actors reach channels and the rest of the node only through it. */
+/**
+ * Gives access to the current turn. The payment, invoice and circuit actors use only this class to reach channels and
+ * the rest of the node.
+ */
 export class CurrentTurn {
   #turn: Turn | undefined;
 

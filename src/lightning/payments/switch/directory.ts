@@ -53,7 +53,10 @@ export interface ChannelDirectory {
   currentHeight(): number;
   /** Finds a channel by its real short channel id or by an alias that we issued. */
   byShortChannelId(shortChannelId: bigint): OwnChannel | undefined;
-  /** Finds the channel to a peer with the most outbound liquidity, and our short channel id for it. */
+  /**
+   * Among our channels to a peer, finds the channel with the most outbound liquidity. Also returns our short channel id
+   * for that channel.
+   */
   byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
   /** Returns the usable channels to a peer, highest outbound liquidity first. */
   toPeer(peer: NodeId): OwnChannel[];
@@ -85,7 +88,10 @@ export interface ChannelDirectory {
    * bytes of the message type may be missing. The result is empty if there is no update to be shown.
    */
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
-  /** Returns whether the fee reserve can cover this incoming payment only after other HTLCs are resolved. */
+  /**
+   * Returns whether this incoming payment must wait for other HTLCs to be resolved before our on-chain fee reserve can
+   * cover it.
+   */
   isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
   /**
    * Returns whether an incoming HTLC must be failed regardless of its onion (BOLT 2). That is the case if:

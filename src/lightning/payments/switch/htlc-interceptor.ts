@@ -59,7 +59,10 @@ export class HtlcInterceptor {
     this.#timers = new Tasks(options.clock, options.later);
   }
 
-  /** Applies new terms, also to HTLCs that are already held. Returns the totals held before the change. */
+  /**
+   * Applies new terms, also to HTLCs that are already held. Returns the totals of the HTLCs that were held before the
+   * change.
+   */
   set(terms: InterceptTerms): InterceptedHtlcs {
     const height = this.#options.directory.blockHeight();
     const amountMsat = [...this.#kept.values()].reduce((sum, { htlc }) => sum + htlc.amountMsat, 0n);
@@ -70,7 +73,10 @@ export class HtlcInterceptor {
     return { numHtlcs: this.#kept.size, amountMsat };
   }
 
-  /** Returns whether to hold this HTLC. It depends on the payment hash, so all parts of a payment are treated alike. */
+  /**
+   * Returns whether to hold this HTLC. The decision depends on the payment hash, so all parts of a payment are treated
+   * alike.
+   */
   wants({ paymentHash: [high = 0, low = 0], cltvExpiry }: HtlcDetails, height?: number): boolean {
     const { share, pastExpiry = false } = this.#terms;
     if (high * 256 + low >= share * 65_536) return false;

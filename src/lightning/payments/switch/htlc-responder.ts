@@ -7,8 +7,8 @@ import type { CurrentTurn } from './current-turn.ts';
 import { htlcKey } from './htlc-key.ts';
 
 /**
- * An `update_fail_htlc` has room for an error packet of this length. Its other fields take 44 of its 65,535 bytes, and
- * the TLV header of the attribution data takes 4.
+ * An `update_fail_htlc` has room for an error packet of this length. The message's other fields take 44 of its 65,535
+ * bytes, and the TLV header of the attribution data takes 4.
  */
 const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
 

@@ -53,7 +53,7 @@ export interface HtlcSwitchOptions
 
 /**
  * Connects payments, invoices and forwards to the dispatcher. It routes HTLC notices from channels to their actors,
- * performs the actors' effects within the turn, and persists them. Only actors with HTLCs are kept in memory.
+ * performs the actors' effects within the turn, and persists the actors. Only actors with HTLCs are kept in memory.
  */
 export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly payments: PaymentSender;
@@ -158,7 +158,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
           return;
         case 'continueQueued':
           this.#circuits.queue.continuePaused();
-          // Queue the event again after this payment's HTLC, so that the next payment sees the updated channel.
+          // Dispatch this event again, behind this payment's HTLC request. The channel then handles that request before
+          // the next payment looks at the channel.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
         case 'blockHeight':

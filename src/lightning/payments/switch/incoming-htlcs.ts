@@ -40,9 +40,9 @@ export interface IncomingHtlcsOptions {
 }
 
 /**
- * Retry delays for an incoming payment that the fee reserve can cover only after other HTLCs settle. After the last
- * delay, the payment is failed. We wait because lnd avoids this node for an hour after a failure. Waiting is safe,
- * since we have not revealed the preimage.
+ * Our on-chain fee reserve may be unable to cover an incoming payment until other HTLCs settle. We retry such a payment
+ * after each of these delays. After the last delay, the payment is failed. We wait because lnd avoids this node for an
+ * hour after a failure. Waiting is safe, since we have not revealed the preimage.
  */
 const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 
@@ -50,7 +50,10 @@ const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 export class IncomingHtlcs {
   readonly #options: IncomingHtlcsOptions;
   readonly #tasks: Tasks;
-  /** HTLCs that wait for the fee reserve, or for the funding transaction of their just-in-time channel to be found. */
+  /**
+   * The waiting HTLCs. Each waits until the fee reserve can cover it, or until we find the funding transaction of its
+   * just-in-time channel.
+   */
   readonly #waiting = new Set<string>();
 
   constructor(options: IncomingHtlcsOptions) {
@@ -191,8 +194,8 @@ export class IncomingHtlcs {
 
   /**
    * Returns the failure for an HTLC that is rejected because of its incoming channel. BOLT 4 has no code for this case.
-   * `temporary_node_failure` comes closest, but makes lnd avoid all our channels for an hour. We therefore use it only
-   * as the final hop, and blame the outgoing channel for a forward.
+   * `temporary_node_failure` comes closest, but makes lnd avoid all our channels for an hour. We therefore use that
+   * code only if we are the final hop. For a forward, we blame the outgoing channel instead.
    */
   #rejectionFailure(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };

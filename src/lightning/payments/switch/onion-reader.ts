@@ -21,7 +21,7 @@ import type { NodeSigner } from '../../../bitcoin/keys/signer-api.ts';
 
 /** The outgoing HTLC that an onion asks us to offer. */
 export interface NextHop extends HtlcTerms {
-  /** The outgoing short channel id, or the next node's id, which a blinded path may give instead. */
+  /** The outgoing short channel id. A blinded path may give the next node's id instead. */
   readonly to: bigint | NodeId;
   readonly onion: Uint8Array;
   /** The next node needs this key if it is inside a blinded path. */
@@ -38,7 +38,10 @@ export type Instruction =
 export interface ReadOnion {
   readonly instruction: Instruction;
   readonly sharedSecret: Uint8Array;
-  /** Set if we forward as the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
+  /**
+   * The `sha256_of_onion` to return with any failure. Set only if we forward as the introduction node of a blinded
+   * path.
+   */
   readonly introducedOnionHash?: Uint8Array | undefined;
   /** The highest HTLC expiry with which this onion could be replayed. */
   readonly lastExpiry: number;
@@ -49,8 +52,9 @@ const AMP_RECORD = 14n;
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
 /**
- * Derives an invoice's payment secret from a blinded path's `path_id`. Because this is a hash, a payer cannot forge a
- * blinded path from the public payment secret of an ordinary invoice (BOLT 4, "Route Blinding").
+ * Derives an invoice's payment secret from a blinded path's `path_id`. The payment secret of an ordinary invoice is
+ * public. Since the derivation is a hash, a payer cannot find the matching `path_id` and forge a blinded path
+ * (BOLT 4, "Route Blinding").
  */
 export const secretOfPath = (pathId: Uint8Array): Uint8Array => sha256(pathId);
 

@@ -13,8 +13,8 @@ const KEY_BYTES = 16;
 
 /**
  * BOLT 4, "Onion Decryption": remembers the received onions, so that none is accepted twice. An onion is stored with
- * its HTLC, since the channel reports the same HTLC again after a restart. It is kept until the chain has passed that
- * HTLC's expiry (see `onionReplayKey`).
+ * its HTLC, since the channel reports the same HTLC again after a restart. The onion is kept until the chain has passed
+ * that HTLC's expiry (see `onionReplayKey`).
  */
 export class OnionReplayLog {
   readonly #database: Database;

@@ -5,7 +5,7 @@ export interface Share {
   readonly nodeId: NodeId;
   /** A number of shares or, for a fee, a percentage of the whole tip. */
   readonly split: number;
-  /** Fees come off the tip before the others share the rest. */
+  /** Fee shares are deducted from the tip first. The other payees divide the rest. */
   readonly isFee: boolean;
 }
 

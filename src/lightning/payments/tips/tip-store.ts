@@ -134,7 +134,10 @@ export class TipStore {
   }
 }
 
-/** The latest valid due time. A later time was stored while the clock was ahead, so such a tip counts as due now. */
+/**
+ * The latest valid due time. Any later due time must have been stored while the clock was ahead. A tip with such a time
+ * counts as due now.
+ */
 const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
 
 /** The state is derived from `sent_hash`. Only `waiting` and `inFlight` are ever stored. */

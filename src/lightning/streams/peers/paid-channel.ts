@@ -96,7 +96,7 @@ export class PaidChannel {
     });
   }
 
-  /** Asks the peer to close. Resolves when it does. */
+  /** Asks the peer to close. Resolves once the peer is closing the channel. */
   close(totalMsat: Msat): Promise<void> {
     const { link, terms } = this.#options;
     const { nodeId } = this;

@@ -47,12 +47,13 @@ export interface PeerPayeeOptions {
 /** The maximum number of live stream channels from one peer. */
 export const MAX_CHANNELS_OF_PEER = 20;
 const SALT_BYTES = 16;
-/** Rate-limits requests for terms and channel offers, which cost us a key derivation or a chain query. */
+/** Rate-limits `ask_stream_terms` and `offer_stream`, since each costs us a key derivation or a chain query. */
 const REQUEST_RATE = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
 const MAX_ASKING_PEERS = 1_000;
 
 /**
- * Receives stream channel payments from peers. Responses report the stored total, so they are sent after the commit.
+ * Receives stream channel payments from peers. A response reports the stored total, so it is sent only after the
+ * database commit.
  */
 export class PeerPayee {
   readonly #options: PeerPayeeOptions;
@@ -85,7 +86,8 @@ export class PeerPayee {
     const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
     const voucher = { totalMsat, signature };
     if (known?.shop === nodeId) {
-      // Recover a total only for a closing channel. Otherwise the payer retransmits the payments, with their texts.
+      // Take a higher total from the offer only if the channel is closing. Otherwise the payer retransmits the missing
+      // payments, with their texts.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
       // Accept only one late total, since each can cost us the fee of a new closing transaction.
       if (!isBehind || known.lateMsat !== undefined) return this.sendTotal(known);
@@ -133,7 +135,7 @@ export class PeerPayee {
 
   /**
    * Notifies the payer that the channel has opened or is closing. If payments are being written, their acknowledgment
-   * carries the new status instead. An earlier message would make the payer think that they were rejected.
+   * carries the new status instead. An earlier message would make the payer think that those payments were rejected.
    */
   stateChanged(stream: PayeeStream): void {
     if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.sendTotal(stream);

@@ -87,7 +87,7 @@ export class PeerPayer {
     return stream;
   }
 
-  /** Asks the peer to close a channel. Resolves with the channel when it does. Rejects as `pay` does. */
+  /** Asks the peer to close a channel. Resolves with the channel once the peer is closing it. Rejects as `pay` does. */
   async close({ channelIndex }: PayerStream): Promise<PayerStream> {
     const stream = this.#lockedStream(channelIndex);
     this.#requireUp(stream.payee);
@@ -96,7 +96,8 @@ export class PeerPayer {
   }
 
   /**
-   * Resets and offers all channels again, since a late response from the old connection may have marked one as open.
+   * Resets the sessions of the peer's channels, and offers the channels again. The reset is needed because a late
+   * response from the old connection may have marked a channel as open.
    */
   connected(nodeId: NodeId): void {
     for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
@@ -144,8 +145,9 @@ export class PeerPayer {
   }
 
   /**
-   * Handles the peer's `stream_total`. If our database is stale, the peer's total may exceed ours. We accept it only
-   * with our own valid signature. Signatures cover whole satoshis, so differences within one satoshi are ignored.
+   * Handles the peer's `stream_total`. If our database is stale, the peer's total may exceed ours. We accept the higher
+   * total only if it carries our own valid signature. Signatures cover whole satoshis, so differences within one
+   * satoshi are ignored.
    */
   async takeTotal(nodeId: NodeId, message: MessageOf<'stream_total'>): Promise<void> {
     const { outpoint, status, totalMsat } = message;

@@ -50,7 +50,7 @@ export class PeerStreams {
     for (const nodeId of payer.payees()) payer.offer(nodeId);
   }
 
-  /** Call this when a turn that changed the state of a channel is on disk. */
+  /** Call this after a channel's new state is on disk. */
   changed(stream: Stream, before: Stream | undefined): void {
     const { payer, payee, want, unwant } = this.#options;
     if (stream.role === 'payee') {
