@@ -61,10 +61,10 @@ describe('a wrong guard', () => {
     expect([message, ...steps.map(stepWords)]).toMatchInlineSnapshot(`
       [
         "alice hangs up: commitment 1: expected 2 HTLC signatures for commitment 1, got 1",
-        "alice: addHtlc (amount 2000.002 sat, paymentHash 72cd6e8422c407fb…, cltvExpiry 500)",
+        "alice: addHtlc (amount 2 000.002 sat, paymentHash 72cd6e8422c407fb…, cltvExpiry 500)",
         "alice signs",
-        "bob: the peer sent update_add_htlc (id 0, amount 2000.002 sat, paymentHash 72cd6e8422c407fb…, cltvExpiry 500)",
-        "bob: addHtlc (amount 4000.004 sat, paymentHash 75877bb41d393b5f…, cltvExpiry 500)",
+        "bob: the peer sent update_add_htlc (id 0, amount 2 000.002 sat, paymentHash 72cd6e8422c407fb…, cltvExpiry 500)",
+        "bob: addHtlc (amount 4 000.004 sat, paymentHash 75877bb41d393b5f…, cltvExpiry 500)",
         "bob signs",
         "bob: the peer sent commitment_signed",
         "the link is lost",
@@ -72,7 +72,7 @@ describe('a wrong guard', () => {
         "alice: the peer sent channel_reestablish (nextCommitmentNumber 2, nextRevocationNumber 0)",
         "bob: the peer sent channel_reestablish (nextCommitmentNumber 1, nextRevocationNumber 0)",
         "alice: the peer sent revoke_and_ack",
-        "alice: the peer sent update_add_htlc (id 0, amount 4000.004 sat, paymentHash 75877bb41d393b5f…, cltvExpiry 500)",
+        "alice: the peer sent update_add_htlc (id 0, amount 4 000.004 sat, paymentHash 75877bb41d393b5f…, cltvExpiry 500)",
         "alice: the peer sent commitment_signed",
       ]
     `);

@@ -6,7 +6,7 @@ import { frameSchema, type Line } from '../../../src/devnet/cluster/lessons/figu
 import { memberOf } from '../../../src/devnet/topology/site.ts';
 
 const numbersIn = (text: string): string[] =>
-  text.toLowerCase().match(/(about )?\d[\d\u202f.]* sat(\/vb)?|block \d+/g) ?? [];
+  text.toLowerCase().match(/(about )?\d[\d\u202f.]* m?sat(\/vb)?|block \d+/g) ?? [];
 
 /** Returns the same lesson, which fails at a step whose figure is wrong. */
 export const comparingFigures = (lesson: Lesson): Lesson => ({

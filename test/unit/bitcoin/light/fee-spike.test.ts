@@ -110,11 +110,7 @@ interface Outcome {
 function replay({ blocks, estimates }: Run, max: number): Outcome[] {
   const claim = (sinceHeight: number, deadline: number): Outcome => {
     const wantedAt = (height: number): number =>
-      wantedFeerate(
-        estimates[height] as FeeEstimates,
-        { height, deadline, sinceHeight },
-        { max, maxForUrgency: most },
-      );
+      wantedFeerate(estimates[height] as FeeEstimates, { height, deadline, sinceHeight }, { max, maxForUrgency: max });
     if (deadline > blocks.length) throw new RangeError('the model ends before the deadline');
     const inTime = blocks.slice(sinceHeight + 1, deadline);
     const firstPerKw = wantedAt(sinceHeight);
@@ -134,7 +130,7 @@ function replay({ blocks, estimates }: Run, max: number): Outcome[] {
 }
 
 function measure(runs: readonly Run[], valueSat: bigint) {
-  const most = feerateOf(budgetSat(valueSat, false), CLAIM_WEIGHT);
+  const max = feerateOf(budgetSat(valueSat, false), CLAIM_WEIGHT);
   const outcomes = runs.flatMap((run) => replay(run, max));
   const missed = outcomes.filter(({ paidPerKw }) => paidPerKw === undefined);
   const multiples = outcomes
@@ -146,7 +142,7 @@ function measure(runs: readonly Run[], valueSat: bigint) {
     claims: outcomes.length,
     missed: missed.length,
     missedDeadlines: DEADLINE_BLOCKS.filter((count) => missed.some(({ deadlineBlocks }) => deadlineBlocks === count)),
-    missedWithinBudget: missed.filter(({ cheapestPerKw }) => cheapestPerKw <= most).length,
+    missedWithinBudget: missed.filter(({ cheapestPerKw }) => cheapestPerKw <= max).length,
     percentInTime: percent(multiples.length),
     percentByFirstEstimate: percent(outcomes.filter((each) => each.firstPerKw >= each.cheapestPerKw).length),
     paidOverCheapest: { median: multiple(0.5), percentile95: multiple(0.95) },

@@ -168,7 +168,7 @@ describe.each(names)('a channel of %s that came back from a backup', (name) => {
     expect(whyText(lost)).toMatch(/the peer has to force close it/);
     lost.send(spent(built.transaction.toBuffer()));
     expect(closed(lost)).toBe('closing.ahead');
-    expect(whyText(lost)).toMatch(/and its close is on the chain/);
+    expect(whyText(lost)).toMatch(/and it was closed on chain/);
     const toRemote = built.outputs.find(({ kind }) => kind === 'to_remote')!;
     const claims = claimsFrom(lost, 10).filter(({ witness }) => witness.kind !== 'anchor');
     expect(claims).toMatchObject([

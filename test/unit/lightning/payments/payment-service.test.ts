@@ -264,7 +264,7 @@ describe('a payment that meets obstacles', () => {
         {
           kind: 'failed',
           shortChannelId: '101x1x0',
-          text: `101x1x0 from ${bobs} to ${carols} cannot carry 1000 sat for now`,
+          text: `101x1x0 from ${bobs} to ${carols} cannot carry 1\u202f000 sat for now`,
         },
         { kind: 'excluded', text: `this payment avoids 101x1x0 from ${bobs} to ${carols} from now on` },
       ],
