@@ -1,6 +1,7 @@
 /** Says which columns each list has as CSV. */
 import { isPayeeHidden } from '../../api/hidden-payee.ts';
 import { successText } from '../../api/success-text.ts';
+import { ungrouped } from '../../common/amounts.ts';
 import { localTime } from '../../common/local-time.ts';
 import { paidMsatOf } from '../../common/paid-amount.ts';
 import type { Client, Input, Output } from '../../sdk/client/client.ts';
@@ -80,7 +81,7 @@ export const tables: { readonly [Verb in CsvVerb]: (input: Input<Verb>) => Table
         payee: (payment) => (isPayeeHidden(payment) ? undefined : payment.destination),
         payment_hash: ({ paymentHash }) => paymentHash,
         preimage: ({ preimage }) => preimage,
-        failure: ({ failure }) => failure?.message,
+        failure: ({ failure }) => failure && ungrouped(failure.message),
         refund_of: ({ refundOf }) => refundOf,
         payee_message: successText,
       },

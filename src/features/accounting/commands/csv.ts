@@ -1,6 +1,7 @@
 /** Writes the books as CSV. Each file is one table without totals, so that a spreadsheet can add up its columns. */
 import type { Msat } from '../../../../protocols/units.ts';
 import { CSV_START, csvLine, type CsvCell } from '../../../cli/csv/csv.ts';
+import { ungrouped } from '../../../common/amounts.ts';
 import { timeInZone } from '../../../common/local-time.ts';
 import type { Grouping } from './options.ts';
 import type { ZonedPeriod } from './period.ts';
@@ -80,7 +81,7 @@ export async function* entriesCsv(
   for (const each of accounts) {
     // The remainder is that of the lines above, so the file adds up whatever the node has done since the summary.
     const remainderMsat = each.closingMsat - (balances.get(each.account) ?? 0n);
-    const closing = { balance_msat: each.closingMsat, description: each.notes.join(' ') };
+    const closing = { balance_msat: each.closingMsat, description: ungrouped(each.notes.join(' ')) };
     if (remainderMsat !== 0n)
       yield ofAccount(endMs, each, { kind: 'remainder', amount_msat: remainderMsat, ...closing });
     yield ofAccount(endMs, each, { kind: 'closingBalance', ...closing });
