@@ -32,8 +32,7 @@ export function spendingOnce<Input extends { readonly idempotencyKey?: string | 
     const earlier = keys.get(key);
     if (earlier !== undefined) {
       if (earlier.terms !== terms) {
-        const message =
-          `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call ` + 'with different parameters';
+        const message = `the idempotency key ${JSON.stringify(idempotencyKey)} was used for a call with different parameters`;
         throw new ApiError('conflict', 'idempotency_key_taken', message);
       }
       return (running.get(key) as Promise<Output> | undefined) ?? z.decode(output, answerOf(earlier));

@@ -36,8 +36,7 @@ export const payerProofMethods = {
     input: z.strictObject({
       paymentHash: paymentRef,
       show: show.optional().meta({
-        description:
-          `Fields to reveal: all, none, or some of ${PROOF_PARTS.join(',')} (default: ` + `${DEFAULT_PROOF_PARTS})`,
+        description: `Fields to reveal: all, none, or some of ${PROOF_PARTS.join(',')} (default: ${DEFAULT_PROOF_PARTS})`,
       }),
       note: z.string().max(1_000).optional().meta({
         description: 'Text to sign with the proof, such as a challenge from the verifier',

@@ -97,8 +97,7 @@ export class Guard {
     if (sameToken(this.#token, given)) {
       const origin = foreignOrigin(request);
       if (origin === undefined) return undefined;
-      const message =
-        `pages from ${origin} may use the API only with a restricted token, but this ` + 'is the full-access token';
+      const message = `pages from ${origin} may use the API only with a restricted token, but this is the full-access token`;
       throw new ApiError('forbidden', 'token_without_limits', message, {
         hint: '`runnel token create` creates a restricted token',
       });

@@ -27,7 +27,7 @@ describe('a JSON body', () => {
     ['with quotes of Python', "{'description': 'a'}", 'line 1, column 2: expected keys and strings in double quotes'],
     ['that is cut', '{"description": "a"', 'it is cut short, or a bracket, comma or colon is missing'],
     ['with a line break in a text', '{"description": "a\nb"}', 'line 1, column 17:'],
-    ['within a text', JSON.stringify('{"description":"a"}'), 'expected a JSON object as the body, got a text'],
+    ['within a text', JSON.stringify('{"description":"a"}'), 'expected a JSON object as the body, got a string'],
   ])('%s is refused with the cause', async (_, body, message) => {
     const answer = await makeInvoice(body);
     expect(answer).toMatchObject({ status: 400, body: { code: 'invalid_request' } });

@@ -55,8 +55,7 @@ async function begin(
   maxTotalSat: Sat | undefined,
 ): Promise<Output<'spliceIn'>> {
   if (maxTotalSat !== undefined && amountSat + feeSat > maxTotalSat) {
-    const message =
-      `amount and fee would be ${formatSat(amountSat + feeSat)}, more than the ` + `${formatSat(maxTotalSat)} allowed`;
+    const message = `amount and fee would be ${formatSat(amountSat + feeSat)}, more than the ${formatSat(maxTotalSat)} allowed`;
     throw new ApiError('refused', 'total_exceeded', message, { hint: 'nothing was spliced; estimate the fee again' });
   }
   const { data } = channel;

@@ -20,13 +20,13 @@ it.each<[string, string, Way, bigint | undefined]>([
 });
 
 it.each<[Way, string]>([
-  ['chain', '21000'],
-  ['lightning', '210000'],
+  ['chain', '21\u202f000'],
+  ['lightning', '210\u202f000'],
   ['offer', '1.5'],
 ])('a link that contradicts itself says which amount counts for %s', (way, due) => {
   expect(termsOf(`amount=0.00021&lightning=${invoiceFor(210_000_000n)}&lno=${offerFor(1_500n)}`, way).warnings).toEqual(
     [
-      'the link contradicts itself: its amount says 21000 sat, and its invoice says 210000 sat, and its offer says 1.5 ' +
+      'the link contradicts itself: its amount says 21\u202f000 sat, and its invoice says 210\u202f000 sat, and its offer says 1.5 ' +
         `sat. The amount that counts here is ${due} sat`,
     ],
   );

@@ -41,7 +41,7 @@ describe('unused credit at a host', () => {
     await fetch(QUOTE);
     server.payBack = () => false;
     const error = await errorOf(refund('api.example'));
-    expect(error.message).toMatch(/^api\.example did not pay back what is left: its payment failed\./);
+    expect(error.message).toMatch(/^api\.example did not refund the remaining credit: its payment failed\./);
     expect(await credits()).toEqual([{ host: 'api.example', leftMsat: 4_750n }]);
     expect((await fetch(QUOTE)).payment).toMatchObject({ paidMsat: 0n, leftMsat: 4_500n });
   });
