@@ -139,8 +139,8 @@ function takeTransaction(
 }
 
 /**
- * Watches the output of an HTLC transaction as well, whether it is ours or that of a peer who broadcast a revoked
- * commitment (BOLT 5, "HTLC Output Handling").
+ * Starts watching the output of a second-stage HTLC transaction. The transaction is either ours, or the peer's spend
+ * of a revoked commitment (BOLT 5, "HTLC Output Handling").
  */
 function withSecondStage(
   context: ChannelContext,

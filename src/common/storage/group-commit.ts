@@ -13,7 +13,7 @@ export interface GroupCommitOptions<T extends Entry> {
   readonly sync?: () => Promise<void>;
   /** Calls back soon, but never synchronously. */
   readonly schedule: (run: () => void) => void;
-  /** Returns a promise if more entries are about to come. It resolves just before they do. */
+  /** Returns a promise if more entries are expected soon. The promise resolves just before those entries arrive. */
   readonly coming?: (() => Promise<unknown> | undefined) | undefined;
   /** Once this many entries are pending, they are written without waiting for more. */
   readonly enough?: number;

@@ -64,8 +64,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   /** The frozen channels, with the error that froze each. They act only on chain until the next restart. */
   readonly #frozen = new Map<number, string>();
   /**
-   * Channels that were already frozen and then made a further turn fail, because their state cannot be written. They
-   * ignore all events.
+   * A frozen channel is halted if it causes another turn to fail, because its state cannot be written. A halted
+   * channel ignores all events.
    */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();

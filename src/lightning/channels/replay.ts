@@ -83,7 +83,7 @@ export class ChannelReplay {
   #policy: ChannelPolicy | undefined;
   #fault: { readonly error: unknown } | undefined;
   #effects: ChannelEffect[] = [];
-  /** The commitments whose points the machine asked for during this entry. */
+  /** The commitment numbers of the per-commitment points that were requested while replaying the current entry. */
   #asked = new Set<number>();
   #entry: JournalEntry | undefined;
   #next: number | undefined;

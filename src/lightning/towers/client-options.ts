@@ -35,9 +35,8 @@ export interface TowerClientOptions {
    */
   readonly penaltyScript: (channel: LiveChannel, presignedSat?: Sat) => Uint8Array;
   /**
-   * A revoked state is deferred while the peer has little to gain from broadcasting it. We send the state to
-   * third-party towers once it would pay the peer at least this much more than the peer's current balance. With 0,
-   * every state is sent immediately.
+   * We upload a revoked state to third-party towers only once the peer could gain this much by broadcasting it. The
+   * gain is the peer's payout in that state, minus its current balance. With 0, every state is uploaded immediately.
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;

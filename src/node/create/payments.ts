@@ -43,8 +43,8 @@ const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
 /**
- * Returns true if an open invoice was requested by an app or a third party. The owner does not see the warnings about
- * such an invoice.
+ * Returns true if an open invoice was requested by an app or a third party. A warning that the invoice cannot be paid
+ * goes only to the requester, so the owner would otherwise miss it.
  */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);

@@ -52,7 +52,10 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
   return matchesState('signing', value.funding ?? 'single') ? 'signing' : 'unconfirmed';
 }
 
-/** Returns why we cannot fee-bump the pending splice or dual-funded open by RBF, even if the peer is online. */
+/**
+ * Returns why RBF is impossible for a pending splice or dual-funded channel. It does not check whether the peer is
+ * online.
+ */
 export function whyNotReplaceable(
   channel: Channel,
   splice: Splice,

@@ -12,9 +12,9 @@ interface SeenOnion extends HtlcLocation {
 const KEY_BYTES = 16;
 
 /**
- * BOLT 4, "Onion Decryption": remembers the received onions, so that none is accepted twice. An onion is stored with
- * its HTLC, since the channel reports the same HTLC again after a restart. The onion is kept until the chain has passed
- * that HTLC's expiry (see `onionReplayKey`).
+ * BOLT 4, "Onion Decryption": remembers the received onions, so that none is accepted twice. After a restart, the
+ * channel reports its HTLCs again, which must not count as a replay. So each entry also identifies the HTLC. An entry
+ * is kept until that HTLC has expired (see `onionReplayKey`).
  */
 export class OnionReplayLog {
   readonly #database: Database;
