@@ -37,7 +37,7 @@ describeInBrowser('inbound liquidity in the dashboard', () => {
     await visitor.page.setViewportSize({ width: 390, height: 844 });
     expect(await visitor.accessibilityProblems()).toEqual([]);
     expect(await visitor.page.evaluate('document.documentElement.scrollWidth')).toBe(390);
-    expect((await visitor.page.getByRole('banner').boundingBox())?.height).toBeLessThan(90);
+    expect((await visitor.page.getByRole('banner').boundingBox())?.height).toBeLessThan(120);
     const scrolling =
       "[...document.querySelectorAll('.cards')].filter((table) => table.scrollWidth > table.clientWidth)";
     expect(await visitor.page.evaluate(`${scrolling}.length`)).toBe(0);

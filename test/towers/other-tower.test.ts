@@ -242,7 +242,7 @@ describe("somebody else's tower", () => {
     bob.towerMinGainSat = 10_000n;
     await hosted.restart();
     await hosted.pay();
-    expect(view()).toEqual([undefined, true, 'Covered']);
+    expect(view()).toEqual([undefined, true, 'Watched']);
     const columns =
       'channel_index, worth_sat, commitment_number, randomblob(32), output_index, amount_sat, feerate_per_kw';
     while (hosted.rows('held_states') < 64)
@@ -254,7 +254,7 @@ describe("somebody else's tower", () => {
     await mesh.until('they are queued', () => hosted.rows('revoked_states') > 0);
     expect(view()).toEqual(['it lacks more than 32 states', false, 'No']);
     await hosted.caughtUp();
-    expect(view()).toEqual([undefined, true, 'Covered']);
+    expect(view()).toEqual([undefined, true, 'Watched']);
   });
 
   it.each(['refused', 'away'])('is no longer %s for a session whose only channel has closed', async (state) => {

@@ -1,6 +1,5 @@
 import { effect, signal } from '@preact/signals';
 /** Shows the frame around every view: the links, the state of the node, and the node's name. */
-import { useEffect, useRef } from 'preact/hooks';
 import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';
@@ -16,12 +15,6 @@ import { SearchForm } from './search-form.tsx';
 import { clearToasts } from './toasts.tsx';
 
 export function Header() {
-  const links = useRef<HTMLElement>(null);
-  // On a phone the links scroll sideways, and the link of the current page must be in view.
-  useEffect(() => {
-    const current = links.current?.querySelector<HTMLElement>('[aria-current]');
-    if (current) links.current?.scrollTo(current.offsetLeft + current.offsetWidth + 70 - links.current.clientWidth, 0);
-  }, [route.value?.view, viewedNode.value]);
   return (
     <header class="top screen-only">
       <a class="brand" href={formatRoute({ view: isCluster.value ? 'mesh' : 'overview' })}>
@@ -31,7 +24,7 @@ export function Header() {
         Runnel
       </a>
       {notLeading.value === undefined && (
-        <nav ref={links} aria-label="Views">
+        <nav aria-label="Views">
           {isCluster.value && (
             <PageLink
               view="overview"

@@ -69,7 +69,7 @@ export function BalancePlot(props: {
   return (
     <div class="slider">
       <div class="plot-bounds">
-        <p class="muted">{withAliases("This node's balance", aliases)}</p>
+        <p class="muted">{aliases?.node === undefined ? 'Our balance' : `${aliases.node}'s balance`}</p>
         {layout?.bounds.map(({ amountMsat, y }) => (
           <span key={y} style={{ top: `${y}px` }}>
             {formatMsat(amountMsat)}
