@@ -84,7 +84,7 @@ describe.each(isThorough ? [8, 483] : [8])('a channel with %i slots', { timeout:
       limit: 'slots',
     });
     expect(bob.node.alarms.list()).toMatchObject([
-      { code: 'channel_jammed', message: expect.stringMatching(/from mallory .* its slots/) },
+      { code: 'channel_jammed', message: expect.stringMatching(/from mallory .* channel's slots/) },
     ]);
     await mesh.runFor(90_000);
     await restart();
