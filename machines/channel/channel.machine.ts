@@ -1,15 +1,17 @@
 /**
- * Invariants of a channel. A running node checks those marked [checked] after each event: see `invariants.ts`.
+ * Invariants of a channel. Those marked [checked] are asserted at runtime after each event: see `invariants.ts`.
  *
- * 1. [checked] Value is conserved: the two balances add up to the capacity. On one funding output, our balance changes
- *    only by the fulfilled HTLCs whose removal has become irrevocable.
- * 2. [checked] Both commitment numbers and the number of the peer's revocations only rise.
- * 3. [checked] Our commitment is revoked only when the peer's signatures for the next one replace it, and never after a
- *    force close. So `localCommitmentNumber` is our lowest unrevoked commitment.
- * 4. [checked] An HTLC that we offered is reported as failed or withdrawn only when it has left the channel.
+ * 1. [checked] Value is conserved: the two balances add up to the capacity. As long as the funding output stays the
+ *    same, our balance changes only when a fulfilled HTLC is irrevocably removed, and by that HTLC's amount.
+ * 2. [checked] The two commitment numbers and the count of the peer's revocations never decrease.
+ * 3. [checked] We revoke our commitment only when we have the peer's signatures for the next commitment, and never
+ *    after a force close. So `localCommitmentNumber` is the number of our oldest unrevoked commitment.
+ * 4. [checked] An HTLC that we offered is reported as failed or withdrawn only after it has been removed from the
+ *    channel.
  * 5. A received HTLC is reported only when it is irrevocably committed.
- * 6. The peer has at most two unrevoked commitment numbers, since we sign no further one before its `revoke_and_ack`.
- * 7. A channel that knows of its data loss broadcasts no commitment.
+ * 6. The peer has at most two unrevoked commitment numbers, since we wait for its `revoke_and_ack` before we sign
+ *    again.
+ * 7. A channel never broadcasts a commitment once it has detected data loss on our side.
  */
 import { and, not, or, stateIn } from 'xstate';
 import { announcement } from './announcement/chart.ts';
@@ -26,9 +28,10 @@ import { funding } from './splice/chart.ts';
 import { normal } from './updates/chart.ts';
 
 /**
- * This chart follows a payment channel from open_channel to the last confirmation. Each channel has an actor of its
- * own. Its seven regions are independent of each other, as in the BOLTs: the channel's lifecycle, the connection,
- * either side's commitment, the announcement, quiescence, and the funding transaction.
+ * The statechart of a payment channel, from open_channel until the last output is resolved on chain. Each channel runs
+ * as a separate actor. The chart has seven parallel regions, for matters that the BOLTs also treat independently: the
+ * lifecycle, the connection, our commitment, the peer's commitment, the announcement, quiescence, and the funding
+ * transaction.
  */
 export const channelMachine = channelSetup.createMachine({
   id: 'channel',
@@ -39,9 +42,9 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // lnd keeps the channel open after it sends one of these errors, so we do too. Other nodes do the same: Core
-      // Lightning and eclair tolerate "internal error", while eclair and LDK tolerate lnd's error for a shutdown with
-      // pending HTLCs.
+      // The next two guards match errors that lnd sends without closing the channel, so we keep the channel open too.
+      // Other implementations make similar exceptions. Core Lightning and eclair tolerate "internal error". LDK and
+      // eclair tolerate lnd's error about a shutdown with pending HTLCs.
       { guard: 'saysInternalError', actions: ['disconnect', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
@@ -62,8 +65,8 @@ export const channelMachine = channelSetup.createMachine({
         // Handled in every state, since the funding transaction can still confirm after the channel has failed or begun
         // to close.
         fundingDepth: [wrongFunding, { actions: 'noteDepth' }],
-        // The opener of a zero-conf channel may still get the funding transaction confirmed. So we do not abandon an
-        // open zero-conf channel in which we have funds.
+        // We abandon a channel if its funding transaction does not confirm in time. The exception is an open zero-conf
+        // channel that holds funds of ours, since the opener may still get the transaction confirmed.
         fundingTimedOut: {
           guard: and(['isUnconfirmed', or([not('holdsTrustedMoney'), stateIn({ lifecycle: 'failed' }), 'isClosing'])]),
           target: '.abandoned',
@@ -73,9 +76,8 @@ export const channelMachine = channelSetup.createMachine({
         fundingUnavailable: { guard: and(['hasAttempt', 'isUnconfirmed']), actions: 'failUnfunded' },
         openingAborted: { target: '.abandoned', actions: 'abandonAborted' },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
-        // lnd does not force close when it receives an error. It does force close when it receives the
-        // channel_reestablish from `askToClose`. We can send that message only on a new connection, so we disconnect
-        // now.
+        // After data loss, we need the peer to force close. An `error` is not enough for lnd, so we must also send a
+        // special channel_reestablish (see `askToClose`). That message requires a new connection, so we disconnect now.
         fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'disconnect'] },
         fundingSpent: [
           { guard: 'isOtherTransaction' },
@@ -93,7 +95,8 @@ export const channelMachine = channelSetup.createMachine({
           { guard: 'isFutureCommitment', target: '.closing.ahead', actions: ['noteSpend', 'endOnChain'] },
           { target: '.closing.unknown', actions: ['noteSpend', 'endOnChain'] },
         ],
-        // We have no commitment that spends the output of an unknown splice, so only the peer can close the channel.
+        // If a splice confirms and we have no record of it, we treat that as data loss. None of our commitments spends
+        // the new funding output, so only the peer can close the channel.
         spliceFound: [
           { guard: 'isFoundInBlock', target: '.fallenBehind', actions: ['noteFoundSplice', 'tellSplicedUnseen'] },
           { actions: 'forgetFoundSplice' },

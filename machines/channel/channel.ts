@@ -19,15 +19,15 @@ type LaterRegion = 'quiescence' | 'funding';
 export type ChannelStateValue = Omit<Regions, LaterRegion> & Partial<Pick<Regions, LaterRegion>>;
 
 /**
- * Returns the state in the form that the database and checkpoints store. `quiescence: 'active'` and `funding: 'single'`
- * are omitted, so that state hashes match those of older journals, which lack both regions.
+ * Returns the state in the form used by the database and by checkpoints. This form omits `quiescence: 'active'` and
+ * `funding: 'single'`. Older journals lack both regions, so including these defaults would break their state hashes.
  */
 export function storedValue(value: ChannelStateValue): ChannelStateValue {
   const { quiescence = 'active', funding = 'single', ...others } = value;
   return { ...others, ...(quiescence !== 'active' && { quiescence }), ...(funding !== 'single' && { funding }) };
 }
 
-/** Returns the state with all regions, as the API shows it. */
+/** Returns the state with any omitted regions filled in. The API shows this form. */
 export const wholeValue = (value: ChannelStateValue): Regions => ({
   ...value,
   quiescence: value.quiescence ?? 'active',
@@ -123,16 +123,17 @@ export interface NewChannel extends Pick<
   /** Whether `shutdownScript` is sent to the peer as our upfront shutdown script. */
   readonly hasUpfrontShutdownScript?: boolean;
   /**
-   * Whether both sides may contribute funds. The temporary channel id is then derived from the opener's revocation
-   * basepoint.
+   * Whether both sides may contribute funds. In a dual-funded channel, the temporary channel id is derived from the
+   * opener's revocation basepoint.
    */
   readonly isDualFunded?: boolean;
   readonly policy: ChannelPolicy;
 }
 
 /**
- * Returns our `max_htlc_value_in_flight_msat`. The value cannot be changed later. So if the channel's capacity may
- * grow, we set no limit unless the policy has one.
+ * Returns our `max_htlc_value_in_flight_msat`, which the policy gives as a share of the capacity. The value cannot be
+ * changed later, but splicing or dual funding can increase the capacity. For a channel with either feature, we
+ * therefore treat a share of 100% as unlimited.
  */
 function limitInFlight(
   channel: Pick<ChannelData, 'fundingSatoshis' | 'features' | 'dualFunding'>,

@@ -1,8 +1,8 @@
 import { stateIn } from 'xstate';
 
 /**
- * When a peer's message breaks a rule, we either warn and disconnect, or fail the channel, as that rule specifies. Each
- * folder's `rules.ts` lists its rules by message name.
+ * The actions to take when a peer's message breaks a rule. Depending on the rule, we either warn and disconnect, or
+ * fail the channel. The rules are listed by message name in each folder's `rules.ts`.
  */
 export const answerViolation = ['warnOfViolation', 'dropOrFail'] as const;
 export const refuse = { guard: 'breaksRule', actions: answerViolation } as const;

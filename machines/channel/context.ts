@@ -10,11 +10,11 @@ export type PerCommitmentPoint = (commitmentNumber: number) => Uint8Array;
 export interface ChannelEnvironment {
   readonly policy: ChannelPolicy;
   /**
-   * Returns the per-commitment point of one of our commitments. A running node gets it from the signer, and a replay
-   * from the journal.
+   * Returns our per-commitment point for a commitment number. In a running node, the point comes from the signer.
+   * During a replay, the point comes from the journal.
    */
   readonly localPoint: PerCommitmentPoint;
-  /** Puts an effect into the turn's outbox. */
+  /** Queues an effect, to be performed once the current turn is written to disk. */
   readonly emit: (effect: ChannelEffect) => void;
 }
 
@@ -24,15 +24,15 @@ export interface ChannelContext {
   readonly environment: ChannelEnvironment;
 }
 
-/** The result of an action: changes to the channel data, and an ordered list of effects for the outbox. */
+/** The result of an action: changes to the channel data, and the effects to emit, in order. */
 export interface Step {
   readonly data?: Partial<ChannelData>;
   readonly effects?: readonly ChannelEffect[];
 }
 
 /**
- * Returns the channel with the peer's parameters. The chart calls this only in states after open_channel and
- * accept_channel.
+ * Narrows `data` to a `NegotiatedChannel`, or throws if the peer's parameters are unknown. The chart calls this only in
+ * states that follow open_channel and accept_channel.
  */
 export function negotiated(data: ChannelData): NegotiatedChannel {
   if (data.remote === undefined)
@@ -40,7 +40,7 @@ export function negotiated(data: ChannelData): NegotiatedChannel {
   return data as NegotiatedChannel;
 }
 
-/** Returns the funding outpoint, which is known from funding_created on. */
+/** Returns the funding outpoint. Throws if the outpoint is still unknown, as it is before funding_created. */
 export function fundingOf(channel: NegotiatedChannel): Funding {
   if (channel.funding === undefined)
     throw new ChannelViolation('funding_unknown', 'expected the funding outpoint to be known');

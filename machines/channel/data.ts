@@ -9,8 +9,8 @@ import type { ChannelFeature } from './features.ts';
 import type { Splice, SpliceData } from './splice/splice-data.ts';
 
 /**
- * A side declares these values in open_channel or accept_channel: limits for the other side, and its own public keys
- * (BOLT 2, "Channel Establishment v1").
+ * The values that one side declares in open_channel or accept_channel: its public keys, and the limits that it imposes
+ * on the other side (BOLT 2, "Channel Establishment v1").
  */
 export interface SideParameters {
   readonly dustLimitSatoshis: Sat;
@@ -31,8 +31,8 @@ export interface SideParameters {
 }
 
 /**
- * A feerate update goes through the same states as an added HTLC. The last one in a commitment decides that
- * commitment's feerate.
+ * A pending update_fee. It passes through the same states as an HTLC that is being added. If a commitment includes
+ * several fee updates, the last update sets the feerate.
  */
 export interface FeeUpdate {
   readonly feeratePerKw: number;
@@ -41,7 +41,10 @@ export interface FeeUpdate {
   readonly isRefused?: true;
 }
 
-/** A commitment of the peer that we signed at two feerates. `feeratePerKw` is the feerate of the first version. */
+/**
+ * Records that we signed the peer's commitment twice, at different feerates, because the peer rejected our update_fee.
+ * `feeratePerKw` is the rejected feerate, used in the first version.
+ */
 export interface ReplacedCommitment {
   readonly commitmentNumber: number;
   readonly feeratePerKw: number;
@@ -54,7 +57,7 @@ export interface HeldRemoval {
 }
 
 export interface Funding {
-  /** 32 bytes as on the wire. */
+  /** 32 bytes, in the byte order used on the wire. */
   readonly txid: Txid;
   readonly outputIndex: number;
 }
@@ -81,11 +84,11 @@ export interface FoundSplice extends FundingSpend {
 
 /** The confirmed commitment that closed the channel, with the key material needed to spend its outputs. */
 export interface ConfirmedCommitment {
-  /** 32 bytes in internal order. */
+  /** 32 bytes, in Bitcoin's internal byte order. */
   readonly txid: Txid;
   readonly owner: Side;
   readonly commitmentNumber: number;
-  /** The point of the commitment's owner. Undefined for a commitment of the peer that we cannot rebuild. */
+  /** The owner's per-commitment point. Undefined if the commitment is the peer's and we cannot rebuild it. */
   readonly perCommitmentPoint: Uint8Array | undefined;
   /** The secret with which the peer revoked the commitment. Undefined if the commitment is not revoked. */
   readonly perCommitmentSecret: Uint8Array | undefined;
@@ -110,8 +113,8 @@ export interface DualFunding {
 }
 
 /**
- * Why a channel failed, as shown to users and in audits. It is part of the state hash in the journal. So if you reword
- * a `reason` that the chart produces, existing journals no longer replay.
+ * Why a channel failed, as shown to users and in audits. Do not reword a `reason` produced by the chart. The text is
+ * included in the journal's state hash, so existing journals would fail to replay.
  */
 export interface ChannelFailure {
   readonly code: string;
@@ -120,8 +123,8 @@ export interface ChannelFailure {
 }
 
 /**
- * All state of a channel other than its chart's state and its HTLCs. It is immutable plain data, stored as one database
- * row. "Local" is this node, and "remote" is the peer.
+ * Everything that we store about a channel, except for the chart's active states and the HTLCs. This is immutable plain
+ * data, stored as one database row. "Local" is this node, and "remote" is the peer.
  */
 export interface ChannelData extends SpliceData {
   /**
@@ -149,13 +152,13 @@ export interface ChannelData extends SpliceData {
   readonly channelType?: Uint8Array | undefined;
   /** We agreed to use the channel before its funding transaction is confirmed. */
   readonly isZeroConf?: true;
-  /** An LSP opened the channel for a just-in-time invoice, so it may deduct its fee from HTLCs (bLIP 52). */
+  /** Set if an LSP opened this as a just-in-time channel. The LSP may deduct its fee from HTLCs (bLIP 52). */
   readonly isJit?: true;
   /** Present only for a dual-funded channel (BOLT 2, "Channel Establishment v2"). */
   readonly dualFunding?: DualFunding | undefined;
   /**
-   * The RBF attempts of a dual-funded channel's funding transaction, oldest first. Any of them may confirm. Absent once
-   * one is locked in.
+   * The RBF attempts of a dual-funded channel's funding transaction, oldest first. Any of them may confirm. This field
+   * is cleared when an attempt is locked in.
    */
   readonly openingAttempts?: readonly Splice[] | undefined;
   /**
@@ -164,8 +167,8 @@ export interface ChannelData extends SpliceData {
    */
   readonly otherOpenings?: readonly OtherOpening[] | undefined;
   /**
-   * Set for a dual-funded channel whose state was lost before we recorded which RBF attempt confirmed. Its funding
-   * output must be searched for on chain.
+   * Set if we must search the chain for the funding output. This happens when a dual-funded channel loses its state,
+   * and we have no record of which RBF attempt confirmed.
    */
   readonly seeksFunding?: true;
   readonly fundingSatoshis: Sat;
@@ -180,41 +183,46 @@ export interface ChannelData extends SpliceData {
    */
   readonly fundingTransaction: Uint8Array | undefined;
   readonly confirmation: Confirmation | undefined;
-  /** Our channel_ready was sent, or will be when the peer is connected. */
+  /** Whether we have sent channel_ready, or will send it as soon as the peer reconnects. */
   readonly localReady: boolean;
   readonly shortChannelId: bigint | undefined;
   /**
-   * The alias that we send in channel_ready. A channel stored by an older version has none until the `giveAlias` event.
+   * The SCID alias that we send in channel_ready. A channel stored by an older version of Runnel has no alias until a
+   * `giveAlias` event assigns one.
    */
   readonly localAlias?: bigint;
   /** The latest alias that the peer sent. */
   readonly remoteAlias: bigint | undefined;
   /**
-   * The balances ignore pending HTLCs. A fulfilled HTLC changes them only once its removal is irrevocably committed.
+   * The two sides' settled balances. Pending HTLCs are not deducted. A fulfilled HTLC changes the balances only once
+   * its removal is irrevocably committed.
    */
   readonly toLocalMsat: Msat;
   readonly toRemoteMsat: Msat;
   readonly feeratePerKw: number;
   readonly feeUpdates: readonly FeeUpdate[];
-  /** Our own fee estimate, which limits the commitment feerate. Absent while it is too low to affect any limit. */
+  /**
+   * Our own fee estimate, from which we derive the limits on the commitment feerate. Absent if the estimate is too low
+   * to affect those limits (see `MIN_ESTIMATE_PER_KW`).
+   */
   readonly feeEstimatePerKw?: number | undefined;
-  /** The peer refused our latest update_fee, which had proposed this feerate. */
+  /** The feerate of our latest update_fee, if the peer rejected that update. */
   readonly refusedFeeratePerKw?: number;
   /**
-   * We signed these commitments of the peer again at another feerate. Until the peer revokes them, it may also
-   * broadcast the first version.
+   * The peer's commitments for which we signed a second version at a different feerate. The peer can broadcast either
+   * version until it revokes that commitment number.
    */
   readonly replacedCommitments?: readonly ReplacedCommitment[];
   /** HTLC removals that are deferred until quiescence ends. Absent if there are none. */
   readonly heldRemovals?: readonly HeldRemoval[] | undefined;
   readonly nextLocalHtlcId: bigint;
   readonly nextRemoteHtlcId: bigint;
-  /** The numbers of our latest valid commitment and of the latest commitment that we signed for the peer. */
+  /** The commitment numbers of our latest valid commitment (local) and the last one we signed for the peer (remote). */
   readonly localCommitmentNumber: number;
   readonly remoteCommitmentNumber: number;
-  /** The peer has revoked this many commitments. It is also the number of the next one that it will revoke. */
+  /** How many commitments the peer has revoked. This equals the commitment number that the peer will revoke next. */
   readonly remoteRevocations: number;
-  /** These are the peer's points for its lowest unrevoked commitment and for the one after it. */
+  /** The per-commitment points of the peer's oldest unrevoked commitment (current) and of its successor (next). */
   readonly remoteCurrentPoint: Uint8Array | undefined;
   readonly remoteNextPoint: Uint8Array | undefined;
   readonly remoteSecrets: SecretStore;
@@ -222,24 +230,29 @@ export interface ChannelData extends SpliceData {
   readonly remoteAnnouncement: AnnouncementSignatures | undefined;
   /** We have sent announcement_signatures on the current connection. */
   readonly saidAnnouncement: boolean;
-  /** Chosen when the channel is created. A close command may replace it until we send shutdown. */
+  /**
+   * Our shutdown script, chosen at channel creation. A close command may replace the script before we send shutdown.
+   */
   readonly localShutdownScript: Uint8Array;
   readonly remoteShutdownScript: Uint8Array | undefined;
   readonly closing: ClosingNegotiation;
-  /** Both sides agreed on this fee, and the peer signed it. After a restart the mutual close is broadcast again. */
+  /** The agreed closing fee and the peer's signature. We keep them to rebroadcast the mutual close after a restart. */
   readonly agreedClosing: AgreedClosing | undefined;
-  /** Absent unless the channel began to close by `option_simple_close`. */
+  /** The progress of a close that uses `option_simple_close`. Absent if no such close has begun. */
   readonly simpleClose?: SimpleClose | undefined;
   /**
-   * The chain of unknown splices found after data loss. The first spends `funding`, and each later one spends an output
-   * of its predecessor. Absent if there are none.
+   * The splices that we found on chain after data loss, and had no record of. The first splice spends `funding`, and
+   * each later splice spends an output of the previous splice. Absent if there are none.
    */
   readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
-  /** The commitment that closed the channel. It is kept after a reorg removes it, since it may confirm again. */
+  /**
+   * The commitment that closed the channel. We keep this field after a reorg, since the commitment may confirm again.
+   */
   readonly ending: ConfirmedCommitment | undefined;
   /**
-   * The outputs that we watch on chain: those of the commitment that closed the channel, and of its HTLC transactions.
+   * The outputs that we watch on chain after a force close. They belong to the confirmed commitment and to its HTLC
+   * transactions.
    */
   readonly outputs: readonly OutputRow[];
   readonly failure: ChannelFailure | undefined;
@@ -261,15 +274,15 @@ export interface SignedClose {
  * The progress of a close with `option_simple_close` (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export interface SimpleClose {
-  /** This node pays for a closing transaction of its own, at the feerate of `ChannelData.closing`. */
+  /** Set if we propose our own closing transaction and pay its fee. The feerate is in `ChannelData.closing`. */
   readonly pays?: true | undefined;
-  /** The peer's closing_sig must repeat these terms of our closing_complete. */
+  /** The terms that we proposed in closing_complete. The peer's closing_sig must repeat them. */
   readonly proposal?: CloseTerms | undefined;
   /** The fully signed closing transactions, oldest first. Any of them may confirm. */
   readonly signed?: readonly SignedClose[] | undefined;
   /** The peer's earlier shutdown scripts. A transaction that we signed may pay to one of them. */
   readonly formerScripts?: readonly Uint8Array[] | undefined;
-  /** We have already repeated a closing_sig on the current connection. */
+  /** Set once we have answered a duplicate closing_complete on the current connection by resending closing_sig. */
   readonly hasRepeated?: true | undefined;
 }
 
@@ -281,13 +294,15 @@ export interface ClosingNegotiation {
   readonly feeratePerKw: number;
   /** The user chose the feerate, so fee estimates do not change it. */
   readonly isChosen?: boolean;
-  /** A feerate whose fee the peer rejected with a warning. We do not propose it again. */
+  /**
+   * The feerate of a proposal that the peer rejected with a warning. We do not repeat the proposal while this is set.
+   */
   readonly refusedFeeratePerKw?: number;
   readonly localFeeSatoshis: Sat | undefined;
   readonly remoteFeeSatoshis: Sat | undefined;
 }
 
-/** A negotiated channel knows the parameters of both sides. */
+/** A channel for which both sides' parameters are known. */
 export interface NegotiatedChannel extends ChannelData {
   readonly remote: SideParameters;
 }

@@ -7,9 +7,9 @@ import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data
 import type { SpliceSigning } from './splice/transaction.ts';
 
 /**
- * A channel puts these effects into the turn's outbox, as plain data. The runtime writes the turn to disk first, and
- * then performs them in this order. Effects that need a secret only name what to sign or reveal; the signer makes the
- * wire messages.
+ * The work that a channel asks the runtime to do, as plain data. The runtime first writes the turn to disk, and then
+ * performs the effects in the order in which they were emitted. If a message requires one of our secrets, the effect
+ * only describes what to sign or reveal, and the signer builds the message.
  */
 export type ChannelEffect =
   | { readonly type: 'send'; readonly message: Message }
@@ -22,7 +22,7 @@ export type ChannelEffect =
   | { readonly type: 'sendReady' }
   | { readonly type: 'sendReestablish'; readonly message: MessageOf<'channel_reestablish'> }
   | { readonly type: 'sendClosingSigned'; readonly closing: ClosingRequest; readonly feeRange: FeeRange | undefined }
-  /** The closer's signatures go into closing_complete, the closee's into closing_sig. */
+  /** Sends our signatures: in closing_complete if we are the closer, or in closing_sig if we are the closee. */
   | { readonly type: 'sendCloseSignatures'; readonly terms: CloseTerms; readonly variants: readonly ClosingVariant[] }
   | { readonly type: 'sendAnnouncementSignatures'; readonly shortChannelId: bigint }
   | { readonly type: 'sendSpliceSignatures'; readonly signing: SpliceSigning }
@@ -35,7 +35,7 @@ export type ChannelEffect =
     }
   | { readonly type: 'releaseFunding' }
   | { readonly type: 'broadcastFunding'; readonly transaction: Uint8Array }
-  /** The peer signed the mutual close. The signer adds our signature. */
+  /** Adds our signature to a mutual close that the peer has signed, and broadcasts the transaction. */
   | { readonly type: 'broadcastClosing'; readonly closing: ClosingRequest; readonly remoteSignature: Uint8Array }
   | { readonly type: 'broadcastSimpleClose'; readonly close: SignedClose }
   | {
@@ -43,7 +43,7 @@ export type ChannelEffect =
       readonly commitment: CommitmentRequest;
       readonly remoteSignature: Uint8Array;
     }
-  /** The peer signed the splice. The signer adds our signatures. */
+  /** Adds our signatures to a splice that the peer has signed, and broadcasts the transaction. */
   | { readonly type: 'broadcastSplice'; readonly signing: SpliceSigning }
   /** A splice attempt was aborted before we signed its transaction. */
   | { readonly type: 'spliceFailed'; readonly reason: string }
@@ -59,8 +59,8 @@ export interface FeeRange {
 }
 
 /**
- * The failure to send upstream for an HTLC that was removed without a response from the peer (BOLT 4, "Failure
- * Messages").
+ * The failure code to send upstream when an HTLC that we offered is removed without the peer fulfilling or failing it
+ * (BOLT 4, "Failure Messages").
  */
 export type ReturnCode = 'temporary_channel_failure' | 'permanent_channel_failure';
 
@@ -68,9 +68,9 @@ export type ReturnCode = 'temporary_channel_failure' | 'permanent_channel_failur
 export type HtlcNotice =
   /** A received HTLC is irrevocably committed. It may now be forwarded, fulfilled or failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcDetails }
-  /** The channel offered `htlc` for the request `reference`. It will be signed in this turn or the next. */
+  /** The `addHtlc` command with this `reference` succeeded. We will sign `htlc` in this turn or the next. */
   | { readonly type: 'htlcOffered'; readonly reference: string; readonly htlc: HtlcDetails }
-  /** The channel cannot offer an HTLC for the request `reference`, and sent nothing. */
+  /** The channel rejected the `addHtlc` command with this `reference`, and sent nothing to the peer. */
   | { readonly type: 'htlcRefused'; readonly reference: string; readonly code: string; readonly reason: string }
   /**
    * The peer revealed the preimage of an HTLC that we offered. This is reported immediately, since the preimage is
@@ -82,17 +82,18 @@ export type HtlcNotice =
       readonly paymentPreimage: Uint8Array;
       readonly attribution?: Uint8Array | undefined;
     }
-  /** The failure of an HTLC that we offered is irrevocable. */
+  /** The peer failed an HTLC that we offered, and the removal is now irrevocably committed. */
   | {
       readonly type: 'htlcFailed';
       readonly htlc: HtlcDetails;
       readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }>;
     }
   /**
-   * An HTLC that we offered was removed without a response from the peer, and `code` is the failure to send upstream.
-   * The failure is temporary if the HTLC was withdrawn before we signed it (BOLT 2, "Message Retransmission"). It is
-   * permanent if the HTLC timed out on chain or had no output there. A permanent failure is reported only after enough
-   * confirmations (BOLT 5, "HTLC Output Handling").
+   * An HTLC that we offered was removed without the peer fulfilling or failing it. `code` is the failure to send
+   * upstream:
+   * - `temporary_channel_failure` if we withdrew the HTLC before signing it (BOLT 2, "Message Retransmission").
+   * - `permanent_channel_failure` if the HTLC timed out on chain, or had no output in the confirmed commitment. We
+   *   report this failure only after enough confirmations (BOLT 5, "HTLC Output Handling").
    */
   | { readonly type: 'htlcReturned'; readonly htlc: HtlcDetails; readonly code: ReturnCode }
   /**

@@ -7,23 +7,23 @@ import type { ChannelFeature } from './features.ts';
 import type { OwnPart, SpliceCheck, SpliceRequest } from './splice/splice-data.ts';
 
 /**
- * The events that a channel receives from outside. The journal records only these, since a replay derives all others
- * from them.
+ * The events that a channel receives from outside. The journal records only external events, since replaying them
+ * reproduces the internal events.
  */
 export type ExternalChannelEvent =
   | { readonly type: 'message'; readonly message: Message }
-  /** The two `init` messages of the new connection negotiated these features. */
+  /** The peer has connected. `features` are the features negotiated in the `init` messages. */
   | { readonly type: 'connected'; readonly features?: readonly ChannelFeature[] | undefined }
   | { readonly type: 'disconnected' }
   /** The node restarted and rebuilt the channel from disk. */
   | { readonly type: 'restored' }
-  /** The peer is connected, and we have waited at least a minute for this message. */
+  /** The peer is connected, but has not sent the expected `message` for at least a minute. */
   | { readonly type: 'answerOverdue'; readonly message: PromptAnswer }
   /** The peer did not continue the channel establishment in time. */
   | { readonly type: 'openingTimedOut' }
   /**
-   * The accepter forgets a channel whose funding transaction did not confirm within 2016 blocks (BOLT 2, "The
-   * channel_ready Message").
+   * The funding transaction did not confirm within 2016 blocks, so we may forget the channel. Sent only if we are the
+   * accepter and contributed no funds (BOLT 2, "The channel_ready Message").
    */
   | { readonly type: 'fundingTimedOut' }
   /** The funding transaction of a zero-conf channel is neither confirmed nor in the mempool. */
@@ -34,12 +34,15 @@ export type ExternalChannelEvent =
   | { readonly type: 'fundingDoubleSpent' }
   /** Assigns an SCID alias to a channel that was opened without one. */
   | { readonly type: 'giveAlias'; readonly alias: bigint }
-  /** The peer wants to open another channel, but has reached our limit on pending channels. */
+  /**
+   * Asks a failed, unfunded channel to make room for a new channel. Sent when the peer wants to open another channel,
+   * but has reached our limit on pending channels.
+   */
   | { readonly type: 'placeNeeded' }
   | OpenCommand
-  /** This is the first event of a channel whose data came from a backup. Its state is lost. */
+  /** The first event of a channel that was rebuilt from a static backup after data loss. */
   | { readonly type: 'recover' }
-  /** One of our own watchtowers knows a later channel state than our database does. */
+  /** We have lost data: one of our own watchtowers knows a later channel state than our database does. */
   | { readonly type: 'outdated' }
   | {
       readonly type: 'fundingReady';
@@ -48,9 +51,11 @@ export type ExternalChannelEvent =
       readonly outputIndex: number;
     }
   /**
-   * The channel will not be funded. Possible causes are that the wallet has too few funds, that another channel of the
-   * same batch failed, or that the node rejected a dual funding. The inputs of a dual funding may also have been
-   * double-spent.
+   * The channel will not be funded. Possible causes:
+   * - The wallet has insufficient funds.
+   * - Another channel in the same batch failed.
+   * - We rejected a dual-funded open.
+   * - An input of a dual-funded channel's funding transaction was double-spent.
    */
   | { readonly type: 'fundingUnavailable'; readonly reason: string }
   /** This RBF attempt of a dual-funded channel has confirmed. A `fundingDepth` event follows. */
@@ -67,23 +72,23 @@ export type ExternalChannelEvent =
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
   | { readonly type: 'setFeerate'; readonly feeratePerKw: number }
-  /** Our own fee estimate, which limits the commitment feerate. */
+  /** Reports our own fee estimate, from which we derive the limits on the commitment feerate. */
   | { readonly type: 'feeEstimate'; readonly feeratePerKw: number }
-  /** The user wants the channel quiescent (BOLT 2, "Channel Quiescence"). */
+  /** The user requests quiescence (BOLT 2, "Channel Quiescence"). */
   | { readonly type: 'quiesce' }
   /** Quiescence has lasted for a minute. */
   | { readonly type: 'quiescenceTimedOut' }
   | SpliceCommand
   /**
-   * The node has checked the peer's splice or dual funding against its settings and the chain, and accepts it. For a
-   * dual funding, `part` is our contribution.
+   * We accept the splice or dual-funded open that the peer proposed, having checked it against our settings and the
+   * chain. For a dual-funded open, `part` is our contribution.
    */
   | ({ readonly type: 'spliceApproved'; readonly part?: OwnPart | undefined } & SpliceCheck)
   /** Aborts the splice attempt, unless we have already signed its transaction. */
   | { readonly type: 'abortSplice'; readonly reason: string }
   /** The wallet has released the UTXOs of our splice, because the peer took too long to sign. */
   | { readonly type: 'spliceCoinsFreed' }
-  /** The peer's signatures arrived late, and the wallet has reserved the splice's UTXOs again. */
+  /** The peer's signatures arrived after `spliceCoinsFreed`, and the wallet has reserved the splice's UTXOs again. */
   | { readonly type: 'spliceCoinsReserved' }
   | SpliceDepth
   | RivalDepth
@@ -94,7 +99,7 @@ export type ExternalChannelEvent =
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }
   /** The user force closes the channel. */
   | { readonly type: 'forceClose' }
-  /** The turn has no more events. All pending updates are now signed with a single commitment_signed. */
+  /** All events of the current turn have been processed. We now sign the pending updates with one commitment_signed. */
   | { readonly type: 'turnEnded' };
 
 /** The user requests a mutual close, or a new feerate for a close that is being negotiated. */
@@ -112,7 +117,7 @@ export interface SpliceCommand extends SpliceRequest {
   readonly type: 'splice';
 }
 
-/** Reports the confirmations and position of a pending splice. The depth is 0 after a reorg removed it. */
+/** Reports the confirmations and block position of a pending splice. `depth` is 0 if a reorg removed the splice. */
 export interface SpliceDepth {
   readonly type: 'spliceDepth';
   readonly txid: Txid;
@@ -122,8 +127,8 @@ export interface SpliceDepth {
 }
 
 /**
- * Reports a confirmed double spend of an input of the splice `txid`. The depth is 0 after a reorg removed the double
- * spend.
+ * Reports that a confirmed transaction double-spends an input of a splice. `txid` identifies the splice. `depth` counts
+ * the confirmations of the double spend, and is 0 if a reorg removed the double spend.
  */
 export interface RivalDepth extends Pick<SpliceDepth, 'txid' | 'depth' | 'blockHeight'> {
   readonly type: 'rivalDepth';
@@ -134,7 +139,10 @@ export interface OpenCommand {
   readonly pushMsat: Msat;
 }
 
-/** Reports the confirmations and position of the funding transaction. The depth is 0 after a reorg removed it. */
+/**
+ * Reports the confirmations and block position of the funding transaction. `depth` is 0 if a reorg removed the
+ * transaction.
+ */
 export interface FundingDepth {
   readonly type: 'fundingDepth';
   readonly depth: number;
@@ -145,8 +153,8 @@ export interface FundingDepth {
 }
 
 /**
- * Reports a confirmed output that pays to the funding script of a dual-funded channel. It may belong to an RBF attempt
- * that we have lost.
+ * Reports a confirmed output that pays to the funding script of a dual-funded channel. The output may belong to an RBF
+ * attempt that is missing from our stored state because of data loss.
  */
 export interface FundingFound extends Omit<FundingDepth, 'type' | 'depth'> {
   readonly type: 'fundingFound';
@@ -160,39 +168,43 @@ export interface FundingSpent {
   /** The depth is 1 when the transaction confirms, and 0 after a reorg removed it. */
   readonly depth: number;
   /**
-   * HTLCs that are already resolved. If the transaction is a revoked commitment of the peer, it may still have outputs
-   * for them.
+   * HTLCs that have already been removed from the channel. We need them if `transaction` is one of the peer's revoked
+   * commitments, because that commitment may have outputs for these HTLCs.
    */
   readonly pastHtlcs?: readonly OutputHtlc[];
 }
 
-/** An unknown splice has confirmed. The depth is 1, or 0 after a reorg removed it. */
+/** Reports a splice that we have no record of. `depth` is 1 when the splice confirms, and 0 if a reorg removes it. */
 export interface SpliceFound extends FoundSplice {
   readonly type: 'spliceFound';
   readonly depth: number;
 }
 
-/** This output of an unknown splice was spent without our funding key, so it is not the channel's funding output. */
+/** Rules out one output of a `FoundSplice` as the new funding output, because it was spent without our funding key. */
 export interface OutputRuledOut extends Funding {
   readonly type: 'outputRuledOut';
 }
 
-/** A channel receives this event only while it has HTLCs or is being resolved on chain. */
+/** Reports a new block. A channel receives this event only while it has HTLCs or is being resolved on chain. */
 export interface BlockConnected {
   readonly type: 'blockConnected';
   readonly height: number;
-  /** The transactions that spend a watched output, and their descendants in the same block, in block order. */
+  /**
+   * The block's relevant transactions, in block order. A transaction is relevant if it spends a watched output, or
+   * descends from another relevant transaction in this block.
+   */
   readonly transactions: readonly Uint8Array[];
   /**
-   * Set while the node catches up with the chain after being offline, before it connects to peers. HTLC deadlines are
-   * not enforced yet: the peer must first get the chance to prove that our state is stale, so that we do not broadcast
-   * a revoked commitment (BOLT 2, "Message Retransmission").
+   * Set if the node missed this block while offline, and is now catching up before it connects to peers. We do not
+   * force close over HTLC deadlines during catch-up, because our state may be stale and our commitment revoked. The
+   * peer must first get the chance to prove such data loss (BOLT 2, "Message Retransmission").
    */
   readonly wasMissed?: true;
 }
 
 /**
- * `reference` names the request. The notice that answers it (`htlcOffered` or `htlcRefused`) has the same reference.
+ * Asks the channel to offer an HTLC. The channel responds with an `htlcOffered` or `htlcRefused` notice, which carries
+ * the same `reference` as this command.
  */
 export interface AddHtlcCommand {
   readonly type: 'addHtlc';
@@ -206,7 +218,7 @@ export interface AddHtlcCommand {
   readonly extraFeeMsat?: Msat;
 }
 
-/** One region of the chart sends these events to the others within the same step. */
+/** Events that one region of the chart raises for the other regions. They are handled within the same step. */
 export type InternalChannelEvent =
   | { readonly type: 'dropConnection' }
   | { readonly type: 'fail'; readonly failure: ChannelFailure }
@@ -229,9 +241,11 @@ export type InternalChannelEvent =
 export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message;
 
 /**
- * The messages that we expect the peer to send promptly. `closing_signed` is not included, since the peer's operator
- * may need time to decide on the fee. If we are the opener and the peer's `closing_complete` is overdue, we propose a
- * close and pay for it ourselves.
+ * The messages that we expect the peer to send promptly (see the `answerOverdue` event). `closing_signed` is not
+ * included, since the peer's operator may need time to decide on the fee.
+ *
+ * `closing_complete` is a special case. If we are the opener and the peer does not send it in time, we propose our own
+ * closing transaction and pay the fee.
  */
 export const promptAnswers = [
   'channel_reestablish',

@@ -3,8 +3,8 @@ import { online, reestablishing, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * This node answers announcement_signatures with its own, but only once on each connection. Two nodes that both have
- * the signatures would otherwise answer each other without end (BOLT 7, "The announcement_signatures Message").
+ * We reply to the peer's announcement_signatures only if we have not yet sent ours on this connection. Without this
+ * limit, each reply would trigger another reply, forever (BOLT 7, "The announcement_signatures Message").
  */
 const answerOnce = {
   guard: and(['isNormal', not('hasSaidAnnouncement')]),
@@ -17,17 +17,24 @@ const answerOnce = {
  */
 const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnouncement' } as const;
 
-/** Each splice has a short channel id and an announcement of its own (BOLT 7, "The announcement_signatures Message"). */
+/**
+ * Restarts the announcement once a splice is locked, because the splice gives the channel a new short channel id
+ * (BOLT 7, "The announcement_signatures Message").
+ */
 const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as const;
 
 /**
- * We delay our announcement_signatures during a splice. Core Lightning fails the channel if an unrelated message
- * arrives during transaction construction. LDK fails the channel if the signatures are for a funding output that it has
- * already replaced. LDK may replace that output at any time after our splice_locked.
+ * True while a splice may be in progress. We delay our announcement_signatures during that time, for two reasons:
+ * - Core Lightning fails the channel if an unrelated message arrives during transaction construction.
+ * - LDK may switch to the new funding output at any time after our splice_locked. After the switch, LDK fails the
+ *   channel if it receives signatures for the old output.
  */
 const meetsSplice = or([and(['isQuiescing', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
-/** The peer may see the confirmations before this node does (BOLT 7, "The announcement_signatures Message"). */
+/**
+ * Stores announcement_signatures that arrive before we are ready to announce. The peer may see the required
+ * confirmations before we do (BOLT 7, "The announcement_signatures Message").
+ */
 const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'keepAnnouncement' }] } as const;
 
 const confirmed = { guard: not('isUnconfirmed'), target: 'shallow' } as const;
@@ -37,8 +44,8 @@ export const announcement = channelSetup.createStateConfig({
     'Is the funding transaction confirmed, and is the channel announced? ' +
     '(BOLT 7, "The announcement_signatures Message")',
   initial: 'shallow',
-  // A reorg removed the funding transaction. The signatures cover its short channel id, which may now change. So both
-  // sides exchange signatures again (BOLT 7, "The announcement_signatures Message").
+  // If a reorg removes the funding transaction, the short channel id may change. The announcement signatures commit to
+  // that id, so both sides must exchange signatures again (BOLT 7, "The announcement_signatures Message").
   on: { fundingDepth: { guard: 'isUnfunded', target: '.shallow', actions: 'forgetAnnouncement' } },
   states: {
     shallow: {

@@ -10,7 +10,7 @@ import type { AnnouncementSignatures, NegotiatedChannel } from '../data.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { ChannelViolation, type Verdict } from '../violation.ts';
 
-/** A channel may be announced from this depth on (BOLT 7, "The announcement_signatures Message"). */
+/** The confirmations needed before a channel may be announced (BOLT 7, "The announcement_signatures Message"). */
 export const ANNOUNCEMENT_DEPTH = 6;
 
 /** Returns the announcement that both nodes sign (BOLT 7, "The channel_announcement Message"). */

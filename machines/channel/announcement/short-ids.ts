@@ -12,9 +12,10 @@ type Ids = Pick<
 >;
 
 /**
- * Returns the real short channel id, if other nodes may use it. A channel of the type `option_scid_alias` hides its
- * real id. A zero-conf channel stays usable after a reorg has removed its funding transaction, but its real id is then
- * invalid.
+ * Returns the real short channel id, if other nodes may use it. Returns undefined in either of these cases:
+ * - The channel has the type `option_scid_alias`, which keeps the real id private.
+ * - The channel is zero-conf and its funding transaction is unconfirmed. Such a channel stays usable after a reorg, but
+ *   the real id from before the reorg is invalid.
  */
 function openId(data: Ids): bigint | undefined {
   if (hasVariation(data, 'option_scid_alias')) return undefined;
@@ -28,19 +29,20 @@ export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.l
 export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
   formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
 
-/** Returns whether an onion may name the channel by this id. */
+/** Returns whether we accept `id` as this channel's short channel id in an onion. */
 export const answersTo = (data: Ids, id: bigint): boolean =>
   id === data.localAlias ||
   id === openId(data) ||
   (data.formerFundings !== undefined && openId(data) !== undefined && formerIdsOf(data).includes(id));
 
 /**
- * Returns the short channel id by which the peer knows the channel, if any. The peer's alias is preferred, since the
- * peer may not have seen the funding transaction confirm yet. Two peers may choose the same alias.
+ * Returns the short channel id by which the peer knows the channel, if any. We prefer the peer's alias to the real id,
+ * since the peer may not have seen the funding transaction confirm yet. The result is not necessarily unique among our
+ * channels, because two peers may choose the same alias.
  */
 export const peersIdOf = (data: Ids): bigint | undefined => data.remoteAlias ?? openId(data);
 
-/** Returns the id by which the peer forwards to us over the channel, for route hints and blinded paths. */
+/** Returns the short channel id for route hints and blinded paths. The peer uses this id to forward to us. */
 export const inboundIdOf = (channel: {
   readonly data: Ids;
   readonly value: { readonly announcement: string };

@@ -15,8 +15,11 @@ export const announcementActions = {
       : {},
   ),
   /**
-   * The peer's signatures are kept until `forgetBadAnnouncement` checks them. If the peer saw the reorg first, it may
-   * already have signed the new short channel id (which can equal the old one), and it will not sign again.
+   * Resets the announcement after a reorg, but keeps the peer's signatures. `forgetBadAnnouncement` drops them later if
+   * they are invalid.
+   *
+   * A peer that saw the reorg before we did may already have sent signatures for the new short channel id, and will not
+   * resend them. Note that the new id can equal the old id.
    */
   forgetAnnouncement: always(({ environment: { policy } }) => ({
     data: { saidAnnouncement: false, ...(isBeforeEdition(4, policy) && { remoteAnnouncement: undefined }) },

@@ -5,16 +5,18 @@ import { channelSetup } from '../setup.ts';
 import { htlcUpdates, receiveAdds, refusedFeerate } from '../updates/chart.ts';
 
 /**
- * The peer may not change its shutdown script after it committed to one. It may repeat `shutdown` after a reconnection,
- * which changes nothing (BOLT 2, "Closing Initiation: shutdown").
+ * Handles a repeated `shutdown`, which the peer may send after a reconnection. We reject the message if it changes a
+ * shutdown script to which the peer has committed (BOLT 2, "Closing Initiation: shutdown").
  */
 export const repeatedShutdown = { shutdown: [refuse, { actions: 'receiveShutdown' }] } as const;
 
 /**
- * Core Lightning 26.06 sends closing_signed too early: right after our revoke_and_ack for its last update_fee. It then
- * rejects our commitment_signed, which should have come first (BOLT 2, "Legacy Closing Negotiation: closing_signed").
- * We let the negotiation begin anyway, since our commitment_signed would only change the commitment's feerate, and the
- * mutual close makes that commitment obsolete.
+ * Accepts a premature closing_signed if the only pending update is the peer's update_fee.
+ *
+ * Core Lightning 26.06 sends closing_signed as soon as our revoke_and_ack has acknowledged its last update_fee. It
+ * should wait for our commitment_signed, but instead rejects that message
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). Negotiating anyway is safe: our commitment_signed would only
+ * change the commitment's feerate, and the mutual close makes the commitment obsolete.
  */
 const earlyClosing = {
   closing_signed: [
@@ -34,7 +36,7 @@ const earlyClosing = {
  */
 const mayShutDown = and([online, 'hasNothingToSign', stateIn({ funding: 'single' })]);
 
-/** HTLCs may still be removed, but this node adds none. */
+/** During shutdown, pending HTLCs may still be fulfilled or failed, but we offer no new HTLCs. */
 export const shuttingDown = channelSetup.createStateConfig({
   description:
     'The channel is being closed cooperatively. This node adds no HTLC any more, and the pending ones have to be ' +

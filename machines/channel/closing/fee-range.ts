@@ -5,10 +5,10 @@ export const isIn = (fee: Sat, range: FeeRange): boolean => fee >= range.minFeeS
 
 export const isBetween = (fee: bigint, a: bigint, b: bigint): boolean => fee > minOf(a, b) && fee < maxOf(a, b);
 
-/** Returns the fee of the range that is nearest to `fee`. */
+/** Clamps `fee` to `range`. */
 export const clamp = (fee: Sat, range: FeeRange): Sat => minOf(maxOf(fee, range.minFeeSatoshis), range.maxFeeSatoshis);
 
-/** Returns the fees that are in both ranges, or undefined if there is none. */
+/** Returns the intersection of the two ranges, or undefined if they do not overlap. */
 export function overlapOf(a: FeeRange, b: FeeRange): FeeRange | undefined {
   const minFeeSatoshis = maxOf(a.minFeeSatoshis, b.minFeeSatoshis);
   const maxFeeSatoshis = minOf(a.maxFeeSatoshis, b.maxFeeSatoshis);

@@ -15,7 +15,8 @@ import { closingDustLimit, closingRequest, remoteScript } from './transaction.ts
 /** Our possible responses to the fee in the peer's `closing_signed`. */
 export type ClosingAnswer =
   /**
-   * We accept the fee. `reply` is false if it equals our last proposal, since the peer then already has our signature.
+   * We accept the peer's fee. `reply` says whether we must send another `closing_signed`. No reply is needed if the fee
+   * equals our last proposal, since the peer already has our signature for that fee.
    */
   | { readonly kind: 'agree'; readonly feeSatoshis: Sat; readonly reply: boolean }
   | { readonly kind: 'propose'; readonly feeSatoshis: Sat }
@@ -26,14 +27,14 @@ export type ClosingAnswer =
   | { readonly kind: 'decline'; readonly reason: string }
   | { readonly kind: 'refuse'; readonly violation: ChannelViolation };
 
-/** The fee rules of a mutual close, which differ between rule editions (see `ChannelPolicy.edition`). */
+/** The fee rules of a mutual close. The rules are versioned: see `ChannelPolicy.edition`. */
 export interface ClosingRules {
   /** Returns the fee that the opener proposes. */
   readonly idealFee: (channel: NegotiatedChannel) => Sat;
   /** Returns the range of fees that we would sign. */
   readonly acceptableFees: (channel: NegotiatedChannel) => FeeRange;
   readonly answer: (channel: NegotiatedChannel, message: MessageOf<'closing_signed'>) => ClosingAnswer;
-  /** Returns the closing transaction as `signer` signs it. */
+  /** Returns the variant of the closing transaction that `signer` signs. */
   readonly request: (channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side) => ClosingRequest;
 }
 
@@ -48,8 +49,8 @@ const currentRules: ClosingRules = {
 };
 
 /**
- * Returns the fee of a mutual close at the chosen feerate, or the nearest possible fee. Other Lightning nodes reject
- * feerates below `FLOOR_FEERATE_PER_KW`.
+ * Returns the fee of a mutual close at the chosen feerate, clamped to `possibleFees`. We use a feerate of at least
+ * `FLOOR_FEERATE_PER_KW`, because other Lightning nodes reject anything lower.
  */
 export function idealClosingFee(channel: NegotiatedChannel): Sat {
   const feeratePerKw = Math.max(channel.closing.feeratePerKw, FLOOR_FEERATE_PER_KW);
@@ -57,15 +58,17 @@ export function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
- * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
+ * As the opener, we pay at most this much above our preferred closing fee to reach an agreement. That is still cheaper
+ * than any force close. We need a cap because the accepter pays no fee, and so may pick the top of our range, as LDK
+ * does.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
 /**
- * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, but at most `MAX_EXTRA_FEE_SAT` extra
- * (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ * Returns the range of closing fees that we accept (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ * - As the accepter, we do not pay the fee, so we only require that the transaction can be relayed.
+ * - As the opener, we pay up to our preferred fee plus a margin. The margin is 100% of that fee, capped at
+ *   `MAX_EXTRA_FEE_SAT`.
  */
 export function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const possible = possibleFees(channel);
@@ -78,8 +81,9 @@ export function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the range from the minimum relay fee to the opener's balance. If the accepter gets no output, the opener's
- * output must stay strictly above the dust limit, since LDK omits an output that equals the limit.
+ * Returns the possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's balance
+ * is dust, we lower the maximum so that the transaction still has the opener's output. That output must be strictly
+ * above the dust limit, since LDK omits an output that is exactly at the limit.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { openerSat, accepterSat } = balancesOf(channel);
@@ -109,9 +113,11 @@ function balancesOf({ isOpener, toLocalMsat, toRemoteMsat }: NegotiatedChannel):
 }
 
 /**
- * Decides how to respond to the peer's closing fee, following the receiver's requirements in order (BOLT 2, "Legacy
- * Closing Negotiation: closing_signed"). We propose the acceptable fee that is nearest to the peer's. If the peer sent
- * no `fee_range`, each later proposal moves only one step towards that fee.
+ * Decides how to respond to the peer's closing fee. The checks follow the order of the receiver's requirements in the
+ * specification (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ *
+ * If we have not proposed a fee yet, we respond with the peer's fee, clamped to the acceptable range. If the peer sent
+ * no `fee_range`, each of our later proposals moves one step towards the peer's fee (see `stepTo`).
  */
 export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_signed'>): ClosingAnswer {
   const { feeSatoshis, feeRange: theirs } = message;
@@ -145,9 +151,11 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
 }
 
 /**
- * Returns how far our next proposal moves towards the peer's. The new fee must lie strictly between both sides' last
- * proposals (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We move by only 5% of the distance, to give the
- * peer enough rounds to converge: lnd changes its fee by 10% per round, and accepts ours once it is within 30%.
+ * Returns how far our next proposal moves towards the peer's fee. The new fee must lie strictly between both sides'
+ * last proposals (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ *
+ * We move by only 5% of `distance`, to give the peer enough rounds to approach our fee. For example, lnd moves by 10%
+ * per round, and accepts our fee once the two fees are within 30% of each other.
  */
 function stepTo(distance: Sat): Sat {
   const step = distance / 20n;

@@ -10,8 +10,8 @@ import type { ClosingAnswer, ClosingRules } from './fees.ts';
 import { closingAtLimit, remoteScript } from './transaction.ts';
 
 /**
- * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). They are used only to replay older journals. A
- * replay must reproduce the signed messages exactly.
+ * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). We keep these rules only for replaying older
+ * journals, because a replay must reproduce the signed messages exactly.
  */
 export const firstClosingRules: ClosingRules = {
   idealFee: idealClosingFee,
@@ -26,14 +26,17 @@ function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The most that we pay as the opener on top of our preferred fee, to reach an agreement. Any force close would cost
- * more. The accepter pays no fee, so it may pick the top of our range, as LDK does.
+ * As the opener, we pay at most this much above our preferred closing fee to reach an agreement. That is still cheaper
+ * than any force close. We need a cap because the accepter pays no fee, and so may pick the top of our range, as LDK
+ * does.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
 /**
- * Returns the fees that we are prepared to sign. The accepter does not pay, and only needs a transaction that
- * propagates. The opener pays up to twice its preferred fee, but at most `MAX_EXTRA_FEE_SAT` extra.
+ * Returns the range of closing fees that we accept.
+ * - As the accepter, we do not pay the fee, so we only require that the transaction can be relayed.
+ * - As the opener, we pay up to our preferred fee plus a margin. The margin is 100% of that fee, capped at
+ *   `MAX_EXTRA_FEE_SAT`.
  */
 function acceptableFees(channel: NegotiatedChannel): FeeRange {
   const possible = possibleFees(channel);
@@ -43,8 +46,8 @@ function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the range from the minimum relay fee to the opener's balance. If the accepter gets no output, the fee must
- * leave the opener an output, since a transaction needs at least one.
+ * Returns the possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's balance
+ * is dust, we lower the maximum so that the opener keeps an output. The transaction would otherwise have no outputs.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { isOpener, toLocalMsat, toRemoteMsat, local, remote } = channel;

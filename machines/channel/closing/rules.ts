@@ -12,8 +12,8 @@ import { closingRules } from './fees.ts';
 import { remoteScript, withRemoteScript } from './transaction.ts';
 
 /**
- * Limits how often the peer may change its shutdown script. We store each former script, to recognize a closing
- * transaction that pays to it.
+ * The maximum number of former shutdown scripts that we store for the peer. This limits how often the peer may change
+ * its script. We need the former scripts to recognize a closing transaction that pays to one of them.
  */
 export const MAX_FORMER_SCRIPTS = 20;
 
@@ -41,9 +41,11 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
 }
 
 /**
- * Returns the peer's current shutdown script, or undefined if the peer may change it to `script`. Once a simple close
- * has begun, a change is allowed even on a connection without `option_simple_close`. The peer may have sent the new
- * script earlier, in a closing_complete that never reached us.
+ * Returns the shutdown script that the peer must keep using, or undefined if the peer may switch to `script`.
+ *
+ * Once a simple close has begun, we allow a switch even if the current connection lacks `option_simple_close`. The
+ * reason is that the peer may already have switched on an earlier connection, in a closing_complete that never reached
+ * us.
  */
 function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array | undefined {
   const { simpleClose, agreedClosing, remoteShutdownScript } = channel;
@@ -57,9 +59,9 @@ function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array
 /** Checks the signature first, then the fee (BOLT 2, "Legacy Closing Negotiation: closing_signed"). */
 function closingViolation({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Verdict {
   const channel = negotiated(data);
-  // The peer may have chosen an OP_RETURN script on an earlier connection with `option_simple_close`. The legacy
-  // closing transaction would pay an amount to that output, and bitcoind refuses to broadcast a transaction that burns
-  // funds (`maxburnamount`).
+  // We refuse a legacy close to an OP_RETURN script. The peer may have chosen such a script on an earlier connection
+  // that had `option_simple_close`. A legacy closing transaction would burn the peer's balance in that output, so
+  // bitcoind would refuse to broadcast it (`maxburnamount`).
   if (isOpReturnScript(remoteScript(channel)))
     return new ChannelViolation('shutdown_script', 'expected closing_complete, since the script is an OP_RETURN');
   const rules = closingRules(environment.policy);
@@ -75,9 +77,9 @@ export const namesClosingFee = ({ isOpener, simpleClose }: ChannelData): boolean
   isOpener || simpleClose?.pays === true;
 
 /**
- * Returns whether we may switch to this closing feerate. While the peer can still accept our last proposal, we may only
- * raise the feerate. Otherwise the peer's reply could fall outside our new `fee_range`, and BOLT 2 would require us to
- * fail the channel.
+ * Returns whether we may change our closing feerate to `feeratePerKw`. While the peer can still accept our last
+ * proposal, we may only raise the feerate. If we lowered it, the peer's reply to that proposal could fall outside our
+ * new `fee_range`, and BOLT 2 would require us to fail the channel.
  */
 export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, feeratePerKw: number): boolean {
   const { closing } = data;
@@ -87,8 +89,8 @@ export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, 
 }
 
 /**
- * Returns whether we adopt this fee estimate for the close. If the estimate has not changed, we adopt it only in order
- * to retry a feerate that the peer rejected.
+ * Returns whether we adopt the estimate `feeratePerKw` as our closing feerate. If the estimate equals our current
+ * closing feerate, we return true only if the peer rejected that feerate. This makes us retry the proposal.
  */
 function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean {
   const { feeratePerKw: present, refusedFeeratePerKw, isChosen = false } = context.data.closing;
@@ -96,7 +98,7 @@ function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean
   return !isChosen && mayChangeClosingFeerate(context, feeratePerKw);
 }
 
-/** Returns whether a warning is the peer's answer to the fee that we proposed. */
+/** Returns whether a warning means that the peer rejects our proposed closing fee. */
 const refusesFee = ({ data }: ChannelContext, { channelId }: MessageOf<'warning'>): boolean =>
   namesClosingFee(data) &&
   data.closing.localFeeSatoshis !== undefined &&

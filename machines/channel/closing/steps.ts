@@ -25,9 +25,9 @@ function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'
 }
 
 /**
- * As the opener, proposes our preferred fee and our `fee_range` (BOLT 2, "Legacy Closing Negotiation: closing_signed").
- * A rejected proposal is not repeated. Some peers would disconnect on each repeat, and that would disrupt our other
- * channels with them.
+ * If we are the opener, proposes our preferred fee and our `fee_range`
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We do not repeat a rejected proposal, because some peers
+ * would disconnect each time, disrupting our other channels with them.
  */
 function openNegotiation({ data, environment }: ChannelContext): Step {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -59,7 +59,7 @@ function counterFee({ data, environment }: ChannelContext, message: MessageOf<'c
   }
 }
 
-/** Both sides have signed the same fee, so the mutual close can be broadcast. */
+/** Accepts the peer's fee and broadcasts the mutual close. Also sends our signature if the peer still needs it. */
 function agreeOnFee({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Step {
   const channel = negotiated(data);
   const { feeSatoshis, signature: remoteSignature } = message;
@@ -76,8 +76,8 @@ function agreeOnFee({ data, environment }: ChannelContext, message: MessageOf<'c
 }
 
 /**
- * Repeats the mutual close after a restart or a reconnection. The peer may not have our last signature, and the chain
- * may not have the transaction.
+ * Resends our last closing_signed or rebroadcasts the closing transaction, depending on `to`. We do this after a
+ * reconnection or a restart, since the earlier message or broadcast may have been lost.
  */
 function repeatClosing({ data, environment }: ChannelContext, to: 'peer' | 'chain'): Step {
   if (data.agreedClosing === undefined) return {};

@@ -8,8 +8,8 @@ import type { ChannelData, NegotiatedChannel } from '../data.ts';
 import { ChannelViolation } from '../violation.ts';
 
 /**
- * Stores the peer's latest shutdown script. If the script has changed, we may again propose a fee that the peer
- * rejected.
+ * Stores the peer's latest shutdown script. If the script has changed, we also clear `refusedFeeratePerKw`, so that we
+ * can retry a rejected feerate with the new script.
  */
 export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial<ChannelData> {
   const { remoteShutdownScript: old, simpleClose, closing } = data;
@@ -23,12 +23,13 @@ export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial
 }
 
 /**
- * Returns the closing transaction with this fee, as `signer` signs it. Both shutdown scripts must be known, and no HTLC
- * may be pending.
+ * Returns the variant of the closing transaction that `signer` signs for `feeSatoshis`. Both shutdown scripts must be
+ * known, and no HTLC may be pending.
  *
- * The specification has each signer omit the outputs below its own dust limit (BOLT 3, "Legacy Closing Transaction").
- * We omit the outputs below the higher of the two limits. The reason is how lnd, Core Lightning and eclair verify our
- * signature: each applies its own limit to its own output.
+ * According to the specification, each signer omits the outputs below its own dust limit
+ * (BOLT 3, "Legacy Closing Transaction"). When we sign, we use the higher of the two dust limits instead. This is for
+ * compatibility with lnd, Core Lightning and eclair: when they verify our signature, they trim their output by their
+ * own dust limit rather than ours.
  */
 export function closingRequest(channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side): ClosingRequest {
   const dustLimitSatoshis = closingDustLimit(channel);
@@ -40,11 +41,11 @@ export function closingRequest(channel: NegotiatedChannel, feeSatoshis: Sat, sig
   return { ...request, parameters: { ...request.parameters, greaterDustLimitSatoshis: dustLimitSatoshis } };
 }
 
-/** The mutual close that we sign has no output below this limit. */
+/** Returns the dust limit that we apply when signing a mutual close: the higher of the two sides' limits. */
 export const closingDustLimit = ({ local, remote }: NegotiatedChannel): Sat =>
   maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
 
-/** Returns the mutual close without the outputs below the limit. */
+/** Returns the closing transaction, omitting any output below `dustLimitSatoshis`. */
 export function closingAtLimit(channel: NegotiatedChannel, feeSatoshis: Sat, dustLimitSatoshis: Sat): ClosingRequest {
   return {
     parameters: {
@@ -58,7 +59,7 @@ export function closingAtLimit(channel: NegotiatedChannel, feeSatoshis: Sat, dus
   };
 }
 
-/** Returns the funding output and the two balances that a mutual close divides it into. */
+/** Returns the funding output that a mutual close spends, and both sides' balances. */
 export function closingFunds(channel: NegotiatedChannel): ClosingFunds {
   const funding = fundingOf(channel);
   return {
@@ -72,7 +73,7 @@ export function closingFunds(channel: NegotiatedChannel): ClosingFunds {
   };
 }
 
-/** Returns the script that the peer's `shutdown` named. */
+/** Returns the peer's shutdown script. Throws if the peer has not sent `shutdown` yet. */
 export function remoteScript({ remoteShutdownScript }: ChannelData): Uint8Array {
   if (remoteShutdownScript !== undefined) return remoteShutdownScript;
   throw new ChannelViolation('closing_without_shutdown', "expected the peer's shutdown script to be known");

@@ -11,10 +11,10 @@ import { onEachFunding } from '../splice/funding-views.ts';
 
 /**
  * The versions of one side's commitment:
- * - `previous` is the one before the latest;
- * - `latest` is the most recently signed one;
- * - `next` includes every update that the next commitment_signed will cover;
- * - `all` is the worst case, with every proposed HTLC added and no pending removal applied.
+ * - `latest` is the most recently signed commitment.
+ * - `previous` is the commitment before `latest`.
+ * - `next` includes every update that the next commitment_signed will cover.
+ * - `all` is the worst case: it includes every proposed HTLC and ignores pending removals.
  */
 export type Version = 'previous' | 'latest' | 'next' | 'all';
 
@@ -25,8 +25,10 @@ interface Totals {
 }
 
 /**
- * Returns whether an update in `state` is not yet in that version of the commitment, is in it, or has been removed from
- * it.
+ * Returns where an update in `state` stands in the given `version` of `side`'s commitment:
+ * - `before`: not added yet
+ * - `in`: included
+ * - `gone`: already removed
  */
 export function stageIn(state: HtlcState, side: Side, version: Version): 'before' | 'in' | 'gone' {
   if (version === 'latest') return stageOf(state, side);
@@ -37,8 +39,8 @@ export function stageIn(state: HtlcState, side: Side, version: Version): 'before
 }
 
 /**
- * Returns the sums of the HTLCs by state, for one side's commitment. With anchors, the side's dust limit alone decides
- * which HTLCs have no output (BOLT 3, "Trimmed Outputs").
+ * Returns the HTLC totals for `side`'s commitment, grouped by HTLC state. No feerate is needed: with anchors, whether
+ * an HTLC is trimmed depends only on `side`'s dust limit (BOLT 3, "Trimmed Outputs").
  */
 export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterable<Readonly<StateSums>> {
   const dustLimitMsat = toMsat(data[side]?.dustLimitSatoshis ?? 0n);
@@ -46,8 +48,8 @@ export function htlcSums(data: ChannelData, htlcs: HtlcRows, side: Side): Iterab
 }
 
 /**
- * Computes the balances of a commitment. A pending HTLC counts for neither side. A removed HTLC counts for its receiver
- * if it was fulfilled, and otherwise for its offerer.
+ * Computes the balances of a commitment. Pending HTLCs are excluded from both balances. The amount of a fulfilled HTLC
+ * goes to the receiver, and the amount of a failed HTLC returns to the offerer.
  */
 function totals(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): Totals {
   let { toLocalMsat: localMsat, toRemoteMsat: remoteMsat } = data;
@@ -91,8 +93,8 @@ export function balancesExcludingHtlcs(
 }
 
 /**
- * Returns the feerate of that commitment version: the last update_fee that it includes, or else the channel's current
- * feerate.
+ * Returns the feerate of the given `version` of `side`'s commitment. If that version includes pending fee updates, the
+ * last update sets the feerate. Otherwise the channel's current feerate applies.
  */
 export function feerateOf(data: ChannelData, side: Side, version: Version): number {
   let { feeratePerKw } = data;
@@ -102,7 +104,7 @@ export function feerateOf(data: ChannelData, side: Side, version: Version): numb
   return feeratePerKw;
 }
 
-/** Returns the content of a side's commitment, seen from its owner. */
+/** Returns the contents of `side`'s commitment. In the result, "local" and "offered" are relative to `side`. */
 export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, version: Version): CommitmentSpec {
   const { localMsat, remoteMsat } = totals(data, htlcs, side, version);
   const pending = [...htlcs.rows()].filter(({ state }) => stageIn(state, side, version) === 'in');
@@ -121,7 +123,7 @@ export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, v
   };
 }
 
-/** These figures describe a commitment after one more HTLC from `offerer`. */
+/** The result of `affordability`: a commitment's balances and totals after `offerer` adds one more HTLC. */
 export interface Affordability {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
@@ -135,7 +137,7 @@ export interface Affordability {
 }
 
 export interface AffordabilityOptions {
-  /** The default is the feerate of the commitment in question. */
+  /** The feerate to assume. Defaults to the commitment's own feerate. */
   readonly feeratePerKw?: number;
   /** The number of additional HTLC outputs to include in the fee. */
   readonly spareHtlcs?: number;
@@ -144,8 +146,8 @@ export interface AffordabilityOptions {
 }
 
 /**
- * Describes a side's commitment after `offerer` adds an HTLC of `addedMsat`. With an amount of 0, describes it without
- * a new HTLC.
+ * Returns the balances and totals that `side`'s commitment would have if `offerer` added an HTLC of `addedMsat`. If
+ * `addedMsat` is 0, no HTLC is added.
  */
 export function affordability(
   channel: NegotiatedChannel,
@@ -186,11 +188,11 @@ export function affordability(
   };
 }
 
-/** Returns the largest HTLC that `side` can offer now, in msat, or 0. */
+/** Returns the amount of the largest HTLC that `side` can offer now, or 0 if `side` cannot offer any. */
 export const spendableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
   isFull(channel, htlcs, side) ? 0n : affordableMsat(channel, htlcs, side);
 
-/** Returns whether `side` has offered as many HTLCs as the other's `max_accepted_htlcs` allows. */
+/** Returns whether the HTLCs offered by `side` have reached the receiver's `max_accepted_htlcs`. */
 export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): boolean {
   const other: Side = side === 'local' ? 'remote' : 'local';
   const offered = side === 'local' ? 'offered' : 'received';
@@ -205,9 +207,12 @@ export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side):
 }
 
 /**
- * Returns the largest HTLC that `side` can afford, or 0, ignoring the limit on the number of HTLCs. The amount is its
- * balance minus its reserve, capped by the in-flight limit. The opener must also keep the fee spike buffer that
- * `offerViolation` requires. While a splice is pending, the result is the minimum over all funding outputs.
+ * Returns the amount of the largest HTLC that `side` can afford, or 0 if it cannot afford any. `max_accepted_htlcs` is
+ * ignored.
+ *
+ * The amount is `side`'s balance minus its reserve, capped by the in-flight limit. If `side` is the opener, it must
+ * also keep a fee spike buffer (see `offerViolation`). While a splice is pending, we compute the amount for each
+ * funding output and return the lowest.
  */
 export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
   onEachFunding(channel)

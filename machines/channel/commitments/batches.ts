@@ -15,7 +15,10 @@ type CommitmentSigned = MessageOf<'commitment_signed'>;
 
 export const MAX_BATCH_SIZE = 20;
 
-/** Returns our signatures for the peer's latest commitment on each funding output. */
+/**
+ * Returns the effects that send our commitment_signed for the peer's latest commitment, one per funding output. If
+ * there are several, a start_batch precedes them.
+ */
 export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelEffect[] {
   const signed = onEachFunding(negotiated(data)).map((channel): ChannelEffect => ({
     type: 'sendSigned',
@@ -47,9 +50,9 @@ export function collectCommitment(
 }
 
 /**
- * Returns the peer's signatures for our next commitment on one funding output. `last` is the final message of the
- * batch. We ignore a signature if splice_locked has made its funding output obsolete (BOLT 2, "Committing Updates So
- * Far: commitment_signed").
+ * Returns the peer's signatures for our next commitment on the output `funding`. `last` is the final message of the
+ * batch. The batch may also contain signatures for funding outputs made obsolete by splice_locked. We ignore those
+ * signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
  */
 export function signaturesFor(
   { commitmentBatch: batch, splices }: ChannelData,
@@ -64,8 +67,8 @@ export function signaturesFor(
 }
 
 /**
- * Returns the data update that stores the peer's signatures for each funding output. A guard has checked that none is
- * missing.
+ * Returns the data update that stores the peer's signatures for each funding output. A guard has already checked that
+ * the peer signed for every output.
  */
 export const withSignatures = (data: ChannelData, last: CommitmentSigned): Partial<ChannelData> => ({
   localSignatures: signaturesFor(data, last, data.funding),

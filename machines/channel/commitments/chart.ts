@@ -46,10 +46,12 @@ export const remoteCommitment = channelSetup.createStateConfig({
 });
 
 /**
- * While a splice is being signed or aborted, the `funding` region handles commitment_signed. There is one exception:
- * the peer's channel_reestablish named a splice that we do not know, and we answered with tx_abort. The peer may
- * already have dropped that splice because we locked another one. In that case the peer may sign ordinary updates
- * before our tx_abort arrives.
+ * True if the `localCommitment` region should handle the peer's commitment_signed. While a splice is being signed or
+ * aborted, the `funding` region handles the message instead.
+ *
+ * The exception is when we sent tx_abort because the peer's channel_reestablish named a splice unknown to us. The peer
+ * may since have dropped that splice, on learning that we locked a different splice. The peer is then free to sign
+ * ordinary updates before our tx_abort arrives, so `localCommitment` must accept those signatures.
  */
 const takesSignatures = and([
   'takesUpdates',

@@ -12,13 +12,13 @@ import { ChannelViolation } from '../violation.ts';
 import { commitmentSpec, type Version } from './balances.ts';
 
 /**
- * The plain data needed to build one commitment transaction. The state machine uses it to verify the peer's signatures,
- * and the signer uses it to create ours.
+ * The plain data needed to build one commitment transaction. The state machine builds the transaction to verify the
+ * peer's signatures, and the signer builds it to create our signatures.
  */
 export interface CommitmentRequest {
   readonly parameters: CommitmentParameters;
   readonly commitmentNumber: number;
-  /** The point belongs to the commitment's owner, whose HTLC keys derive from it. */
+  /** The per-commitment point of the side that owns the commitment. The HTLC keys are derived from this point. */
   readonly perCommitmentPoint: Uint8Array;
   readonly keys: CommitmentKeys;
   readonly spec: CommitmentSpec;
@@ -38,7 +38,7 @@ export function remoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): C
   return request(channel, htlcs, 'remote', channel.remoteCommitmentNumber, point, 'latest');
 }
 
-/** Returns the peer's commitment before the one that we signed last. It is valid until the peer revokes it. */
+/** Returns the second most recent commitment that we signed for the peer. It is valid until the peer revokes it. */
 export function previousRemoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): CommitmentRequest {
   const { remoteRevocations, remoteCurrentPoint: point } = channel;
   if (point === undefined)
@@ -46,7 +46,9 @@ export function previousRemoteCommitment(channel: NegotiatedChannel, htlcs: Htlc
   return request(channel, htlcs, 'remote', remoteRevocations, point, 'previous');
 }
 
-/** Returns our latest commitment, or with `next`, the commitment that the peer will sign next. */
+/**
+ * Returns our latest commitment. If `version` is `next`, returns our next commitment, which the peer has yet to sign.
+ */
 export function localCommitment(
   channel: NegotiatedChannel,
   htlcs: HtlcRows,
@@ -62,7 +64,7 @@ export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint
   const { local, remote } = channel;
   if (remote === undefined) return;
   keysAt(channel, localPoint(channel.localCommitmentNumber + 1), local, remote);
-  // The next `revoke_and_ack` carries this point.
+  // Also precompute the point that our next `revoke_and_ack` will carry.
   localPoint(channel.localCommitmentNumber + 2);
   if (channel.remoteNextPoint !== undefined) keysAt(channel, channel.remoteNextPoint, remote, local);
 }
@@ -72,8 +74,8 @@ const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basep
 
 function keysAt(channel: ChannelData, point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
-  // Compare the basepoints rather than the parameter objects, since each pending splice has its own copy of those
-  // objects.
+  // Compare the basepoints, not the `owner` and `counterparty` objects. Each pending splice has its own copies of those
+  // objects, so comparing them would miss the cache.
   if (
     known?.owner.htlcBasepoint === owner.htlcBasepoint &&
     known.counterparty.htlcBasepoint === counterparty.htlcBasepoint

@@ -23,14 +23,15 @@ function commitmentViolation(
 ): Verdict {
   const attempt = attemptsOf(data).at(-1);
   const isFirst = attempt !== undefined && attempt.localSignatures === undefined;
-  // An update before channel_ready would leave us without a valid commitment on the other RBF attempts of the funding
-  // transaction.
+  // We reject commitment updates before channel_ready. The funding transaction may have several RBF attempts, and an
+  // update would be signed for only one of them. If a different attempt confirmed, we would have no valid commitment.
   if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  // Both sides have locked a splice, but the splice cannot complete until the peer answers our tx_abort. Accepting a
-  // signature for that splice alone would leave the other stored funding outputs without valid signatures. So we send a
-  // warning and disconnect. The disconnect ends the wait for the peer's answer, and the splice completes.
+  // Both sides have locked a splice, but we cannot switch to it while we wait for the peer to answer our tx_abort.
+  // Until we switch, we need signatures for every stored funding output, so we cannot accept a signature for the locked
+  // splice alone. We warn and disconnect instead. Disconnecting ends the wait for tx_abort, which lets us complete the
+  // splice.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   if (isFirst) {
@@ -41,16 +42,18 @@ function commitmentViolation(
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
     return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
-  // Limit the size of batched messages. They are stored before their signatures are verified, and a message for an
-  // obsolete funding output is never verified.
+  // Limit the number of HTLC signatures in a batched message, so that the peer cannot make us store oversized messages.
+  // Signature verification does not prevent that: we store each message before verifying it, and we never verify a
+  // message for an obsolete funding output.
   const { length } = message.htlcSignatures;
   if (data.commitmentBatch !== undefined && length > htlcs.size)
     return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
-    // A reorg has undone the confirmations of a splice that the peer has locked. The peer is right to sign only for
-    // that splice, so we merely warn. The peer retransmits its signature after reconnecting.
+    // The peer has locked a splice, but a reorg has since undone the splice's confirmations. The peer correctly signs
+    // only for that splice, while we still need signatures for the other funding outputs. So we send a warning instead
+    // of failing the channel. The peer will retransmit its commitment_signed after reconnecting.
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',
@@ -81,8 +84,8 @@ export function signatureViolation(
 }
 
 /**
- * Checks the revealed secret. If it does not belong to the revoked commitment's point, the channel fails (BOLT 2,
- * "Completing the Transition to the Updated State: revoke_and_ack").
+ * Checks that the revealed secret matches the per-commitment point of the commitment being revoked. A mismatch fails
+ * the channel (BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack").
  */
 function revocationViolation(channel: NegotiatedChannel, message: MessageOf<'revoke_and_ack'>): Verdict {
   const secret = message.perCommitmentSecret;
@@ -111,8 +114,8 @@ function revocationViolation(channel: NegotiatedChannel, message: MessageOf<'rev
 }
 
 /**
- * Checks that the secret comes from the same seed as those before it (BOLT 2, "Completing the Transition to the Updated
- * State: revoke_and_ack").
+ * Checks that the revealed secret derives from the same seed as the peer's earlier secrets
+ * (BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack").
  */
 function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'revoke_and_ack'>): Verdict {
   return refused('error', () =>
@@ -128,12 +131,12 @@ const hasUpdatesToSign = ({ data, htlcs }: ChannelContext): boolean =>
 const hasUpdatesToReceive = ({ data, htlcs }: ChannelContext): boolean =>
   htlcs.hasUncommitted || data.feeUpdates.some(({ state }) => isUncommitted(state));
 
-/** Returns whether no HTLC and no feerate update is left, so that neither commitment can change any more. */
+/** Returns whether the channel has no pending HTLCs or fee updates that could still change a commitment. */
 const isDrained = ({ data, htlcs }: ChannelContext): boolean => htlcs.size === 0 && data.feeUpdates.length === 0;
 
 /**
- * Returns whether the only pending update is the peer's update_fee. Both sides have committed to it, and only the
- * peer's revocation is missing.
+ * Returns whether the only pending update is the peer's update_fee, and only the peer's revoke_and_ack is needed to
+ * complete that update.
  */
 const lacksOnlyFeerate = (context: ChannelContext): boolean =>
   !context.data.isOpener &&

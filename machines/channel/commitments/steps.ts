@@ -20,8 +20,8 @@ function signCommitment({ data, htlcs }: ChannelContext): Step {
 }
 
 /**
- * Stores the peer's signatures for our next commitment, which a guard has verified, and revokes our previous commitment
- * (BOLT 2, "Committing Updates So Far: commitment_signed").
+ * Stores the peer's signatures for our next commitment, and revokes our previous commitment. A guard has already
+ * verified the signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
  */
 function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'commitment_signed'>): Step {
   htlcs.dance('commitReceived');
@@ -41,8 +41,8 @@ function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'
 }
 
 /**
- * Applies the revocation of the peer's old commitment, which a guard has checked (BOLT 2, "Completing the Transition to
- * the Updated State: revoke_and_ack").
+ * Applies the peer's revoke_and_ack. A guard has already validated the message
+ * (BOLT 2, "Completing the Transition to the Updated State: revoke_and_ack").
  */
 function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'revoke_and_ack'>): Step {
   const received = htlcs.inState('SENT_ADD_ACK_COMMIT');
@@ -64,8 +64,8 @@ function receiveRevocation({ data, htlcs }: ChannelContext, message: MessageOf<'
 }
 
 /**
- * Advances the pending fee updates by one commitment_signed or revoke_and_ack. An update that becomes irrevocably
- * committed sets the channel's feerate.
+ * Advances the state of each pending fee update when a commitment_signed or revoke_and_ack is sent or received. Once an
+ * update is irrevocably committed, its feerate becomes the channel's feerate.
  */
 function advanceFeeUpdates(data: ChannelData, step: CommitmentStep): ChannelData {
   if (data.feeUpdates.length === 0) return data;

@@ -6,8 +6,9 @@ import { lifecycleOf, takesUpdates } from '../lifecycle.ts';
 import { closesOf } from '../simple-close/closes.ts';
 
 /**
- * Returns the messages that the channel is waiting for from the peer. Each maps to a counter that distinguishes
- * successive messages of the same type.
+ * Returns the types of the messages that the peer owes us. Each type maps to a counter, such as a commitment number.
+ * The counter lets the caller tell whether we are still waiting for the same message, or for a later message of the
+ * same type.
  */
 export function awaitedAnswers(
   { connection, lifecycle, remoteCommitment, localCommitment, funding }: ChannelStateValue,
@@ -24,7 +25,8 @@ export function awaitedAnswers(
   return {
     ...(mayUpdate && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
     ...(localCommitment !== 'current' && { commitment_signed: data.localCommitmentNumber }),
-    // lnd before 0.18 drops a shutdown that comes while HTLCs are pending, and waits for another.
+    // We expect a reply to our shutdown only once no HTLCs are pending. Before version 0.18, lnd discards a shutdown if
+    // HTLCs are pending, and waits for us to send it again.
     ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),
     ...(signing === 'ready' && data.isOpener && data.simpleClose?.pays !== true && { closing_complete: 0 }),
     ...(isProposed && { closing_sig: closesOf(data, 'local').length }),

@@ -3,8 +3,8 @@ import { refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * After these events we send the peer only the error, and ignore its updates. Responding to an update could revoke our
- * commitment, which may already be on chain (BOLT 5).
+ * These events end normal operation. Afterwards we only repeat our `error`, and ignore the peer's updates. Our
+ * commitment may already be on chain, and responding to an update could revoke it (BOLT 5).
  */
 const refusals = {
   fail: { target: 'refusing', actions: 'rollBackUnsigned' },
@@ -13,9 +13,9 @@ const refusals = {
 } as const;
 
 /**
- * We disconnect a peer whose response is overdue, since reconnecting makes it retransmit the missing message
- * (BOLT 2, "Message Retransmission"). Pending HTLCs are then resolved long before their deadline would force close the
- * channel.
+ * We disconnect if the peer's response is overdue, because the peer must retransmit the missing message when it
+ * reconnects (BOLT 2, "Message Retransmission"). This lets stuck HTLCs resolve long before their deadlines, when we
+ * would have to force close.
  */
 const overdue = {
   answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] },
@@ -68,8 +68,8 @@ export const connection = channelSetup.createStateConfig({
         'channel_reestablish, which a peer may send if it has not seen the confirmation yet. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
-        // Once the close is confirmed, Core Lightning answers channel_reestablish with an error, and disconnects on any
-        // other message.
+        // We send nothing unless the peer sends channel_reestablish first. Once Core Lightning has seen the close
+        // confirm, it would answer our channel_reestablish with an error, and disconnect on any other message.
         message: [{ guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] }, {}],
         disconnected: 'offline',
         restored: { target: 'offline', actions: 'repeatNotices' },
@@ -108,20 +108,22 @@ export const connection = channelSetup.createStateConfig({
         '(BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          // The close is confirmed, so the peer needs no error. Some nodes disconnect on any error, so we send it only
-          // in response to channel_reestablish.
+          // Send nothing: the close is confirmed, so the peer does not need our error, and some nodes disconnect on any
+          // error. We still send the error if the peer sends channel_reestablish.
           { guard: 'isClosing' },
           { guard: and(['isFirstEdition', 'hasChannelId']), actions: ['sendReestablish', 'repeatError'] },
           { guard: and(['hasChannelId', stateIn({ lifecycle: 'fallenBehind' })]), actions: 'askToClose' },
-          // A peer with data loss must detect the loss from our channel_reestablish. So we send that message before our
-          // error. The error alone would make the peer broadcast a revoked commitment.
+          // We send channel_reestablish before our error, so that the peer can detect whether it has lost data. If a
+          // peer with data loss received only the error, it would broadcast a revoked commitment.
           { guard: 'hasChannelId', actions: 'sendReestablish' },
           { actions: 'repeatError' },
         ],
         restored: { actions: 'repeatNotices' },
-        // We send the error in response to the peer's channel_reestablish, since Core Lightning may not read an error
-        // that directly follows our own channel_reestablish. We do not respond with another channel_reestablish, or two
-        // nodes in this state would loop forever.
+        // We hold back our error until the peer's channel_reestablish arrives. Core Lightning might not read the error
+        // if we sent it directly after our own channel_reestablish.
+        //
+        // We reply with the error only. If we also replied with channel_reestablish, two nodes in this state would
+        // answer each other forever.
         message: [{ guard: 'isReestablish', actions: 'repeatError' }, {}],
       },
     },

@@ -8,9 +8,11 @@ import { isDualFundingPending } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/funding-views.ts';
 
 /**
- * The static backup of a funded channel. The backup never changes and contains no secrets. Together with the seed, it
- * is enough to find any commitment of the peer on chain and sweep its `to_remote` output. If `seeksFunding` is set, the
- * outpoint and amounts are those of one RBF attempt, and a different attempt may confirm.
+ * The static backup of a funded channel. The backup never changes and contains no secrets. With the backup and the
+ * seed, we can find any of the peer's commitments on chain and sweep our funds from the `to_remote` output.
+ *
+ * If `seeksFunding` is set, the funding transaction is not final. The outpoint and amounts describe one RBF attempt,
+ * but a different attempt may confirm.
  */
 export interface StaticChannel extends Pick<
   ChannelData,
@@ -36,7 +38,8 @@ export const isStatic = (data: ChannelData): boolean =>
   isDualFundingPending(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 
 /**
- * Returns the channel's static backup, or undefined unless the channel `isStatic`. Splices do not change the backup.
+ * Returns the channel's static backup, or undefined if the channel does not need a backup yet (see `isStatic`). Splices
+ * do not change the backup.
  */
 export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
   const data = onFirstFunding(channel);
@@ -48,8 +51,8 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
-    // A restore needs only the commitment format, so we omit the rest of the channel type. Earlier versions of Runnel
-    // refuse a backup that has an unknown field.
+    // We store only the commitment format, not the full channel type. A restore needs nothing more, and earlier
+    // versions of Runnel would reject a backup with a field that they do not know.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
     ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),

@@ -44,9 +44,9 @@ export const missesRevocation = (data: ChannelData, message: Reestablish): boole
   data.localCommitmentNumber > 0 && message.nextRevocationNumber === data.localCommitmentNumber - 1;
 
 /**
- * Returns whether the peer proves that we have lost data. The proof is one of our per-commitment secrets that,
- * according to our stored state, we have not revealed yet. Our stored commitment is then revoked and must not be
- * broadcast (BOLT 2, "Message Retransmission").
+ * Returns whether the peer's channel_reestablish proves that we have lost data. The proof is that the peer knows one of
+ * our per-commitment secrets, although we have no record of revealing that secret. In that case our stored commitment
+ * is already revoked and must not be broadcast (BOLT 2, "Message Retransmission").
  */
 export function provesDataLoss(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): boolean {
   return (
@@ -56,8 +56,8 @@ export function provesDataLoss(data: ChannelData, message: Reestablish, localPoi
 }
 
 /**
- * Checks the numbers and the secret of the peer's message. They must fit a state that the channel was in (BOLT 2,
- * "Message Retransmission").
+ * Checks the commitment number, revocation number and secret in the peer's channel_reestablish. They must match our
+ * state, allowing for the loss of our last commitment_signed or revoke_and_ack (BOLT 2, "Message Retransmission").
  */
 export function reestablishViolation(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): Verdict {
   const { nextCommitmentNumber: next, nextRevocationNumber: revocation } = message;
@@ -95,16 +95,17 @@ function opensPoint(secret: Uint8Array, point: Uint8Array): boolean {
 }
 
 /**
- * Returns whether a message may come before the peer's channel_reestablish. BOLT 7 messages may arrive at any time
- * (BOLT 2, "Message Retransmission"). lnd also sends a redundant `channel_ready` first.
+ * Returns whether we accept a message of this type before the peer's channel_reestablish. BOLT 7 messages may arrive at
+ * any time (BOLT 2, "Message Retransmission"). We also accept `channel_ready`, because lnd sends a redundant
+ * `channel_ready` before its channel_reestablish.
  */
 const mayPrecedeReestablish = (type: Message['type'], policy: ChannelPolicy): boolean =>
   ['channel_reestablish', 'announcement_signatures', 'error', 'warning'].includes(type) ||
   (type === 'channel_ready' && !isFirstEdition(policy));
 
 /**
- * Returns whether the event is an `error` with exactly this text, on a channel that has a signed commitment. lnd sends
- * such errors without closing the channel.
+ * Returns whether the event is an `error` whose message is exactly `text`. We use this to recognize errors that lnd
+ * sends without closing the channel. Always false until the channel has a signed commitment.
  */
 const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent, text: string): boolean =>
   event.type === 'error' &&
@@ -113,9 +114,9 @@ const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent
   !isFirstEdition(environment.policy);
 
 /**
- * Returns whether lnd refuses our `shutdown` because its graph lacks the channel, as in the first second after
- * `channel_ready`. In that case lnd keeps the channel and waits for another `shutdown` (`sendShutdownEvents` in
- * lnwallet/chancloser/rbf_coop_transitions.go).
+ * Returns whether the event is lnd's "unable to disable channel" error. lnd rejects our `shutdown` with this error if
+ * the channel is missing from its graph, for example in the first second after `channel_ready`. lnd keeps the channel
+ * open and waits for us to resend `shutdown` (see `sendShutdownEvents` in lnwallet/chancloser/rbf_coop_transitions.go).
  */
 const cannotDisableChannel = ({ data }: ChannelContext, event: ChannelEvent): boolean =>
   event.type === 'error' &&

@@ -26,9 +26,9 @@ function sendReestablish({ data, environment }: ChannelContext): Step {
 }
 
 /**
- * Asks the peer to force close, by sending a `next_commitment_number` of 0. The receiver must then fail the channel and
- * broadcast its commitment (BOLT 2, "Message Retransmission"). This is the only way to make lnd close, since an `error`
- * merely makes it stop using the channel.
+ * Asks the peer to force close, by sending a channel_reestablish with a `next_commitment_number` of 0. The peer must
+ * then fail the channel and broadcast its commitment (BOLT 2, "Message Retransmission"). This is the only way to make
+ * lnd force close. On receiving an `error`, lnd merely stops using the channel.
  */
 function askToClose({ data, environment }: ChannelContext): Step {
   const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
@@ -36,12 +36,13 @@ function askToClose({ data, environment }: ChannelContext): Step {
 }
 
 /**
- * Retransmits the messages that the peer missed, rebuilding them from the channel's state. channel_ready comes first.
- * Our last revoke_and_ack and commitment_signed follow in their original order (BOLT 2, "Message Retransmission"), and
- * then the unsigned HTLC removals.
+ * Retransmits the messages that the peer missed, rebuilding them from the channel's state. We send:
+ * 1. channel_ready
+ * 2. our last revoke_and_ack and commitment_signed, in their original order (BOLT 2, "Message Retransmission")
+ * 3. the HTLC removals that we have not signed yet
  *
- * `revocationOnly` skips commitment_signed, which a peer rejects once it has begun to negotiate the closing fee (see
- * `earlyClosing`).
+ * If `order` is `revocationOnly`, we skip commitment_signed. A peer rejects that message once it has begun to negotiate
+ * the closing fee (see `earlyClosing`).
  */
 function resume(
   { data: before, htlcs, environment }: ChannelContext,
@@ -78,8 +79,10 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
 
 /**
  * Repeats the HTLC notices after a restart, since the forwarding, payment and invoice actors may have missed them.
- * Duplicates are harmless, with one exception. If quiescence has deferred an HTLC's removal, we do not report that HTLC
- * again. Otherwise the node could forward it or accept it as a payment while the channel is failing it.
+ * Duplicate notices are normally harmless.
+ *
+ * However, we skip a received HTLC if its removal is waiting for quiescence to end. If we reported that HTLC again, the
+ * node could forward it or accept it as a payment, even though the channel is about to fail it.
  */
 function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
   const received = htlcs

@@ -1,6 +1,6 @@
 /**
- * Checks for dual funding, which replace the balance checks of a splice. A failed check returns a `Fault`: the reason
- * to send in `tx_abort`.
+ * Dual funding shares its transaction construction with splicing, but uses these checks instead of the splice balance
+ * checks. A failed check returns a `Fault`, which is the reason to send in `tx_abort`.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { openerCost } from '../../commitment/fees.ts';
@@ -14,18 +14,19 @@ import { attemptsOf } from '../splice/attempts.ts';
 import { reserveFor } from '../splice/funding-views.ts';
 import type { Amounts } from '../splice/rules.ts';
 
-/** Returns why these contributions to the funding transaction are unacceptable, or undefined. */
+/** Checks both sides' funding contributions. Returns the reason to reject them, or undefined if they are acceptable. */
 export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSatoshis }: ChannelPolicy): Fault {
   const [first] = attemptsOf(data);
   const openerSat = data.isOpener ? amounts.local : amounts.remote;
   if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
-  // We chose our contribution based on the opener's. So in an RBF attempt, the opener may lower its contribution by at
-  // most 10%. That margin lets the opener pay the higher fee.
+  // We based our contribution on the opener's original contribution, so the opener must not lower its amount much in an
+  // RBF attempt. We allow a reduction of up to 10%, so that the opener can pay the higher fee out of its contribution.
   if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
     return `expected you to contribute about ${minFundingSatoshis} sat or more, got ${openerSat}`;
-  // An opener below its reserve cannot pay the commitment fee for any HTLC, so the channel would be unusable.
+  // The opener's contribution must exceed its reserve plus the cost of the commitment. Otherwise the opener could not
+  // pay the additional commitment fee for an HTLC, and the channel would be unusable.
   const minSat =
     reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
   if (openerSat > minSat) return undefined;
@@ -37,8 +38,8 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
  * tx_complete Message", in "Funding Composition").
  */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
-  // We look for double spends of a new attempt only in future blocks. If one of its inputs were already spent, we would
-  // never notice.
+  // Refuse further RBF attempts once an earlier attempt has been double-spent on chain. The new attempt might reuse the
+  // spent input. We would never notice, because we check a new attempt for double spends only in future blocks.
   if (attemptsOf(data).some(({ rival }) => rival !== undefined))
     return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>

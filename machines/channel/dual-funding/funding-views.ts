@@ -1,7 +1,7 @@
 /**
- * Until a dual-funded channel is ready, any of its signed RBF attempts may confirm. The main fields of `ChannelData`
- * describe the confirmed attempt, or else the last one that we signed. Other code can therefore assume a single funding
- * transaction.
+ * Until a dual-funded channel is ready, any of its signed RBF attempts may confirm. So that other code can assume a
+ * single funding transaction, the main fields of `ChannelData` describe just one attempt. If an attempt has confirmed,
+ * they describe that attempt. Otherwise they describe the last attempt that we signed.
  */
 import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
@@ -12,7 +12,7 @@ import { attemptsOf, hasSigned, isDualFundingPending } from '../splice/attempts.
 import { capacityAfter, feeOf, onSplice, reserveFor } from '../splice/funding-views.ts';
 import type { Splice } from '../splice/splice-data.ts';
 
-/** Returns the channel as it would be if this splice or dual-funding attempt were its funding transaction. */
+/** Returns a view of the channel in which `attempt` (a splice or a dual-funding attempt) is the funding transaction. */
 export const onAttempt = (data: ChannelData, attempt: Splice): NegotiatedChannel =>
   isDualFundingPending(data) ? { ...negotiated(data), ...fundedBy(data, attempt) } : onSplice(data, attempt);
 
@@ -39,14 +39,15 @@ export function fundedBy(data: ChannelData, attempt: Splice) {
 }
 
 /**
- * The peer can double-spend its inputs, so even as the opener we wait for the confirmations that our policy requires.
+ * Returns how many confirmations we require for a dual-funded channel. We apply our policy's minimum even if we are the
+ * opener, because the peer can double-spend the inputs that it contributed.
  */
 export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy: ChannelPolicy): number =>
   Math.max(minimumDepth, minimumDepthFor(capacitySat, policy));
 
 /**
- * Returns the dual-funding attempts that we have signed. An attempt that spends our inputs cannot confirm without our
- * signatures.
+ * Returns the dual-funding attempts that we have signed. These are the only attempts that can spend our inputs on
+ * chain.
  */
 export const signedOpenings = (data: ChannelData): Splice[] =>
   isDualFundingPending(data) ? attemptsOf(data).filter(hasSigned) : [];
@@ -66,6 +67,6 @@ export function firstContributions(data: ChannelData): { readonly localSat: Sat;
   return { localSat, remoteSat: capacitySat - localSat };
 }
 
-/** Returns whether this node has put money into the transaction that opens the channel. */
+/** Returns whether we contributed funds to the channel's original funding transaction. */
 export const hasOwnFunds = ({ isOpener, dualFunding }: Pick<ChannelData, 'isOpener' | 'dualFunding'>): boolean =>
   isOpener || (dualFunding?.localContributionSat ?? 0n) > 0n;

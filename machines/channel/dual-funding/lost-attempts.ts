@@ -1,9 +1,10 @@
 /**
- * A backup or a stale database may lack the RBF attempt that opened a dual-funded channel. All attempts pay to the same
- * script, so we can find the funding output on chain. We have no commitment that spends it, so only the peer can close.
+ * A backup or a stale database may lack the RBF attempt that opened a dual-funded channel. We can still find the
+ * funding output on chain, because all attempts pay to the same script. We have no commitment that spends that output,
+ * so only the peer can close the channel.
  *
- * Anybody can pay to that script as a decoy, but can never spend the output. We pick the largest output, so a decoy has
- * to burn more than the channel's capacity.
+ * An attacker could pay to the same script to create a decoy output, but could never get that money back. Since we pick
+ * the largest matching output, misleading us would cost the attacker more than the channel's capacity.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -23,15 +24,18 @@ export const FUNDED_UNSEEN: ChannelFailure = {
   by: 'local',
 };
 
-/** Returns whether the real funding transaction could be one that we have not stored. */
+/** Returns whether the channel may have been funded by an RBF attempt that is missing from our stored state. */
 export function mayFindFunding(data: ChannelData): boolean {
   if (data.funding === undefined || (data.fundingSpend ?? data.foundSplices) !== undefined) return false;
   return data.seeksFunding === true || (isDualFundingPending(data) && data.confirmation === undefined);
 }
 
 /**
- * Returns whether an output is large enough to be the funding output. An RBF attempt may pay its fee from our
- * contribution, and may omit the peer's.
+ * Returns whether an output of `amountSat` is large enough to be the funding output.
+ * - If we already know a confirmed output, the new output must be larger.
+ * - Otherwise it must be at least half of our contribution, or half of the capacity if we contributed nothing. The
+ *   threshold is low because a lost RBF attempt may have paid its fee out of our contribution, and may lack the peer's
+ *   contribution.
  */
 export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: ChannelData, amountSat: Sat): boolean {
   if (confirmation !== undefined) return amountSat > fundingSatoshis;
@@ -40,10 +44,12 @@ export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: Ch
 }
 
 /**
- * Returns whether a transaction that pays to the funding script may be an RBF attempt that we have lost. Splices pay to
- * that script too, and are excluded. Unless data loss is already known, the transaction must double-spend a stored
- * attempt. If we contributed inputs, the transaction must spend one of them. Such a spend proves that we signed the
- * transaction.
+ * Given a `transaction` that pays to the funding script, returns whether it may be an RBF attempt missing from our
+ * stored state. The first matching rule applies:
+ * - A splice never qualifies, although splices also pay to the funding script.
+ * - If we already know that we lost data (`seeksFunding`), any other transaction qualifies.
+ * - If we contributed inputs, the transaction must spend one of them, which proves that we signed it.
+ * - Otherwise the transaction must double-spend a stored attempt.
  */
 export function isLostAttempt(data: ChannelData, transaction: Transaction): boolean {
   if (transaction.ins.some(({ witness }) => peerKeyIn(witness, data.local.fundingPubkey) !== undefined)) return false;
@@ -55,7 +61,8 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
     const isSigned = signedOpenings(data).some(({ funding }) => equals(funding.txid, txid));
     return !isSigned && ownInputs.some((outpoint) => inputSpending({ outpoint }, transaction) !== undefined);
   }
-  // If we contributed no inputs, the peer can broadcast an attempt without finishing the signature exchange.
+  // We contributed no inputs, so the peer can broadcast an attempt without finishing the signature exchange. An
+  // unsigned or aborted attempt can therefore confirm, and is no sign of data loss.
   const known = [...attempts.map(({ funding }) => funding), ...(data.abortedSplices ?? [])];
   if (known.some((each) => equals(each.txid, txid))) return false;
   const spent = transaction.ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }));
@@ -65,8 +72,9 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
 }
 
 /**
- * Switches the channel to the funding output that was found, and treats it as restored from a backup. If the data loss
- * was unknown until now, we disconnect, since we can ask the peer to close only on a new connection.
+ * Switches the channel to the funding output that we found on chain. From now on, we treat the channel as if it had
+ * been restored from a backup. If we have only just learned of the data loss, we also disconnect. We ask the peer to
+ * force close through channel_reestablish, and that requires a new connection.
  */
 export function switchToFoundFunding({ data }: ChannelContext, { funding, amountSat }: FundingFound): Step {
   const found = { funding, fundingSatoshis: amountSat };

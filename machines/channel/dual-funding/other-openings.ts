@@ -1,7 +1,8 @@
 /**
- * A reorg of `minimum_depth` blocks can replace the locked funding transaction of a dual-funded channel with another
- * RBF attempt. That attempt has signatures only for the channel's first commitment, so the channel cannot continue. We
- * force close with that commitment if we have not revoked it. Otherwise only the peer can close.
+ * After a dual-funded channel has locked in its funding transaction, a reorg of `minimum_depth` blocks can still
+ * confirm a different RBF attempt. The channel cannot continue in that case, because only the channel's first
+ * commitment was signed for the other attempt. If we have not revoked the first commitment, we force close with it. If
+ * we have revoked it, only the peer can close the channel.
  */
 import { equals } from 'uint8arrays/equals';
 import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -15,7 +16,7 @@ import { firstContributions, onAttempt, signedOpenings } from './funding-views.t
 export interface OtherOpening extends DualFunding {
   readonly funding: Funding;
   readonly remoteContributionSat: Sat;
-  /** The number of our commitment that the peer signed for this attempt. */
+  /** The commitment number for which `localSignatures` are valid. */
   readonly localCommitmentNumber: number;
   readonly localSignatures: CommitmentSignatures | undefined;
 }
@@ -39,8 +40,8 @@ function asOtherOpening(data: ChannelData): OtherOpening {
 }
 
 /**
- * Locks in the current funding transaction. Of the other RBF attempts, keeps only the data needed to force close after
- * a reorg.
+ * Locks in the current funding transaction. For each of the other signed RBF attempts, we keep just enough data to
+ * force close if a reorg confirms that attempt.
  */
 export function settleOnFunding({ data, environment }: ChannelContext): Step {
   if (data.openingAttempts === undefined) return {};
@@ -64,8 +65,8 @@ export const otherOpeningNamed = (data: ChannelData, txid: Txid): OtherOpening |
 
 /**
  * Switches the channel to the RBF attempt that has confirmed. The previous funding transaction moves to
- * `otherOpenings`, since another reorg may bring it back. The balances change only by the difference in contributions,
- * so they still reflect past payments.
+ * `otherOpenings`, since another reorg may bring it back. We adjust each side's balance by the difference between that
+ * side's contributions to the two attempts. This preserves the effect of past payments.
  */
 export function switchToOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
   const other = otherOpeningNamed(data, txid);
@@ -82,7 +83,8 @@ export function switchToOtherOpening({ data }: ChannelContext, { txid }: { reado
       dualFunding: { localContributionSat, localFeeSat },
       toLocalMsat: first.toLocalMsat + toMsat(localContributionSat - left.localContributionSat),
       toRemoteMsat: first.toRemoteMsat + toMsat(remoteContributionSat - left.remoteContributionSat),
-      // All attempts use the same per-commitment secrets, so revoking a commitment number revokes it for every attempt.
+      // Drop the attempt's signatures if we have since revoked that commitment number. All attempts use the same
+      // per-commitment secrets, so a revocation applies to every attempt.
       localSignatures: other.localCommitmentNumber === data.localCommitmentNumber ? other.localSignatures : undefined,
       splices: undefined,
       otherOpenings: possibleOpenings(data).map((each) => (each === other ? left : each)),

@@ -1,4 +1,7 @@
-/** The rules of BOLT 2, "Channel Establishment v2", that the v1 rules and the splice rules do not already cover. */
+/**
+ * The rules specific to dual funding (BOLT 2, "Channel Establishment v2"). For the remaining checks, we reuse the rules
+ * for v1 channel establishment and for splicing.
+ */
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
 import type { ChannelContext } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -25,9 +28,10 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * Rejects the peer's channel_ready if we have sent our own and a reorg has then undone the confirmations. Accepting the
- * message would lock in this funding transaction while another RBF attempt can still confirm. The peer retransmits the
- * message on each connection (BOLT 2, "Message Retransmission").
+ * Rejects the peer's channel_ready if a reorg has undone the required confirmations since we sent our own
+ * channel_ready. Accepting the message would lock in this funding transaction while another RBF attempt can still
+ * confirm. Rejecting is safe, because the peer retransmits channel_ready on each reconnection
+ * (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
   isDualFundingPending(data) && data.localReady && !isFundingDeep(data)

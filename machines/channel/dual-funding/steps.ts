@@ -16,13 +16,16 @@ import { asAcceptChannel, asOpenChannel } from './messages.ts';
 import { FUNDING_REPLACED, settleOnFunding, switchToOtherOpening } from './other-openings.ts';
 
 /**
- * The `minimum_depth` in our accept_channel2. We still wait for our policy's depth before we send channel_ready. We
- * advertise less because Core Lightning fails the channel if the accepter's depth exceeds the depth that Core Lightning
- * itself requires (`handle_funding_depth` in openingd/dualopend.c).
+ * The `minimum_depth` that we advertise in accept_channel2. We keep it low because Core Lightning fails the channel if
+ * we ask for more confirmations than it requires itself (`handle_funding_depth` in openingd/dualopend.c). Regardless of
+ * this value, we send channel_ready only after the confirmations required by our policy.
  */
 const NAMED_DEPTH = 1;
 
-/** Returns the fields that open_channel2 and accept_channel2 share. The peer's inputs must be confirmed, as in a splice. */
+/**
+ * Returns the fields common to our open_channel2 and accept_channel2. We require the peer to use confirmed inputs, as
+ * we do in a splice.
+ */
 function ownTerms({ data, environment }: ChannelContext, fundingSatoshis: Sat) {
   const { channelReserveSatoshis: _isFixed, ...local } = data.local;
   return {
@@ -36,7 +39,7 @@ function ownTerms({ data, environment }: ChannelContext, fundingSatoshis: Sat) {
   };
 }
 
-/** BOLT 2, "The open_channel2 Message". */
+/** Sends our open_channel2 (BOLT 2, "The open_channel2 Message"). */
 function sendOpenChannel2(context: ChannelContext): Step {
   const { data } = context;
   const message: MessageOf<'open_channel2'> = {
@@ -51,7 +54,7 @@ function sendOpenChannel2(context: ChannelContext): Step {
   return { effects: [send(message)] };
 }
 
-/** Stores the opener's parameters. accept_channel2 is sent later, once the node has chosen its contribution. */
+/** Stores the opener's parameters. We send accept_channel2 later, once we have chosen our contribution. */
 function noteOpenChannel2({ data }: ChannelContext, message: MessageOf<'open_channel2'>): Step {
   const opening = asOpenChannel(message, data.local);
   const next = {
@@ -114,7 +117,7 @@ function switchToAttempt({ data, environment }: ChannelContext, { txid }: EventO
   return { data: { ...funded, minimumDepth: depthFor(data, funded.fundingSatoshis, environment.policy) } };
 }
 
-/** Abandons a channel for which this node has signed no funding transaction. */
+/** Abandons a channel whose opening was aborted before we signed any funding transaction. */
 function abandonAborted(context: ChannelContext): Step {
   const { code, reason = 'the opening was aborted', by = 'local' } = context.data.failure ?? {};
   return abandon(context, { code: ABORTED, reason: code === 'peer_error' ? `the peer says: “${reason}”` : reason, by });
