@@ -16,15 +16,15 @@ const changePart = (parts: readonly PaymentPart[], number: number, change: Parti
 const ended = (parts: readonly PaymentPart[], number: number, outcome: PartOutcome) =>
   changePart(parts, number, { outcome });
 
-/** Returns whether the list contains no part other than the event's part. */
+/** Returns true if `parts` is empty apart from the part that `event` refers to. */
 const isLast = (parts: readonly PaymentPart[], event: PaymentEvent): boolean =>
   'part' in event && parts.every(({ number }) => number === event.part);
 
 const isTimeUp = ({ deadlineMs }: PaymentData, { nowMs }: PartFailed): boolean => nowMs >= deadlineMs;
 
 /**
- * Returns the payment's final failure. If the part's failure rules out a retry, that failure is final. Otherwise the
- * payment has reached its time limit or its attempt limit, and the result says which.
+ * Returns the failure to report for the whole payment. If the failed part cannot be retried, this is the part's own
+ * failure. Otherwise the payment has reached a limit, and the code is `timeout` or `attempts_exhausted`.
  */
 function reasonToEnd(data: PaymentData, event: PartFailed): PaymentFailure {
   const { failure, mayRetry } = event;
@@ -34,7 +34,7 @@ function reasonToEnd(data: PaymentData, event: PartFailed): PaymentFailure {
   return { ...failure, code: 'attempts_exhausted', message: `gave up after ${data.parts.length} attempts (${last})` };
 }
 
-/** Appends the last failed attempt to a "no route" message, since it explains why the earlier routes did not work. */
+/** Appends the most recent part failure to a "no route" message, to show why the earlier routes did not work. */
 function afterAttempts({ parts }: PaymentData, failure: PaymentFailure): PaymentFailure {
   const last = parts.findLast(({ outcome }) => outcome?.kind === 'failed')?.outcome;
   return last?.kind === 'failed'
@@ -81,8 +81,8 @@ const fulfilled = [
 ] as const;
 
 /**
- * If a part cannot be retried, the payment fails as soon as its other parts have failed too. A probe succeeds when its
- * part reaches the payee.
+ * The transitions for a failed part that ends the payment. If the part cannot be retried, the payment fails once all
+ * other parts have failed too. A probe counts as successful if its part reached the payee.
  */
 const end = [
   { guard: and(['isProbeAnswered', 'isLastOutstanding']), target: 'probed', actions: 'noteArrival' },

@@ -15,11 +15,11 @@ export interface PaymentFailure {
   /** The node that reported the failure, where it is known. */
   readonly nodeId?: NodeId;
   readonly shortChannelId?: bigint;
-  /** The part never left this node, so its failure says nothing about the route. */
+  /** True if the part never left this node. Such a failure says nothing about the route. */
   readonly isLocal?: true;
 }
 
-/** A part is one HTLC of a payment. Failed parts stay in the list: they are the payment's attempts. */
+/** A part is one HTLC of a payment. Failed parts stay in `PaymentData.parts`, as a record of the payment's attempts. */
 export interface PaymentPart {
   /** The part's index in `PaymentData.parts`. */
   readonly number: number;
@@ -42,8 +42,8 @@ export type PartOutcome =
 export type PaymentPurpose = 'payment' | 'probe';
 
 /**
- * The plain data of a payment, apart from its chart's state. The onion secrets of its parts are kept outside the state
- * machine.
+ * The data of a payment, excluding the current state of its statechart. The onion secrets of the parts are stored
+ * outside the statechart.
  */
 export interface PaymentData {
   readonly purpose: PaymentPurpose;
@@ -59,13 +59,13 @@ export interface PaymentData {
 }
 
 export type PaymentEvent =
-  /** The payment should find routes. This event comes again after a restart. */
+  /** Tells the payment to look for routes. The event is sent again after a restart. */
   | { readonly type: 'search' }
-  /** The router found routes for the whole amount that is not in flight, one for each part. */
+  /** The router found routes for the whole amount that is not yet in flight. Each route becomes one part. */
   | { readonly type: 'routesFound'; readonly routes: readonly Route[] }
   /**
-   * `mayWait` is true if the payment has time left and a route may still appear, because the graph is loading or a peer
-   * may reconnect.
+   * The router found no route. `mayWait` is true if the payment has time left and a route may still appear. A route may
+   * appear while the graph is still loading, or when a peer reconnects.
    */
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure; readonly mayWait?: boolean }
   /**
@@ -74,8 +74,8 @@ export type PaymentEvent =
    */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
   /**
-   * Every route uses a busy remote channel. A channel counts as busy if it rejected a part while it carried other
-   * payments of ours.
+   * Every route uses a busy remote channel. We consider a channel busy if a part failed there while other payments of
+   * ours were in flight over the same channel.
    */
   | { readonly type: 'routeBusy' }
   /** The queued payment cannot wait any longer, because it has timed out or the queue is full. */
@@ -114,7 +114,7 @@ export type PaymentEffect =
    * deadline.
    */
   | { readonly type: 'awaitRoute' }
-  /** Requests a `search` event when more of the graph may have loaded, or at the payment's deadline at the latest. */
+  /** Requests a `search` event when more of the graph may have loaded, but no later than the payment's deadline. */
   | { readonly type: 'awaitGraph' }
   /** Sends a part. The response is `htlcOffered` or `partFailed`. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }

@@ -1,28 +1,28 @@
 import type { Msat, NodeId } from '../../protocols/units.ts';
 
-/** A node of a route, and the channel that leads to it from the node before. */
+/** A node on a route, and the channel from the previous node to this node. */
 export interface RouteHop {
   readonly nodeId: NodeId;
-  /** The channel over which the node receives. For the first hop it is our own. */
+  /** The channel over which the node receives the HTLC. For the first hop, this is one of our own channels. */
   readonly shortChannelId: bigint;
   /**
-   * The `amt_to_forward` of the node's payload: the amount that it sends on, or for the payee the amount that it
-   * receives.
+   * The `amt_to_forward` in the node's onion payload. For an intermediate node, this is the amount to forward. For the
+   * payee, it is the amount to receive.
    */
   readonly amountToForwardMsat: Msat;
   /**
-   * The `outgoing_cltv_value` of the node's payload, a block height: the expiry of the HTLC that the node sends on, or
-   * for the payee that of the HTLC it receives.
+   * The `outgoing_cltv_value` in the node's onion payload, as a block height. For an intermediate node, this is the
+   * expiry of the outgoing HTLC. For the payee, it is the expiry of the incoming HTLC.
    */
   readonly outgoingCltvExpiry: number;
-  /** The amount that the node receives less the amount that it forwards; 0 for the payee. */
+  /** The node's routing fee: the incoming amount minus the outgoing amount. It is 0 for the payee. */
   readonly feeMsat: Msat;
 }
 
 /**
- * The blinded path at the end of a route (BOLT 4, "Route Blinding"). The route's last hop is then the introduction
- * node, and represents the whole path: its fee is the path's total fee, and its forwarded amount is what the payee
- * receives.
+ * The blinded path at the end of a route (BOLT 4, "Route Blinding"). In such a route, the last hop is the introduction
+ * node and stands for the whole path. That hop's `feeMsat` is the total fee of the path, and its `amountToForwardMsat`
+ * is the amount that the payee receives.
  */
 export interface RouteEnd {
   /** The zero-based index of the path in the invoice. */
@@ -31,7 +31,7 @@ export interface RouteEnd {
   readonly hiddenHops: number;
 }
 
-/** The route of one HTLC, from us (not among the hops) to the payee (the last hop) or into a blinded path. */
+/** The route of one HTLC. `hops` excludes our own node, and ends at the payee or at the start of a blinded path. */
 export interface Route {
   readonly hops: readonly RouteHop[];
   /** The amount that the payee receives. */

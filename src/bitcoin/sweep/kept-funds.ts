@@ -3,31 +3,41 @@ import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement, type HeldSat } from './enforcement.ts';
 
 export interface KeptFunds {
-  /** The channel's own share, if it has HTLCs at stake. */
+  /** This channel's own share of the wallet. Undefined if the channel has no HTLCs at stake. */
   readonly share: ChannelShare | undefined;
-  /** The reserve of the backed channels that either rank before this channel or are required to be backed. */
+  /**
+   * The funds reserved for other backed channels. A channel is "backed" if the wallet can pay for its worst-case force
+   * close: see `enforcement`. A backed channel is counted here if it ranks before this channel, or if its share has
+   * `isRequired` set.
+   */
   readonly backedSat: Sat;
   /**
-   * The reserve of the channels that have more at stake. If this channel pays more than its base fees, it must leave
-   * this amount in the wallet. Unbacked channels count too, since they may be unbacked only while our unconfirmed
-   * transactions tie up UTXOs.
+   * The funds reserved for the channels with more at stake than this channel. A transaction of this channel must leave
+   * this amount in the wallet if its fee exceeds `share.baseSat`.
+   *
+   * The amount includes channels whose worst case the wallet cannot pay for at present. That shortfall may end when our
+   * pending transactions confirm and their change becomes available.
    */
   readonly largerSat: Sat;
-  /** All other channels together need this much. */
+  /** The total reserve that all other channels need. */
   readonly allSat: Sat;
-  /** The backed channels need these amounts in single UTXOs. */
+  /** The reserves of other channels that cannot be spread over several UTXOs. Each amount must remain in one UTXO. */
   readonly singlesSat: readonly Sat[];
 }
 
-/** If `channelIndex` is omitted, returns the funds that an ordinary wallet transaction must leave. */
+/**
+ * Returns the funds that a transaction of the channel `channelIndex` must leave in the wallet. Omit `channelIndex` for
+ * an ordinary wallet transaction.
+ */
 export function keptFunds(
   all: Pick<Enforcement, 'shares'> | undefined,
   channelIndex: number = -1,
   heldSat?: HeldSat,
 ): KeptFunds {
   const share = all?.shares.get(channelIndex);
-  // Rising feerates may have left this channel unbacked. It may then use the safety margin in the other channels'
-  // reserves, but must leave enough to pay their fees at the estimated feerate.
+  // Reserves are computed at a multiple of the estimated feerate, as a safety margin. If feerates rise, the wallet may
+  // no longer cover this channel's required reserve. In that case this channel may spend the safety margin of the other
+  // channels. It must still leave them enough to pay the estimated feerate.
   const margin = share?.isRequired && !share.fits ? BigInt(FEERATE_MULTIPLE) : 1n;
   const kept = { share, backedSat: 0n, largerSat: 0n, allSat: 0n, singlesSat: [] as Sat[] };
   let isEarlier = share !== undefined;

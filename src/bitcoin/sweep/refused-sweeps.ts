@@ -17,9 +17,9 @@ export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: Rejecti
 }
 
 /**
- * Frees the wallet UTXOs of rejected sweeps, after checking that no mempool transaction spends them. The rejection
- * alone does not prove this: an earlier version of the sweep may be in the mempool, and a light node only infers
- * rejections. If the mempool query fails, the promise rejects and the UTXOs stay locked.
+ * Frees the wallet UTXOs of rejected sweeps. First queries the mempool, because a rejection does not prove that the
+ * UTXOs are unspent there. An earlier version of the sweep may still be in the mempool. Also, a light node sees no
+ * rejections and can only infer them. If the query fails, this function throws and the UTXOs stay locked.
  */
 export async function freeRefused(
   book: SweepBook,
@@ -29,8 +29,9 @@ export async function freeRefused(
 ): Promise<void> {
   const refused = book.active().filter((sweep) => {
     if (walletInputsOf(sweep).length === 0 || book.isSuspended(sweep)) return false;
-    // Keep a rejected split (see `UtxoSupply`) while any job is urgent. The split may still confirm, since the wallet
-    // rebroadcasts it in a package with its unconfirmed parent.
+    // A sweep without claims is a split, which divides one wallet UTXO into several: see `UtxoSupply`. While any claim
+    // is urgent, keep the split even if it was rejected. The wallet rebroadcasts the split and its unconfirmed parent
+    // as a package, so the split may still confirm.
     if (sweep.claimed.length === 0) return rejectionOf(sweep.txid) !== undefined && !hasUrgentClaim(round);
     const job = jobOfSweep(sweep, round);
     const rejection = refusalOf(job, rejectionOf);
@@ -50,7 +51,10 @@ export async function freeRefused(
 const hasUrgentClaim = ({ claims, height }: Round): boolean =>
   [...claims.values()].some(({ claim }) => isUrgent(claim.deadline, height));
 
-/** Near its deadline, a transaction keeps its UTXOs for as long as a higher fee may get it past a pin. */
+/**
+ * Returns true if a rejected sweep is near its deadline and we can still raise its fee. Such a sweep keeps its wallet
+ * UTXOs, because a higher fee may be enough to replace a pinning transaction.
+ */
 export function isBidding({ feeratePerKw }: Sweep, job: Job, rejection: Rejection, height: number): boolean {
   const left = blocksLeft({ deadline: job.deadline, height }) ?? Infinity;
   if (rejection.kind === 'other' || Math.abs(left) > URGENT_BLOCKS) return false;

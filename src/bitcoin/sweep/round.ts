@@ -8,7 +8,7 @@ import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from '.
 /** The data of one round of the planner. */
 export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
-  /** The unconfirmed commitments, keyed by the outpoint of the anchor through which we fee-bump them. */
+  /** The unconfirmed commitments. Each key is the outpoint of the anchor that we use to fee-bump the commitment. */
   readonly parents: ReadonlyMap<string, CommitmentBump>;
 }
 
@@ -28,7 +28,7 @@ export function roundOf({ height, claims, bumps }: SweepRequest, estimates: FeeE
   return { height, estimates, claims: all, parents };
 }
 
-/** Sets `isLastChance` on the close of a stream channel if the payer will soon be able to claim a full refund. */
+/** Sets `isLastChance` if the claim closes a stream channel and the payer will soon be able to take a full refund. */
 function judged(each: ChannelClaim, height: number): ChannelClaim {
   const { claim } = each;
   const isLastChance = claim.witness.kind === 'stream_closing' && isUrgent(claim.deadline, height);
@@ -42,8 +42,9 @@ export function jobOf(claims: readonly ChannelClaim[], round: Round): Job {
 }
 
 /**
- * Returns true if the sweep may still spend this output. Our balance in an unconfirmed commitment may be spent only by
- * that commitment's CPFP transaction.
+ * Returns true if the sweep should still spend the output `key`. The output must be one of these:
+ * - A claim of this round.
+ * - Our balance output in an unconfirmed commitment, if the sweep is the CPFP transaction of that commitment.
  */
 export function isWanted(key: string, { claimed: [first] }: Sweep, { claims, parents }: Round): boolean {
   const balance = first && parents.get(first.key)?.balance;
@@ -58,8 +59,9 @@ export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   );
 
 /**
- * Orders jobs by their priority for the wallet's UTXOs. Urgent jobs come first, in descending order of stake, so that a
- * peer cannot tie up the UTXOs with small HTLCs that expire slightly sooner. Other jobs are ordered by deadline.
+ * Decides which job gets wallet UTXOs first. Urgent jobs come first, starting with the job that has the most at stake.
+ * If urgent jobs were ordered by deadline, a peer could tie up our UTXOs with small HTLCs that expire just before a
+ * large HTLC. The remaining jobs are ordered by deadline.
  */
 export function byPriority(a: Job, b: Job, height: number): number {
   const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.urgencyBudgetSat : -1n);

@@ -31,37 +31,44 @@ export interface Asked {
   readonly feeratePerKw: number;
 }
 
-/** The broadcast results for one channel. They are valid for one height, since the next block may change them. */
+/**
+ * What we have learned from broadcasting one channel's force close. The results apply only at `height`, because the
+ * mempool may respond differently after the next block.
+ */
 interface Trial {
   readonly height: number;
   /** Both strategies have been available since this height. */
   readonly sinceHeight: number;
   /**
-   * True if the "follow" strategy cannot work, because the mempool rejects its CPFP transaction at any fee.
-   * `StrategyChooser` describes both strategies.
+   * True if the mempool rejected the CPFP transaction of the "follow" strategy, and a higher fee would not help. See
+   * `StrategyChooser` for the two strategies.
    */
   isBlocked: boolean;
-  /** The assumed total fee of the conflicting transactions. It is raised each time our replacement is rejected. */
+  /**
+   * Our guess at the total fee of the conflicting transactions. We raise the guess each time the mempool rejects our
+   * replacement.
+   */
   displacedSat: Sat;
   /** True if the "replace" strategy was chosen at this height, automatically or for a manual fee bump. */
   wasChosen?: true;
   /** The last CPFP transaction that was rejected. */
   refused?: { readonly txid: DisplayTxid; readonly rejection: Rejection };
   /**
-   * The height at which a light node broadcast the replacement. A light node sees no rejections, so it tries only once.
+   * In light mode, the height at which we broadcast our commitment to replace the conflicting transactions. We try this
+   * only once, because a light node is not told whether the replacement was rejected.
    */
   offeredHeight: number | undefined;
 }
 
 /**
- * Chooses the cheapest way to confirm a force close when a mempool transaction already spends the funding output. There
- * are two strategies:
- * - Follow: fee-bump the peer's commitment, or the splice together with a commitment that spends it.
- * - Replace: evict those transactions with our own commitment and its CPFP transaction.
+ * Chooses the cheapest way to confirm a force close when a mempool transaction already spends the funding output. That
+ * transaction is either the peer's commitment or a splice. There are two strategies:
+ * - Follow: fee-bump the transaction in the mempool. For a splice, we fee-bump a commitment that spends the splice.
+ * - Replace: evict the transaction in the mempool by broadcasting our own commitment with a CPFP transaction.
  *
- * Only the mempool knows which descendants a replacement must outbid, and whether they are replaceable at all. A
- * rejection costs nothing, so we keep doubling our bid. We stop when the bid is accepted, exceeds the budget, or costs
- * more than the "follow" strategy.
+ * A replacement must also outbid the descendants of the evicted transaction. We do not know those descendants, or
+ * whether they can be replaced at all. A rejected broadcast costs nothing, so we find out by doubling our bid after
+ * each rejection. We stop when the bid is accepted, exceeds the budget, or costs more than the "follow" strategy.
  */
 export class StrategyChooser {
   readonly #options: StrategyChooserOptions;
@@ -88,7 +95,7 @@ export class StrategyChooser {
     return changes.includes(true);
   }
 
-  /** Returns the rejection of `txid`, if it is a CPFP transaction that the "replace" strategy has tried. */
+  /** Returns the reason why the mempool rejected `txid`, if `txid` is a CPFP transaction of the "replace" strategy. */
   refusalOf(txid: DisplayTxid): Rejection | undefined {
     return [...this.#trials.values()].find(({ refused }) => refused?.txid === txid)?.refused?.rejection;
   }
@@ -100,7 +107,7 @@ export class StrategyChooser {
     return { height, sinceHeight, isBlocked: false, displacedSat: 0n, offeredHeight: known?.offeredHeight };
   }
 
-  /** Returns our own commitment if replacing is the better strategy. */
+  /** Returns the fee bump of our own commitment if "replace" is the better strategy, and undefined otherwise. */
   #replacement(
     { channelIndex, bump, replacement }: ChannelBump,
     height: number,
@@ -111,9 +118,10 @@ export class StrategyChooser {
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
     const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, { height, estimates });
-    // Keep a strategy that already has a CPFP transaction. The owner may have chosen that strategy. Also, once a splice
-    // has both a commitment and a CPFP transaction on top of it, no package can replace the splice. A light node
-    // alternates between the strategies, so it keeps each for one block only.
+    // Once we have built a CPFP transaction for a strategy, stay with that strategy. There are two reasons:
+    // - The owner may have chosen the strategy through a manual fee bump.
+    // - No package can replace a splice that has both a commitment and a CPFP transaction as descendants.
+    // A light node alternates between the strategies, so it stays with a strategy only until the next block.
     const isLight = this.#options.isLight();
     const isOutbidding = (this.#cpfpOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
     if (isOutbidding && (!isLight || trial.wasChosen)) return own;
@@ -126,15 +134,16 @@ export class StrategyChooser {
     const timing = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, timing, budgetFeerates(replacing));
     const isMoreExpensive = displacingFeerate(replacing) > feeratePerKw;
-    // We would have to fee-bump our own splice anyway, so we may spend the same amount to replace it.
+    // If the splice is ours alone, "follow" would cost us the CPFP fee for the splice. Replacing the splice saves that
+    // fee, so the replacement may cost up to the same amount.
     const savedSat = bump.splice?.hasPeerPart === false ? cpfpFeeSat(following, feeratePerKw) : 0n;
     const maxSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
     if (!isAsked && isMoreExpensive && cpfpFeeSat(replacing, feeratePerKw) > maxSat) return undefined;
-    // If both strategies cost about the same, prefer to follow the mempool.
+    // If both strategies cost about the same, prefer the "follow" strategy.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    // If the wallet cannot pay for the replacement, we fee-bump the peer's commitment even if that costs more. Our
-    // balance output in that commitment then pays the fee.
+    // If the wallet cannot pay for the replacement, fee-bump the peer's commitment, even at a higher cost. That fee
+    // bump can be paid from our balance output in the peer's commitment.
     const lacksUtxos = bump.balance !== undefined && this.#options.utxosSat() < priceSat(replacing, feeratePerKw);
     if ((!isCheaper || lacksUtxos) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;
@@ -171,7 +180,8 @@ export class StrategyChooser {
 }
 
 /**
- * When the owner fee-bumps a light node's own commitment, the fee must outbid the splice that the Bitcoin peers report.
+ * Handles a manual fee bump of our own commitment in light mode, when Bitcoin peers report a conflicting splice. The
+ * returned fee bump must outbid that splice. Returns undefined in all other cases.
  */
 function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undefined): CommitmentBump | undefined {
   if (replacement !== undefined || asked?.txid !== bump.ownTxid || other?.splice === undefined) return undefined;
@@ -182,7 +192,8 @@ const cpfpFeeSat = (job: Job, feeratePerKw: number): Sat =>
   needsNoCpfp(job, feeratePerKw) ? 0n : costSat(job, Math.max(feeratePerKw, displacingFeerate(job)));
 
 /**
- * The cost includes the wallet-funded HTLC transactions, which our commitment needs and the peer's commitment does not.
+ * Returns the total cost of a strategy: the CPFP fee plus the fees of our HTLC transactions. We need HTLC transactions
+ * only if our own commitment confirms.
  */
 const priceSat = (job: Job, feeratePerKw: number): Sat =>
   cpfpFeeSat(job, feeratePerKw) + followingSat(job, feeratePerKw);

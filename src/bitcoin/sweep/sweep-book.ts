@@ -9,11 +9,12 @@ import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, type Sweep } from './sweep.ts';
 
 /**
- * The number of blocks for which a transaction is remembered after its claims are gone. A reorg may bring them back.
+ * We keep a sweep for this many blocks after its claims are resolved, in case a reorg makes the outputs claimable
+ * again.
  */
 const ENDED_BLOCKS = 6;
 
-/** The sweeper's transactions, in memory and on disk. The wallet's records are kept in step with them. */
+/** Stores the sweeper's transactions in memory and on disk, and updates the wallet's records to match. */
 export class SweepBook {
   readonly #database: Database;
   readonly #store: SweepStore;
@@ -21,9 +22,14 @@ export class SweepBook {
   readonly #sweeps = new Map<string, Sweep>();
   /** The active transaction that spends each output. */
   readonly #takers = new Map<string, Sweep>();
-  /** The txids of the suspended sweeps. They are still active here, but the wallet treats their UTXOs as unspent. */
+  /**
+   * The txids of the suspended sweeps. `active` still lists such a sweep, but the wallet may reuse the sweep's UTXOs.
+   */
   readonly #suspended = new Set<string>();
-  /** Caches the value of each sweep's wallet UTXOs, since building a sweep needs this value for all other sweeps. */
+  /**
+   * Caches the total value of each sweep's wallet inputs. Every time we build a sweep, `heldSat` reads this total for
+   * all other sweeps.
+   */
   readonly #valuesSat = new WeakMap<Sweep, Sat>();
 
   constructor(database: Database, wallet: SweepWallet | undefined) {
@@ -44,14 +50,14 @@ export class SweepBook {
   }
 
   /**
-   * The unconfirmed split, if any. A split divides one wallet UTXO into several: see `UtxoSupply`. It is the only sweep
-   * without claims.
+   * The unconfirmed split, if any. A split is a transaction that divides one wallet UTXO into several: see
+   * `UtxoSupply`. Splits are the only sweeps without claims.
    */
   get split(): Sweep | undefined {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }
 
-  /** Returns the value of the wallet UTXOs that each channel's sweeps spend, excluding the sweep `replaced`. */
+  /** Returns, for each channel, the total value of the wallet inputs of its sweeps. Skips the sweep `replaced`. */
   heldSat(replaced?: Sweep): Map<number, Sat> {
     const held = new Map<number, Sat>();
     for (const sweep of this.active()) {
@@ -67,7 +73,7 @@ export class SweepBook {
     return this.#takers.get(key);
   }
 
-  /** Atomically builds and records a sweep, and removes the sweep that it replaces. Errors from `build` propagate. */
+  /** Builds a sweep, records it and removes `replaced`, all atomically. Errors from `build` propagate. */
   make(
     details: Omit<Sweep, 'txid' | 'transaction' | 'feeSat' | 'feeratePerKw' | 'endedHeight'>,
     replaced: Sweep | undefined,
@@ -95,7 +101,9 @@ export class SweepBook {
     });
   }
 
-  /** Hands a split over to the wallet, which keeps rebroadcasting it. */
+  /**
+   * Stops tracking a transaction that splits a UTXO. The wallet keeps the transaction and goes on rebroadcasting it.
+   */
   release(sweep: Sweep): void {
     this.#database.transaction(() => this.#store.remove(sweep.txid));
     this.#forget(sweep);
@@ -106,8 +114,9 @@ export class SweepBook {
   }
 
   /**
-   * Frees the UTXOs of a sweep that is not in the mempool. The sweep stays recorded, so that the next round continues
-   * from its fee. A split is dropped instead, since a later round can create a new split.
+   * Frees the wallet UTXOs of a sweep that is not in the mempool. The sweep stays recorded, so that the next round can
+   * start from the fee already reached. A transaction that only splits a UTXO is dropped entirely, since a later round
+   * can build it again.
    */
   suspend(sweep: Sweep): void {
     if (this.#wallet?.isBuiltOn(sweep.txid) !== false) return;
@@ -154,11 +163,12 @@ export class SweepBook {
       const isWhole = wanted === sweep.claimed.length;
       const { endedHeight } = sweep;
       if (sweep.claimed.length === 0) {
-        // Once a split is confirmed, the wallet is responsible for rebroadcasting it after a reorg.
+        // A sweep without claims is a UTXO split. Stop tracking it once it is no longer pending. If a reorg undoes a
+        // confirmed split, the wallet rebroadcasts it.
         if (this.#wallet?.expects(sweep.txid) !== true) this.drop(sweep);
       } else if (endedHeight === undefined) {
-        // If only some of the sweep's inputs are gone, another transaction has spent them, so the sweep can never
-        // confirm.
+        // If all claims are resolved, the sweep has ended. If only some are resolved, another transaction has spent
+        // those outputs. The sweep can then never confirm, so we drop it.
         if (wanted === 0) this.#setEnded(sweep, height);
         else if (!isWhole || this.#hasLostUtxos(sweep)) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
@@ -166,15 +176,16 @@ export class SweepBook {
       } else if (height >= endedHeight + ENDED_BLOCKS) {
         this.drop(sweep);
       } else if (!isWhole) {
-        // A reorg may have unconfirmed both the sweep and its commitment. The funds then count towards the channel
-        // again, so the wallet must not count them too.
+        // A reorg may have undone both the sweep and the commitment that it spends. The funds then count as channel
+        // balance again. Remove an unconfirmed sweep from the wallet, so that the funds are not counted twice.
         this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
     }
   }
 
   /**
-   * Returns true if a wallet input was double-spent in a block, or if the input's parent was replaced after a reorg.
+   * Returns true if one of the sweep's wallet inputs can no longer be spent. Either a double spend has confirmed, or
+   * the transaction that created the UTXO was replaced after a reorg.
    */
   #hasLostUtxos(sweep: Sweep): boolean {
     const wallet = this.#wallet;
@@ -197,13 +208,15 @@ export class SweepBook {
   }
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
-    // The UTXOs of a reactivated sweep were free in the meantime, so another transaction may have spent them.
+    // When a sweep ends, the wallet frees its UTXOs, and other transactions may spend them. If such a sweep becomes
+    // active again, keep it suspended until `resume` has checked the UTXOs.
     const isSuspended = endedHeight === undefined && this.#lacksUtxos(sweep);
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
       if (isSuspended) return;
       if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
-      // The claims may have vanished in a reorg instead of being spent. In that case this sweep can never confirm.
+      // The sweep may have ended because a reorg removed the outputs that it claims. It can then never confirm, so the
+      // wallet must forget it. This call does nothing if the sweep is confirmed.
       else this.#wallet?.abandonTransaction(sweep.txid);
     });
     this.#forget(sweep);

@@ -28,7 +28,7 @@ import type { SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, type Sweep } from './sweep.ts';
 import { checkKeptFunds } from './utxo-supply.ts';
 
-/** The weight that rounding may add, since nodes count whole virtual bytes. */
+/** Bitcoin nodes round a transaction's size up to whole virtual bytes, which adds at most this much weight. */
 const ROUNDING_WEIGHT = 3;
 /** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
@@ -40,13 +40,13 @@ export interface BuiltSweep {
 }
 
 export interface SweepBuilderOptions {
-  /** A tower has no wallet. Each of its claims pays its own fee, and names its payout script. */
+  /** Undefined in a watchtower. A tower pays fees from the claimed outputs, and sets `payoutScript` on every claim. */
   readonly wallet: SweepWallet | undefined;
   readonly sign: ClaimSigner;
   readonly book?: Pick<SweepBook, 'heldSat'>;
 }
 
-/** Builds and signs the transactions of jobs, within the database transaction that also records them. */
+/** Builds and signs sweep transactions. It runs inside the database transaction that records the new sweep. */
 export class SweepBuilder {
   readonly #options: SweepBuilderOptions;
 
@@ -84,8 +84,8 @@ export class SweepBuilder {
   }
 
   /**
-   * Throws like `build` if the transaction is not allowed to spend its wallet UTXOs. Call this before they are marked
-   * as spent.
+   * Checks that the transaction leaves the required reserves in the wallet, and throws like `build` otherwise. Call
+   * this method before the transaction's wallet inputs are marked as spent.
    */
   check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep, kept?: KeptFunds): void {
     const utxos = walletInputsOf({ transaction, claimed: job.claims });
@@ -100,7 +100,7 @@ export class SweepBuilder {
     return keptFunds(this.#wallet.reserve.enforcement(heldSat), claims[0]?.channelIndex, heldSat);
   }
 
-  /** Builds a transaction whose claims pay its fee. */
+  /** Builds a transaction that pays its fee from the claimed outputs, without wallet inputs. */
   #paying(job: Job, feeratePerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const claims = job.claims.map(({ claim }) => claim);
     const script = job.claims[0]?.payoutScript ?? this.#wallet.payoutScript();
@@ -114,7 +114,8 @@ export class SweepBuilder {
   }
 
   /**
-   * Builds a transaction whose fee the wallet pays. An RBF attempt reuses the same UTXO as long as it covers the fee.
+   * Builds a transaction that pays its fee from wallet UTXOs. An RBF attempt reuses the UTXO of `replaced` if that UTXO
+   * covers the new fee.
    */
   #funded(
     job: Job,
@@ -142,8 +143,9 @@ export class SweepBuilder {
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    // Select again without the replaced transaction's UTXOs, since fewer inputs may suffice. Each extra input uses up
-    // budget. It also adds weight, so we need a higher fee to beat the feerate of a tiny pinning transaction.
+    // Reusing the UTXOs of `replaced` has led to several wallet inputs. Repeat the coin selection from scratch, since
+    // fewer inputs may suffice. Each extra input uses up part of the fee budget. The added weight also makes it more
+    // expensive to exceed the feerate of a tiny pinning transaction.
     if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;

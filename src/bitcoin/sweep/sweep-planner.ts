@@ -54,13 +54,16 @@ export interface SweepPlannerOptions {
   /** Undefined in a watchtower, which has no wallet. */
   readonly supply: UtxoSupply | undefined;
   readonly emptyCloses: EmptyCloses | undefined;
-  /** Looks up a rejection by broadcast name, which is a commitment's txid or the key of a sweep's first claim. */
+  /**
+   * Returns the reason why a broadcast was rejected. A commitment is looked up by its txid, and a sweep by the
+   * `outpointKey` of its first claim.
+   */
   readonly rejectionOf: RejectionOf;
   readonly alarms: RoundAlarms;
   readonly logger: Logger;
 }
 
-/** A sweep is rebuilt after it has been rejected for this many blocks for a reason other than its fee. */
+/** If the mempool keeps rejecting a sweep and the fee is not the cause, we rebuild the sweep after this many blocks. */
 const STUCK_BLOCKS = 3;
 /** A batch is broken up into single claims after a conflicting transaction has outbid it for this many blocks. */
 const OUTBID_BLOCKS = 2;
@@ -68,7 +71,7 @@ const OUTBID_BLOCKS = 2;
 const TOO_EXPENSIVE =
   'confirming a transaction of a closed channel before its deadline would cost more than it is worth';
 
-/** The dry run of a fee bump. `amountSat` is the value that depends on the transaction. */
+/** The result of a dry run of a fee bump. `amountSat` is the value at stake in the transaction. */
 export interface RaiseEstimate extends BuiltSweep {
   readonly amountSat: Sat;
 }
@@ -79,14 +82,14 @@ const mayHaveConflict = (rejection?: Rejection): boolean =>
   rejection?.isOutbid === true || rejection?.kind === 'unrelayed';
 const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || claim.deadline !== undefined;
 
-/** Decides in each round which transactions there should be, and builds, replaces and drops them accordingly. */
+/** Decides in each round which sweep transactions are needed. Builds, replaces and drops sweeps accordingly. */
 export class SweepPlanner {
   readonly #options: SweepPlannerOptions;
   /** The claims that must not be batched, because their earlier batch was rejected. */
   readonly #apart = new Set<string>();
   /**
-   * The maximum batch size for each claim. A claim gets a limit when a confirmed transaction double-spends another
-   * input of the claim's batch.
+   * The maximum batch size, by claim. When a confirmed transaction double-spends one input of a batch, the remaining
+   * claims of that batch get an entry here.
    */
   readonly #maxBatchSizes = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
@@ -114,8 +117,8 @@ export class SweepPlanner {
   }
 
   /**
-   * Returns the rejection stored under this name. Ignores a rejection for a conflict that benefits us too: see
-   * `hasOnlyBenignConflicts`.
+   * Returns the rejection of the broadcast `name`. Returns undefined if the cause is a conflicting transaction that
+   * benefits us too: see `hasOnlyBenignConflicts`.
    */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
@@ -141,7 +144,8 @@ export class SweepPlanner {
     for (const { claimed, firstHeight } of book.active())
       for (const { key } of claimed) this.#since.note(key, firstHeight);
     const sweeps = book.active().filter(({ claimed }) => claimed.length > 0);
-    // A suspended sweep that is not urgent gets its UTXOs back only if no other job needs them.
+    // A suspended sweep has released its wallet UTXOs. Unless it is urgent, handle it last, so that other jobs can take
+    // those UTXOs first.
     const last = new Set(
       sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
     );
@@ -163,9 +167,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Fee-bumps a sweep or an unconfirmed commitment at the owner's request. The fee may reach the whole value that
-   * depends on the transaction. Returns undefined if the round has no such txid. Throws `FeeTooLowError` and the errors
-   * of `SweepBuilder.build`.
+   * Fee-bumps a sweep or an unconfirmed commitment at the owner's request. The fee may be as high as the whole value at
+   * stake. Returns undefined if `txid` is not part of the round. Throws `FeeTooLowError` and the errors of
+   * `SweepBuilder.build`.
    */
   raise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaisedFee | undefined {
     const raising = this.#raising(txid, feeratePerKw, round);
@@ -174,7 +178,7 @@ export class SweepPlanner {
     return { sweep: this.#build(job, feeratePerKw, round, replaced), replaced };
   }
 
-  /** Returns the fee that `raise` would pay, and the value that depends on the transaction. Throws as `raise` does. */
+  /** A dry run of `raise`. Returns the fee and the value at stake, and throws the same errors as `raise`. */
   estimateRaise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaiseEstimate | undefined {
     const raising = this.#raising(txid, feeratePerKw, round);
     if (raising === undefined) return undefined;
@@ -199,8 +203,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Halves each batch that a peer has invalidated. A peer that can spend some of the outputs could spend one per block,
-   * and so delay the other claims past their deadlines. Halving the batch each time limits that delay to a few blocks.
+   * Halves the batch size after a peer has double-spent an input of a batch. The peer could otherwise invalidate the
+   * batch in every block by spending one more input, until our remaining claims miss their deadlines. Halving the batch
+   * each time limits the delay to a few blocks.
    */
   #divideBroken(claims: Round['claims']): void {
     for (const key of this.#maxBatchSizes.keys()) if (!claims.has(key)) this.#maxBatchSizes.delete(key);
@@ -226,8 +231,9 @@ export class SweepPlanner {
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    // Misbehaving Bitcoin peers can make any transaction look unrelayed. So an unrelayed sweep is fee-bumped only as
-    // its deadline nears. Its batch is broken up only if somebody else can spend one of the outputs.
+    // In light mode, misbehaving Bitcoin peers can make it look as if a sweep was not relayed. We therefore do not
+    // raise the fee in response to `unrelayed`, but only as the deadline nears. We also keep the batch together, unless
+    // somebody else can spend one of the claimed outputs.
     const hasConflict = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
     if (hasConflict && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
@@ -265,8 +271,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Replaces a batch with a sweep of only its most urgent claims. The other claims can then get separate sweeps. If the
-   * urgent claims cannot pay for the RBF, the new sweep keeps half of the batch, and the next round divides it again.
+   * Breaks up a batch: replaces it by RBF with a sweep of only the most urgent claims, so that the other claims can get
+   * separate sweeps. The urgent claims may be too small to pay for the replacement. In that case the new sweep keeps
+   * half of the claims, and is broken up further in the next round.
    */
   #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
     const [first = []] = groupClaims(claims, this.#batchContext(round));
@@ -294,7 +301,7 @@ export class SweepPlanner {
       return this.#postpone(job);
     const outcome = this.#make(job, wanted, round, undefined);
     if (outcome !== 'failed' || !isDivisible(job)) return;
-    // One of the claims cannot be signed. The others may work alone.
+    // One claim of the batch cannot be signed. Sweep each claim separately, so that the rest can still succeed.
     for (const each of job.claims) {
       if (this.#make(claimJob([each]), wanted, round, undefined) === 'no_utxos') return;
     }
@@ -318,7 +325,8 @@ export class SweepPlanner {
     if (outcome === 'no_utxos') {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
-      // Confirming some of the claims is better than leaving all of them stuck in the mempool.
+      // The wallet cannot pay the wanted feerate for the whole batch. Try the estimated feerate, and then half of the
+      // batch. Confirming some claims is better than leaving all of them stuck in the mempool.
       if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
         outcome = this.#try(job, estimate, round, replaced);
         if (outcome === 'no_utxos') return this.#make(largerHalf(job), estimate, round, replaced);

@@ -48,7 +48,7 @@ interface SweepRow {
   ended_height: number | null;
 }
 
-/** The rows of the sweeper's transactions. Writes are part of the database transaction that is open. */
+/** Stores the sweeper's transactions in the database. Writes join the caller's open database transaction. */
 export class SweepStore {
   readonly #database: Database;
 

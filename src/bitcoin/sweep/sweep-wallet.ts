@@ -5,7 +5,7 @@ import type { Outpoint } from '../wallet/records.ts';
 import type { ReserveRule } from '../wallet/reserve-rule.ts';
 import type { FeeBump, ListedUtxo, Urgency, WaitingPackage } from '../wallet/types.ts';
 
-/** An input that does not belong to the wallet: a channel's output, which the channel's keys sign. */
+/** An input that spends a channel's output. It is signed with the channel's keys, not by the wallet. */
 export interface ForeignInput {
   /** In hex, in display order. */
   readonly txid: DisplayTxid;
@@ -17,20 +17,23 @@ export interface ForeignInput {
 }
 
 export interface FundsRequest {
-  /** These inputs come first, in this order: input i of an HTLC transaction belongs to output i. */
+  /**
+   * The transaction starts with these inputs, in this order. The order matters because each HTLC input must have the
+   * same index as its output.
+   */
   readonly inputs: readonly ForeignInput[];
   /** These outputs come first, in this order. There may be none. */
   readonly outputs: readonly Payment[];
   readonly lockTime: number;
   /** The feerate for the transaction's whole weight. */
   readonly feeratePerKw: number;
-  /** A fee beyond the feerate, which a CPFP transaction pays for its parent. */
+  /** An amount to add to the fee computed from `feeratePerKw`. A CPFP transaction uses it to pay for its parent. */
   readonly extraFeeSat: Sat;
   /** Returns the minimum fee for an RBF attempt of this weight. */
   readonly minFeeSat?: (weight: number) => Sat;
   /** The UTXOs of the transaction being replaced. They are selected first if they are still free. */
   readonly keep: readonly Outpoint[];
-  /** Each of these amounts must remain in a single UTXO, which may be the change. */
+  /** For each of these amounts, the wallet must keep a single UTXO that covers it. The change output counts too. */
   readonly singlesSat?: readonly Sat[];
 }
 
@@ -42,7 +45,7 @@ export interface FundedInputs {
   readonly transaction: Transaction;
   /** The sum of all inputs minus the sum of all outputs. */
   readonly feeSat: Sat;
-  /** The largest possible weight once signed. The fee was computed from it. */
+  /** The maximum weight of the signed transaction. `feeSat` is based on this weight. */
   readonly weight: number;
   /** The wallet's own inputs, in their order. */
   readonly utxos: readonly Outpoint[];
@@ -50,32 +53,34 @@ export interface FundedInputs {
 
 /** Requests a transaction that splits one UTXO into equal outputs to the wallet. */
 export interface SplitRequest {
-  /** The UTXO is confirmed, or it is the wallet's own change. */
+  /** The UTXO to split. It must be either confirmed or the wallet's own change. */
   readonly utxo: Outpoint;
   readonly pieces: number;
-  /** The transaction reaches this feerate together with its unconfirmed ancestors. */
+  /** The package feerate of the transaction and its unconfirmed ancestors. */
   readonly feeratePerKw: number;
   /** Returns the minimum fee for an RBF attempt of this weight. */
   readonly minFeeSat: (weight: number) => Sat;
 }
 
 /**
- * The wallet's methods that the sweeper uses. All are synchronous and run within the caller's open database
- * transaction. So the transaction, the wallet's records and the sweeper's record are written together or not at all,
- * and no UTXO needs to be reserved.
+ * The wallet methods that the sweeper uses. All are synchronous and run within the caller's open database transaction.
+ * A sweep is therefore funded and recorded in one atomic step, in both the wallet and the sweeper. This makes it
+ * unnecessary to reserve UTXOs.
  */
 export interface SweepWallet {
   /**
-   * Returns the script to which sweeps pay, and to which the change of `addFunds` goes. The script changes only after a
-   * payment to it confirms.
+   * Returns the output script for swept funds and for the change output of `addFunds`. The same script is returned
+   * until a payment to it confirms.
    */
   payoutScript(): Uint8Array;
   /**
-   * Adds UTXOs and change to a transaction so that it pays its fee.
+   * Adds wallet inputs and a change output to a transaction, in order to pay its fee.
    *
-   * Only confirmed UTXOs are added, since neither an RBF attempt (BIP 125, rule 2) nor the child in a package may add
-   * unconfirmed inputs. The fee reserve may be used. No UTXO is added if the foreign inputs suffice. Change below the
-   * dust limit goes to the fee, unless the change is the only output, in which case more UTXOs are added.
+   * - Only confirmed UTXOs are added, since neither an RBF attempt (BIP 125, rule 2) nor the child in a package may add
+   *   unconfirmed inputs.
+   * - The fee reserve may be used.
+   * - No UTXO is added if `request.inputs` already cover the fee.
+   * - Change below the dust limit goes to the fee. If that would leave no output, more UTXOs are added instead.
    *
    * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`), `transaction_too_large`,
    * `invalid_feerate`.
@@ -89,11 +94,11 @@ export interface SweepWallet {
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): ListedUtxo[];
-  /** Returns the unconfirmed UTXOs whose transactions nobody else can double-spend. */
+  /** Returns our unconfirmed UTXOs from transactions that only we could double-spend. */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
-  /** Returns the amount of an output that pays the wallet, spent or not; 0 for any other output. */
+  /** Returns the amount of a wallet output, even if it is spent. Returns 0 if the output is not ours. */
   utxoSat(outpoint: Outpoint): Sat;
-  /** Whether another transaction spends an output of this one, or is about to. */
+  /** Returns true if another transaction spends, or is about to spend, an output of `txid`. */
   isBuiltOn(txid: DisplayTxid): boolean;
   /** Returns true if the transaction is unconfirmed and the wallet still expects it to confirm. */
   expects(txid: DisplayTxid): boolean;
@@ -104,8 +109,8 @@ export interface SweepWallet {
    */
   signInputs(transaction: Transaction): void;
   /**
-   * Records a transaction that is about to be broadcast. Marks its inputs as spent, and adds its outputs to us as
-   * unconfirmed UTXOs. Idempotent.
+   * Records a transaction that is about to be broadcast. Its inputs are marked as spent. Any outputs that pay the
+   * wallet become unconfirmed UTXOs. Idempotent.
    */
   recordTransaction(transaction: Transaction): void;
   /**
@@ -123,6 +128,6 @@ export interface SweepWallet {
   abandonUnlessSpent(txid: DisplayTxid): void;
 }
 
-/** Returns the confirmed UTXOs that no transaction spends or has reserved. */
+/** Returns the confirmed UTXOs that are neither spent nor reserved. */
 export const confirmedUtxos = (wallet: SweepWallet): ListedUtxo[] =>
   wallet.listUnspent().filter(({ confirmations, reserved }) => confirmations > 0 && !reserved);

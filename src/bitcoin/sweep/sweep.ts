@@ -3,7 +3,7 @@ import type { Claim, CommitmentBump, Outpoint, Stake } from '../../../machines/o
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
-/** A claim, and the channel whose keys sign for it. */
+/** A claim on an on-chain output, and the channel that has the keys to sign the claim. */
 export interface ChannelClaim {
   readonly channelIndex: number;
   readonly claim: Claim;
@@ -20,24 +20,27 @@ export interface ChannelBump {
   readonly channelIndex: number;
   readonly bump: CommitmentBump;
   /**
-   * A light node alternates between fee-bumping two conflicting commitments. This is the commitment not being bumped
-   * now.
+   * In light mode we fee-bump two conflicting commitments in turn. `bump` is the current commitment, and `other` is
+   * waiting for its turn.
    */
   readonly other?: CommitmentBump;
   /**
-   * Our own commitment on the locked funding output. It is an alternative to `bump`: while `bump` builds on the
-   * transactions in the mempool, this commitment would replace them.
+   * An alternative to `bump`: our own commitment that spends the locked funding output. `bump` builds on the
+   * transactions in the mempool, whereas this commitment would evict them.
    */
   readonly replacement?: CommitmentBump;
 }
 
-/** An unconfirmed funding transaction of ours on which a channel's HTLCs depend. */
+/** One of our funding transactions that is still unconfirmed, although its channel already has HTLCs at stake. */
 export interface FundingBump extends Stake {
   readonly channelIndex: number;
   readonly txid: DisplayTxid;
 }
 
-/** All claims and commitments at a height. The sweeper stops work on whatever a newer request leaves out. */
+/**
+ * Everything that the sweeper should get confirmed at a given height. Each request replaces the previous request, so
+ * the sweeper stops working on any claim or commitment that is no longer listed.
+ */
 export interface SweepRequest {
   /** The height of the last block. */
   readonly height: number;
@@ -64,13 +67,13 @@ export interface Sweep {
   readonly endedHeight: number | undefined;
 }
 
-/** The transaction that pays the higher fee, and the one that it replaced, if any. */
+/** The result of a fee bump: the new sweep, and the sweep that it replaced, if any. */
 export interface RaisedFee {
   readonly sweep: Sweep;
   readonly replaced: Sweep | undefined;
 }
 
-/** Returns the wallet UTXOs that a sweep spends, which are the inputs after the claims. */
+/** Returns the wallet UTXOs that a sweep spends. In a sweep, the wallet inputs follow the inputs for the claims. */
 export function walletInputsOf({
   transaction,
   claimed,

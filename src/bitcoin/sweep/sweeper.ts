@@ -51,22 +51,24 @@ interface ToOffer {
 }
 
 /**
- * An alarm is raised once a transaction has been rejected for this many blocks. The second limit applies near a
- * deadline.
+ * An alarm is raised once a transaction has been rejected for `PATIENCE_BLOCKS`, or for `URGENT_PATIENCE_BLOCKS` if its
+ * deadline is near.
  */
 const PATIENCE_BLOCKS = 6;
 const URGENT_PATIENCE_BLOCKS = 2;
 /**
- * An alarm is raised once a sweep has been unconfirmed for two days. Even a sweep without a deadline targets one day.
+ * An alarm is raised once a sweep has been unconfirmed for two days. Such a delay is unusual, because even a sweep
+ * without a deadline has a confirmation target of one day.
  */
 const CONFIRMATION_BLOCKS = 288;
 
 /**
- * Turns claims into transactions and gets them confirmed (BOLT 5). With each block it batches, funds, signs, stores and
- * broadcasts, until nothing is left to claim. Fees rise as a deadline nears.
+ * Turns claims into transactions and gets them confirmed (BOLT 5). At each block, the sweeper batches the remaining
+ * claims, and then funds, signs, stores and broadcasts the transactions. Fees rise as a deadline nears.
  *
- * Each request lists everything that can be claimed, and the sweeper remembers only its own transactions. These are on
- * disk before they are broadcast. So after a crash the same request continues with the same transactions.
+ * Each request lists everything that can be claimed, so the sweeper only has to store its own transactions. It writes
+ * each transaction to disk before the broadcast. Given the same request after a crash, the sweeper therefore continues
+ * with the same transactions.
  */
 export class Sweeper {
   readonly #logger: Logger;
@@ -80,8 +82,8 @@ export class Sweeper {
   readonly #fundingBumper: FundingBumper | undefined;
   #next: SweepRequest | undefined;
   /**
-   * The request of the last round, set once that round has built its transactions. Older requests may list outputs that
-   * are now spent.
+   * The request of the latest round. Undefined until that round has built its transactions. We do not keep the previous
+   * request in the meantime, because it may list outputs that are now spent.
    */
   #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
@@ -138,7 +140,7 @@ export class Sweeper {
     await this.update(request);
     const rejection = this.#strategies.refusalOf(raised.sweep.txid) ?? this.#broadcaster.rejectionOf(key);
     await this.#raiseOther(request, key, feeratePerKw);
-    // Whether the new transaction is relayed is not known yet.
+    // Do not report `unrelayed` as a refusal. It is too early to tell whether the new transaction will be relayed.
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
   }
 
@@ -151,8 +153,9 @@ export class Sweeper {
   }
 
   /**
-   * Returns undefined if none of our sweeps spends the output. While we fee-bump the peer's commitment instead of ours,
-   * a query for our anchor returns the CPFP transaction of the peer's commitment.
+   * Returns the status of our sweep of `outpoint`, or undefined if there is no such sweep. `outpoint` may be the anchor
+   * of our commitment while we are fee-bumping the peer's commitment instead. In that case the status describes our
+   * CPFP transaction for the peer's commitment.
    */
   status(outpoint: Outpoint): SweepStatus | undefined {
     const anchor = this.#planner.anchorOf(displayTxid(outpoint.txid));
@@ -163,8 +166,8 @@ export class Sweeper {
   }
 
   /**
-   * Returns true if the channel's CPFP transaction spends our balance output in the peer's commitment. `txid`
-   * identifies the channel by our own commitment.
+   * Returns true if the channel's CPFP transaction spends our balance output in the peer's commitment. `txid` is the
+   * txid of our own commitment, and serves only to identify the channel.
    */
   takesBalance(txid: DisplayTxid): boolean {
     return (this.#book.takerOf(this.#planner.anchorOf(txid) ?? '')?.claimed.length ?? 0) > 1;
@@ -181,17 +184,18 @@ export class Sweeper {
     await this.#running;
   }
 
-  /**
-   * Returns a round that uses the cheapest strategy for the commitment `txid` at the feerate that the owner requested.
-   */
+  /** Prepares a round for a manual fee bump of `txid`. Chooses the strategy that is cheapest at `feeratePerKw`. */
   #askedRound(request: SweepRequest, estimates: FeeEstimates, txid: DisplayTxid, feeratePerKw: number): Round {
     return roundOf(this.#strategies.choose(request, estimates, { txid, feeratePerKw }), estimates);
   }
 
   /**
-   * A light node alternates between two conflicting commitments, and miners may have either. So after a manual fee bump
-   * through the anchor `key`, we bump the other commitment to the same feerate. A newer request aborts the attempt. We
-   * skip a commitment that spends a peer's splice, since the owner has seen no cost estimate for it.
+   * Repeats a manual fee bump for the channel's other commitment, at the same feerate. `key` is the anchor that the
+   * first fee bump spent. A light node fee-bumps two conflicting commitments in turn, because miners may have either
+   * commitment in their mempools.
+   *
+   * Does nothing if the other commitment spends a peer's splice, since the owner has seen no cost estimate for that fee
+   * bump. Stops early if a newer request arrives.
    */
   async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
     const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
@@ -238,7 +242,7 @@ export class Sweeper {
     const chosen = this.#strategies.choose(request, estimates);
     this.#planner.plan(chosen, estimates);
     this.#last = { request, estimates };
-    // While the chain backend is unavailable, we cannot know whether the earlier rejections still apply.
+    // End the round if the chain backend is unavailable. The next steps act on rejections, which may now be outdated.
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#strategies.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
@@ -249,7 +253,7 @@ export class Sweeper {
     this.#alarms.settle();
   }
 
-  /** Returns false if the chain backend is unavailable. */
+  /** Broadcasts the round's transactions. Returns false if the chain backend is unavailable. */
   async #offer({ height, bumps }: SweepRequest, estimates: FeeEstimates): Promise<boolean> {
     const offers = this.#offers(bumps, height, estimates);
     this.#watchConfirmations(height);
@@ -277,8 +281,9 @@ export class Sweeper {
       const cpfp = this.#book.takerOf(key);
       if (cpfp !== undefined) children.add(cpfp.txid);
       const isHeldBack = cpfp === undefined && !goesAlone(bump, estimates);
-      // Leave out a commitment that is already in the mempool, since the peer may have exhausted the commitment's
-      // descendant limit. The CPFP carve-out then admits one more child, but not as part of a package.
+      // If the commitment is already in the mempool, broadcast the CPFP transaction alone. The peer may have exhausted
+      // the commitment's descendant limit. We would then depend on the CPFP carve-out, which does not apply to
+      // packages.
       const transactions = [
         ...(isInMempool || isHeldBack ? [] : [{ name: commitment.getId(), transaction: commitment, feeratePerKw }]),
         ...(cpfp === undefined ? [] : [{ name: key, transaction: cpfp.transaction, feeratePerKw: cpfp.feeratePerKw }]),

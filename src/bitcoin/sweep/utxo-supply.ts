@@ -17,7 +17,7 @@ import type { SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
-/** A job for which the free UTXOs cannot pay this feerate. */
+/** A job that needs `feeratePerKw`, when the wallet's free UTXOs are not enough to pay that feerate. */
 export interface Shortage {
   readonly job: Job;
   readonly feeratePerKw: number;
@@ -37,23 +37,26 @@ interface Source {
 }
 
 const MAX_PIECES = 25;
-/** Each output of a split covers this multiple of a job's current fee, since the fee may have to rise. */
+/** When we split a UTXO, each output is at least this multiple of the job's current fee, to leave room for RBF. */
 const PIECE_MARGIN = 4n;
-/** A transaction within this many blocks of its deadline has no time to wait for a split. */
+/** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
 const LAST_BLOCKS = 2;
-/** A claim stops waiting for another transaction's change this many blocks before its deadline. */
+/**
+ * A claim may wait to be funded from the change of another sweep, but only until this many blocks before the claim's
+ * deadline.
+ */
 const SPARE_BLOCKS = 6;
 /** The feerate of a split grows by this factor for each block in which it stays unconfirmed. */
 const GROWTH = 1.25;
 /** The weight of a split with one output. */
 const SPLIT_WEIGHT = 440;
 /**
- * A sweep is too expensive to replace if it pays more than a transaction of this weight needs for the next block. A
- * typical case is the CPFP transaction of a padded commitment.
+ * Defines which sweeps are too expensive to replace. The fee threshold is this weight times the next-block feerate. The
+ * CPFP transaction of a padded commitment is a typical sweep above the threshold.
  */
 const COSTLY_WEIGHT = 4_000;
 
-/** Fee-bumps a sweep to this feerate if it pays less. Returns true if the sweep can then confirm. */
+/** Fee-bumps a sweep to `feeratePerKw`, unless it already pays that much. Returns true if the sweep can now confirm. */
 export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
@@ -62,19 +65,21 @@ function isInLastBlocks({ deadline }: Job, height: number): boolean {
 }
 
 /**
- * Returns true if two jobs may belong to the same batch. Moving a UTXO between such jobs would only move the shortage.
+ * Returns true if two jobs may belong to the same batch. It is pointless to give one such job the UTXO of the other
+ * job, since part of the batch would still lack a UTXO.
  */
 const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
   a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
 
 /**
  * Provides UTXOs for urgent jobs when unconfirmed transactions have tied up all of the wallet's UTXOs. It does so with
- * a split: a transaction that divides one UTXO into several, at the next-block feerate. The split either replaces the
- * sweep that spends the UTXO, or spends the wallet's unconfirmed change.
+ * a split: a transaction that divides one UTXO into several, at the next-block feerate. The split either takes its
+ * input from a pending sweep by replacing that sweep, or spends the wallet's unconfirmed change.
  *
- * The urgent job cannot spend that UTXO directly, for two reasons. A commitment's CPFP transaction would be a
- * replacement with a new unconfirmed input, which BIP 125 forbids in rule 2. And the next urgent job would again have
- * no UTXO.
+ * The urgent job does not spend that input directly, for two reasons:
+ * - If the job is the CPFP transaction of a commitment, it would replace the pending sweep while adding an unconfirmed
+ *   input, the anchor. BIP 125 forbids this in rule 2.
+ * - The next urgent job would again find no free UTXO.
  */
 export class UtxoSupply {
   readonly #options: UtxoSupplyOptions;
@@ -91,12 +96,12 @@ export class UtxoSupply {
       .sort((a, b) => byPriority(a.job, b.job, height));
     const [first] = urgent;
     if (first === undefined) return;
-    // The budget is a quarter of the value at stake.
+    // The split may cost half of the urgent jobs' budgets. That limit amounts to a quarter of the value at stake.
     const budgetSat = sumOf(urgent.map(({ job }) => job.urgencyBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
     const { book, wallet } = this.#options;
-    // If the owner has spent an output of the split, RBF would invalidate that spend. So we hand the split over to the
-    // wallet, which treats its other outputs as ordinary change.
+    // If the owner has spent an output of the split, replacing the split would invalidate the owner's transaction. So
+    // we stop managing the split. The wallet then treats the split's remaining outputs as ordinary change.
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
@@ -112,9 +117,11 @@ export class UtxoSupply {
   }
 
   /**
-   * Replaces an urgent job's transaction with a split of that transaction's wallet UTXO, and returns true on success.
-   * An abandoned transaction of ours may still spend the UTXO in the mempool, and the split evicts it. For example, a
-   * CPFP transaction is left behind if the commitment confirms without it.
+   * Recovers the wallet UTXO of the urgent sweep `holder`, when an abandoned transaction of ours still spends that UTXO
+   * in the mempool. For example, a CPFP transaction stays in the mempool if its commitment confirms alone.
+   *
+   * Replaces `holder` with a transaction that pays the UTXO back to the wallet, and so evicts the abandoned
+   * transaction. Returns true on success.
    */
   reclaimUtxo(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
     const [utxo] = walletInputsOf(holder);
@@ -131,9 +138,12 @@ export class UtxoSupply {
   }
 
   /**
-   * Returns the high-fee sweeps that no split may replace in this round. Replacing a sweep means paying its fee again,
-   * and the reserve covers that fee only once. Instead we bump one of these sweeps to the next-block feerate, and fund
-   * the job from that sweep's change. This takes one block per waiting job.
+   * Returns the high-fee sweeps that must not be replaced by a UTXO split in this round. The split would have to pay
+   * the fee of the replaced sweep, and the rebuilt sweep would pay that fee again. The reserve covers the fee only
+   * once.
+   *
+   * Instead we bump one of these sweeps to the next-block feerate, and fund `job` from the sweep's change after it
+   * confirms. Each waiting job needs one block to be funded in this way.
    */
   #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
@@ -141,8 +151,8 @@ export class UtxoSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    // Leave a margin, since a peer can delay the sweep that we wait for. A commitment needs less, because its deadline
-    // already includes a margin.
+    // Leave some spare blocks before the deadline, since a peer can delay the sweep whose change we need. A job that
+    // fee-bumps a commitment needs fewer spare blocks, because its deadline already includes a margin.
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
@@ -158,13 +168,13 @@ export class UtxoSupply {
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
     const { singlesSat = [], shares } = wallet.reserve.enforcement() ?? {};
-    // A zero-fee channel needs its reserve in a single UTXO. If no free UTXO is large enough, the split must create
-    // one.
+    // A zero-fee channel needs its reserve in a single UTXO. If no free UTXO is large enough, the split must create an
+    // output of that size.
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
       const pieceSat = wallet.utxoSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
-      // Add two outputs: one for the replaced sweep, and one for the next job.
+      // Create one output per waiting job, plus one to fund the replaced sweep again and one for a future job.
       const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
@@ -175,8 +185,9 @@ export class UtxoSupply {
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
     const helps = ({ utxo, holder }: Source): boolean => {
-      // A split frees all UTXOs of the sweep that it replaces. A split of unconfirmed change also gets the parent
-      // confirmed, and so frees the parent's other change outputs.
+      // Add up the funds that the split would make available. If it replaces a sweep, all UTXOs of that sweep become
+      // free. If it spends unconfirmed change, the parent transaction confirms with the split, so the parent's other
+      // change outputs become usable too.
       const siblings = wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
@@ -227,14 +238,17 @@ export class UtxoSupply {
 /**
  * Throws `WalletError` `insufficient_funds` if a job's fee would use funds that are reserved for enforcing HTLCs.
  *
- * - Every job must leave the reserve of the channels that rank before the job's channel. Otherwise a peer could use a
- *   small HTLC to drain the reserve of a large HTLC.
- * - A job without a deadline must leave the reserve of all other channels, including those that are still open.
- * - A CPFP transaction must also leave the reserve of all other channels in two cases. Either it pays to overcome a
- *   peer's splice or conflicting transaction, or its fee exceeds a limit. That limit is `urgencyBudgetSat`, plus
- *   `paddingBudgetSat` if the channel is backed.
- * - A confirmed commitment is useless if its HTLC transactions cannot be funded. So a job must also leave the fees for
- *   its own channel's HTLCs, up to half of the wallet.
+ * No job may spend the reserves of channels that rank before its own channel: see `enforcement`. Otherwise a peer could
+ * use a small HTLC to drain the reserve of a large HTLC.
+ *
+ * These jobs may not spend the reserve of any other channel, even a channel that is still open:
+ * - A job without a deadline.
+ * - A CPFP transaction that pays extra because of a peer's splice or conflicting transaction.
+ * - A CPFP transaction whose fee exceeds `urgencyBudgetSat`. For a backed channel, `paddingBudgetSat` is added to this
+ *   limit.
+ *
+ * A job must also leave enough to claim the HTLCs of its own channel, because a confirmed commitment is useless if we
+ * cannot fund its HTLC transactions. This amount is capped at half of the wallet's funds.
  */
 export function checkKeptFunds(
   { reserve }: SweepWallet,
@@ -254,17 +268,18 @@ export function checkKeptFunds(
   if (othersSat + ownSat === 0n) return;
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  // Check the UTXOs that remain, instead of subtracting the fee from the reserve. UTXOs that are uneconomical at the
-  // reserve's feerate may still be able to pay this fee.
+  // Compute the value of the UTXOs that remain after the sweep. Subtracting the fee from `availableSat` would be too
+  // strict. `availableSat` ignores UTXOs that are uneconomical at the reserve's feerate, but this sweep may be able to
+  // pay its fee with them.
   if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
 
 /**
- * Returns true if a job without a deadline must not use wallet UTXOs yet. It must wait while urgent jobs have more at
- * stake than the wallet's free balance. Once the job is broadcast, its fee is lost to the urgent jobs, because any
- * replacement must pay that fee too.
+ * Returns true if a job without a deadline must not use wallet UTXOs yet. The job waits as long as urgent jobs have
+ * more at stake than the wallet's free balance. After a broadcast, we could not recover the job's fee for the urgent
+ * jobs, because any replacement must pay at least the same fee.
  */
 function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
   if (!job.isFunded || job.deadline !== undefined) return false;

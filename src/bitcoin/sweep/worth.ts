@@ -5,10 +5,10 @@ import { dustLimit } from '../wallet/coin-selection.ts';
 import { budgetSat, feeOf, replacementFee } from './fee-policy.ts';
 import type { ChannelClaim, Sweep } from './sweep.ts';
 
-/** An example of the script to which sweeps pay (P2WPKH), for its length. */
+/** A placeholder for the P2WPKH output script of a sweep. It is used to compute weights and dust limits. */
 export const PAYOUT = Uint8Array.of(0, 20, ...new Uint8Array(20));
 
-/** Returns true if the claim spends a revoked output, in which case its whole value is a gain. */
+/** Returns true if the claim spends a revoked output. We count the whole value of such an output as a gain. */
 export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
 }
@@ -24,8 +24,8 @@ export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
 const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLastChance === true;
 
 /**
- * Returns the maximum fee for these claims. Unless the wallet adds UTXOs, an output above the dust limit must remain.
- * `mayTakeAll` selects the claims whose whole value may go to fees.
+ * Returns the maximum fee for these claims. If the fee comes out of the claims themselves, it must leave enough for an
+ * output above the dust limit. `mayTakeAll` returns true if a claim's whole value may go to fees.
  */
 export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNothing): Sat {
   const budget = claims.reduce((sum, claim) => sum + budgetSat(valueSat(claim), mayTakeAll(claim)), 0n);
@@ -34,20 +34,21 @@ export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNo
 }
 
 /**
- * Whether the wallet must pay the claim's fee: an HTLC transaction's whole input goes into an output that the peer
- * signed.
+ * Returns true if the wallet must pay the claim's fee. This applies to HTLC transactions: the peer's signature commits
+ * to an output of the full input amount, which leaves nothing for the fee.
  */
 export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) === 0n;
 
 /**
- * Returns the claim's value to us. This includes the paired output of an HTLC transaction. When a stream channel
- * closes, the paired output belongs to the payer, so it is not included.
+ * Returns the claim's value to us. For an HTLC transaction, the value includes `pairedOutput`. For the close of a
+ * stream channel, the value excludes `pairedOutput`, because that output belongs to the payer.
  */
 export const valueSat = (claim: Claim): Sat => (isFundedByWallet(claim) ? claim.amountSat : remainderSat(claim));
 
 /**
- * Returns true if the output is worth the fee that it adds to a batch. The output of an HTLC transaction needs a second
- * sweep. The budget is only half of the value, so the other half can pay for that sweep.
+ * Returns true if the claim's budget covers the fee that the claim adds to a batch. An HTLC transaction needs a second
+ * sweep later, which we can ignore here. Its budget is only half of the HTLC's value, so the other half remains to pay
+ * for the second sweep.
  */
 export function isEconomical(claim: Claim, feeratePerKw: number): boolean {
   const output = claim.pairedOutput === undefined ? 0 : outputWeight(claim.pairedOutput.script);
@@ -60,8 +61,9 @@ export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
 }
 
 /**
- * Stream channels may receive more payments after their sweep was built. Returns true if those payments exceed the
- * extra fee of an RBF attempt. Each payer's output has the same index as the channel's input.
+ * Returns true if the sweep is worth replacing because its stream channels have received more payments since it was
+ * built. The new payments must exceed the extra fee of an RBF attempt. We measure them by how much each payer's output
+ * has shrunk. That output has the same index as the channel's input.
  */
 export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
   const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {

@@ -33,7 +33,7 @@ export class FeeEstimate {
     return this.#feeratePerKw;
   }
 
-  /** Fetches a new estimate. Peers can trigger this, so at most one request is in flight. */
+  /** Fetches a new estimate. Only one request to the backend runs at a time, because peers can trigger a refresh. */
   refresh(): void {
     this.#isDue = true;
     if (!this.#isAsking) void this.#ask();
@@ -58,8 +58,8 @@ export class FeeEstimate {
     if (!formatRulesOf(data).hasFeerate) return;
     const feeratePerKw = this.#feeratePerKw;
     const [known, next] = [estimateOf(data), nextEstimate(data, feeratePerKw)];
-    // Do not lower the estimate while the peer is offline. It may retransmit an update_fee based on the higher
-    // estimate.
+    // Do not lower the channel's estimate while the peer is offline. After reconnecting, the peer may retransmit an
+    // `update_fee` that was based on the higher estimate.
     if (!isForceable(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
     this.#options.submit(index, { type: 'feeEstimate', feeratePerKw });
   }

@@ -35,10 +35,16 @@ import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../payments/switch/htlc-key.ts';
 import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
 
-/** The default limit on the total of HTLCs that the wallet could not enforce against a dishonest peer. */
+/**
+ * The default limit on the total amount of unbacked HTLCs. An HTLC is unbacked if the wallet could not afford to
+ * enforce it on chain against a dishonest peer.
+ */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
-/** The reserve is sized for a multiple of the fee estimate for this confirmation target, and for at least 10 sat/vB. */
+/**
+ * The reserve is computed at `FEERATE_MULTIPLE` times the fee estimate for this confirmation target, with a minimum of
+ * 10 sat/vB.
+ */
 const TARGET_BLOCKS = 6;
 const MIN_FEERATE_PER_KW = 2_500;
 
@@ -56,8 +62,8 @@ const UNKNOWN_CHANNEL: ChannelOutputs = {
 };
 
 /**
- * The maximum number of channels checked individually for an invoice. Each check recomputes the reserve of all
- * channels.
+ * The maximum number of channels that `refusesAny` checks one by one for an invoice. The checks are expensive, because
+ * each recomputes the reserve of all channels.
  */
 const MAX_TRIED_CHANNELS = 16;
 
@@ -73,18 +79,18 @@ export interface FeeReserveOptions {
 }
 
 /**
- * Computes the wallet's reserve for force closes, and which HTLCs the wallet could enforce: see `enforcement`. With
- * anchors, a commitment pays a low fee and an HTLC transaction pays none
- * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). A node without UTXOs therefore loses each HTLC that its peer
- * does not settle.
+ * Computes the wallet's reserve for force closes, and determines which HTLCs the wallet could enforce on chain: see
+ * `enforcement`. With anchors, a commitment pays a low fee and an HTLC transaction pays no fee
+ * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). Both rely on wallet UTXOs to confirm. Without UTXOs, we would
+ * lose every HTLC that the peer does not settle off chain.
  */
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
   #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /**
-   * These channels were not backed when the node accepted its latest HTLC. The set is not stored, so a restart resets
-   * the ranking.
+   * The channels that were unbacked when the node last accepted an HTLC. They come last when `enforcement` allocates
+   * the wallet's funds. The set is kept only in memory, so a restart clears it.
    */
   #unbacked: ReadonlySet<number> | undefined;
   /** The reserve that the most recently rejected HTLC would have needed. */
@@ -107,7 +113,8 @@ export class FeeReserve {
    * higher. These channels need no reserve:
    * - An inbound channel that is still being negotiated, since neither side is committed yet.
    * - A channel restored from a backup, since we have no commitment to fee-bump.
-   * - An unconfirmed dual-funded channel whose change covers its reserve, since the change confirms with the channel.
+   * - An unconfirmed dual-funded channel, if our change output in the funding transaction covers the reserve. That
+   *   output becomes available as soon as the channel confirms.
    */
   neededSat(): Sat {
     const binding = [...this.#options.channels.all()].filter(
@@ -125,15 +132,18 @@ export class FeeReserve {
     return false;
   }
 
-  /** Computes the funds needed to enforce these HTLCs, which default to the HTLCs in flight. */
+  /** Computes the funds needed to enforce the HTLCs in `accepted`. The default is all HTLCs in flight. */
   enforcement(accepted?: readonly AcceptedHtlc[], heldSat?: HeldSat): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { last: this.#unbacked, heldSat });
   }
 
   /**
-   * Recomputes the allocation of the wallet for these HTLCs, which include one that the node is about to accept. With
-   * `countsChange`, the wallet's unconfirmed change counts too. Set it for a channel whose funding transaction is ours
-   * and still unconfirmed. The change of that transaction confirms before any commitment can.
+   * Computes how the wallet's funds would be allocated if the node accepted a new HTLC. `accepted` must include the new
+   * HTLC.
+   *
+   * If `countsChange` is true, the wallet's unconfirmed change counts as available. Pass true if we funded the channel
+   * and its funding transaction is still unconfirmed. No commitment can confirm before the change of that transaction
+   * does.
    */
   proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { countsChange });
@@ -149,17 +159,19 @@ export class FeeReserve {
   }
 
   /**
-   * Returns true if the wallet backs all HTLCs in the channels, plus the forwards in `unoffered`. This is a fast and
-   * conservative form of `enforcement`, which uses per-channel totals instead of individual HTLCs.
+   * Returns true if the wallet could enforce all HTLCs in the channels, plus the forwards in `unoffered`. This check is
+   * faster and more conservative than `enforcement`, because it uses per-channel totals instead of individual HTLCs.
    */
   backsAll(unoffered: readonly OutgoingHtlc[]): boolean {
     return this.#enforcement(allHtlcs(this.#options.channels, unoffered)).unbackedMsat === 0n;
   }
 
   /**
-   * Returns the reason to reject an HTLC, if any. `before` and `after` are the wallet's allocation without and with the
-   * HTLC. A forward puts our own funds at risk, so for a forward we also require that the wallet can at least pay for
-   * unpadded force closes.
+   * Returns the reason to reject an HTLC, if any. `before` is the allocation of the wallet's funds without the HTLC,
+   * and `after` is the allocation with the HTLC.
+   *
+   * A forward puts our own funds at risk, so it must meet an extra condition. The wallet must at least be able to pay
+   * for the force closes if no peer pads our commitments with tiny HTLCs.
    */
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
@@ -174,7 +186,7 @@ export class FeeReserve {
     this.#refusal = { neededSat, singlesSat, blocksLeft: REFUSAL_BLOCKS };
   }
 
-  /** Returns the maximum number of fee inputs that works for the commitments of all channels. */
+  /** Returns how many wallet inputs a CPFP transaction may have, using the strictest limit among our channels. */
   maxFeeInputs(): number {
     return maxFeeInputs(Array.from(this.#options.channels.all(), ({ data }) => formatOf(data)));
   }
@@ -184,7 +196,7 @@ export class FeeReserve {
     return toSatFloor(sumOf(this.#atStake().map(({ amountMsat }) => amountMsat)));
   }
 
-  /** Returns the fees for a force close of this channel, and the HTLCs that depend on them. */
+  /** Returns the fees for a force close of this channel, and the HTLCs that would have to be resolved on chain. */
   forceClose(channel: LiveChannel): { readonly feeSat: Sat; readonly htlcs: readonly HtlcDetails[] } {
     const all = Array.from(channel.htlcs.rows(), ({ details }) => details);
     const htlcs = all.filter(({ amountMsat }) => hasOutput(channel, amountMsat));
@@ -193,9 +205,9 @@ export class FeeReserve {
   }
 
   /**
-   * Returns true if the wallet could pay for the force close of one more zero-fee channel, on top of the HTLCs in
-   * flight and all existing or pending zero-fee channels. The caller passes a fee estimate, since this class fetches
-   * none while the node has no channels.
+   * Returns true if the wallet could pay for the force close of one more zero-fee channel. The wallet must also still
+   * cover the HTLCs in flight and all existing or pending zero-fee channels. The caller supplies `estimatePerKw`,
+   * because this class does not fetch fee estimates while the node has no channels.
    */
   couldCloseAnotherZeroFee(estimatePerKw: number): boolean {
     const { channels, wallet } = this.#options;
@@ -209,13 +221,14 @@ export class FeeReserve {
   }
 
   /**
-   * Returns the largest additional payment, up to `wantedMsat`, that is either backed or within the limit for unbacked
-   * HTLCs.
+   * Returns the largest additional payment that the reserve allows us to receive, up to `wantedMsat`. Either the wallet
+   * must be able to enforce the payment on chain, or the payment must fit within the limit for unbacked HTLCs.
    */
   receivableMsat(wantedMsat: Msat): Msat {
     if (wantedMsat < MIN_OUTPUT_MSAT) return wantedMsat;
     const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
-    // The fee for one more claim can leave all other HTLCs unbacked, so only this amount is certain to be accepted.
+    // In the worst case, the fee for claiming the new HTLC leaves all existing HTLCs unbacked. `certainMsat` is the
+    // amount that fits within the limit even in that case.
     const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
     if (wantedMsat <= certainMsat) return wantedMsat;
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
@@ -227,16 +240,17 @@ export class FeeReserve {
   }
 
   /**
-   * Returns true if the reserve might make us reject an incoming payment. `parts` gives the amount that each channel
-   * can carry. We check each part alone, and the largest parts together if the payment needs several (MPP).
+   * Returns true if we might reject an incoming payment because the reserve is too low. `parts` gives the amount that
+   * each channel can carry. We check each part on its own. If the payment needs several parts (MPP), we also check the
+   * largest parts together.
    */
   refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
     const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
     const htlcs = this.#atStake();
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // Channels with nothing at stake are equivalent if they have the same format and HTLC limit. Check only the one
-    // with the largest part.
+    // A channel is idle if it has nothing at stake. Idle channels with the same format and HTLC limit are equivalent,
+    // so from each such group we check only the channel with the largest part.
     const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
     let leftMsat = totalMsat;
     for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {
@@ -284,8 +298,8 @@ export class FeeReserve {
       this.#feeratePerKw = Math.max(MIN_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
-    // An ordinary payment resolves in moments. A shortfall at two consecutive blocks suggests an HTLC that may go on
-    // chain.
+    // Treat a shortfall as a risk only if we see it at two consecutive blocks. An ordinary payment resolves in moments,
+    // so a lasting shortfall suggests a stuck HTLC that may go on chain.
     const isShort = !this.#isMet(this.enforcement());
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
@@ -296,7 +310,7 @@ export class FeeReserve {
       const message = `the node has rejected an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
       return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
     }
-    // The alarm is serious for a node with public channels, which is expected to forward and needs UTXOs to do so.
+    // The alarm is serious if the node has public channels. Such a node is expected to forward, which requires UTXOs.
     const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
     const effect = isMild
       ? `the node accepts at most ${formatSat(this.maxUnbackedSat)} at a time, and could lose a payment that stays in flight`
@@ -345,8 +359,8 @@ export class FeeReserve {
   }
 
   /**
-   * Simulates an additional payment in the two most favourable channels: the one with the most at stake, and the
-   * cheapest to enforce.
+   * Simulates receiving an additional payment, once in each of the two most favourable channels. These are the channel
+   * with the most at stake, and the channel that is cheapest to force close.
    */
   #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
     const [busiest] = this.#enforcement(htlcs).shares.keys();

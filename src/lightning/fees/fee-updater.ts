@@ -20,8 +20,8 @@ import {
 } from './feerates.ts';
 
 /**
- * A feerate that the peer rejected is proposed again only after six hours. Some peers disconnect at each such proposal,
- * which interrupts all channels with that peer.
+ * After the peer rejects a feerate, we wait six hours before proposing it again. Some peers disconnect whenever they
+ * reject a feerate, and each disconnect interrupts all our channels with that peer.
  */
 const PATIENCE_BLOCKS = 36;
 
@@ -33,9 +33,11 @@ export interface FeeUpdaterOptions {
 }
 
 /**
- * Keeps the feerates that we pay in line with the fee estimates. This covers the commitments and the mutual close of
- * each channel that we opened, and any simple close that we requested. If a peer rejects a feerate, we raise an alarm
- * and propose it again later.
+ * Updates our channels' feerates as the fee estimates change. It handles the fees that we pay:
+ * - The commitment fee and the mutual close fee of each channel that we opened.
+ * - The fee of any close that we requested with `option_simple_close`.
+ *
+ * If a peer rejects a feerate, we raise an alarm and propose the feerate again later.
  */
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
@@ -49,7 +51,8 @@ export class FeeUpdater {
   }
 
   /**
-   * Must be called with each block. Without an estimate, the feerates change only if the mempool minimum exceeds them.
+   * Must be called at each block. If the backend has no fee estimate, a feerate changes only when the mempool minimum
+   * rises above it.
    */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
@@ -93,7 +96,8 @@ export class FeeUpdater {
         closing: { feeratePerKw, refusedFeeratePerKw },
       },
     } = channel;
-    // Once a close has begun, the cap does not lower its feerate, since the owner may have agreed to that feerate.
+    // `highestClosingFeerate` caps the feerate. But a close that has already begun may keep a feerate above the cap,
+    // since the owner may have agreed to that feerate.
     const isBegun = !isOpen(channel.lifecycle);
     const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
     const isRefused = feeratePerKw === refusedFeeratePerKw;

@@ -9,18 +9,20 @@ import { FeeEstimateUnavailableError } from '../../bitcoin/chain/errors.ts';
 export type FeeChain = Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
 
 /**
- * A commitment with anchors only has to reach the mempool in time, since CPFP pays for its confirmation:
- * BOLT 2, "Updating Fees: update_fee".
+ * The confirmation target for commitment feerates. A commitment with anchors only needs enough fee to enter the mempool
+ * in time, since CPFP pays for its confirmation: BOLT 2, "Updating Fees: update_fee".
  */
 export const COMMITMENT_TARGET_BLOCKS = 12;
 /**
- * The confirmation target that Core Lightning uses for commitment feerates. Other implementations choose lower
- * feerates, unless their mempool minimum is higher.
+ * The confirmation target from which we derive our limits on the commitment feerate. Core Lightning uses this target
+ * for its commitments. Other implementations choose lower feerates, except when their mempool minimum forces them
+ * higher.
  */
 const BOUND_TARGET_BLOCKS = 100;
 /**
- * The margin above the mempool minimum. We update a feerate only when it is no longer `isNear` the estimate. Until that
- * update, the mempool minimum may rise as much as the estimate does.
+ * The commitment feerate is at least this multiple of the mempool minimum. We need a margin because we ignore small
+ * changes of the estimate: see `isNear`. The mempool minimum may rise along with the estimate before we next update the
+ * feerate.
  */
 const FLOOR_MARGIN = 1.25;
 
@@ -51,9 +53,9 @@ export const boundingEstimate = async (chain: FeeChain): Promise<number> =>
   (await estimateFor(chain, BOUND_TARGET_BLOCKS)) ?? Math.max(USUAL_FEERATE_PER_KW, await chain.floorFeeratePerKw());
 
 /**
- * The feerate for commitments of channels that this node opens. It only has to get a commitment into the mempool, since
- * CPFP on the anchor pays for confirmation. A higher feerate would lock more of the opener's balance, and some peers
- * reject it.
+ * Returns the commitment feerate for channels that this node opens. The feerate only has to get a commitment into the
+ * mempool, since CPFP on the anchor pays for confirmation. A higher feerate would lock up more of our balance, and some
+ * peers would reject the feerate.
  */
 export const commitmentFeerateAt = (estimate: number, floor: number): number =>
   Math.max(Math.min(estimate, USUAL_FEERATE_PER_KW), Math.ceil(floor * FLOOR_MARGIN));
@@ -72,8 +74,9 @@ export const closingFeerate = async (chain: Pick<Chain, 'feeratePerKw'>, data: C
     : data.closing.feeratePerKw;
 
 /**
- * Returns the maximum feerate that we offer automatically for a mutual close, since a peer may start a close during a
- * fee spike. Above `USUAL_FEERATE_PER_KW`, the fee is capped at half of our balance.
+ * Returns the maximum feerate that we offer automatically for a mutual close. We need a limit because a peer may start
+ * a close during a fee spike. The limit is the feerate at which the fee equals half of our balance, but is never below
+ * `USUAL_FEERATE_PER_KW`.
  */
 export function highestClosingFeerate({ toLocalMsat, localShutdownScript, remoteShutdownScript }: ChannelData): number {
   const weight = closingFee(1_000, [localShutdownScript, remoteShutdownScript ?? localShutdownScript]);

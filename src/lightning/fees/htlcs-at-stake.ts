@@ -12,11 +12,16 @@ import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 
 type Direction = 'offered' | 'received';
 
-/** Uses our dust limit, since only the HTLC transactions of our own commitment need wallet funds. */
+/**
+ * Returns true if an HTLC of this amount has an output in our commitment. The peer's dust limit does not matter, since
+ * we need wallet funds only to claim HTLCs from our own commitment.
+ */
 export const hasOutput = ({ data }: LiveChannel, amountMsat: Msat): boolean =>
   amountMsat >= toMsat(data.local.dustLimitSatoshis);
 
-/** Counts and adds up the HTLCs that have an output in any valid commitment, or may get one. */
+/**
+ * Returns the number and total amount of the non-dust HTLCs, whether they are in a valid commitment or still pending.
+ */
 export function countOutputs({ data, htlcs }: LiveChannel): Record<Direction, number> & { amountMsat: Msat } {
   const all = { offered: 0, received: 0, amountMsat: 0n };
   if (htlcs.size === 0) return all;
@@ -36,8 +41,8 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   const format = formatOf(data);
   if (data.fundingSpend !== undefined) return { channelIndex, format };
   const { offered, received } = countOutputs(channel);
-  // Bound the padding by these limits, which never change, and not by the peer's balance, which can grow
-  // (BOLT 2, "Adding an HTLC: update_add_htlc").
+  // Derive the number of HTLCs that the peer can add from the channel's fixed limits
+  // (BOLT 2, "Adding an HTLC: update_add_htlc"). The peer's balance is not a safe bound, because it can grow.
   const { maxAcceptedHtlcs, maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
   const byValue = maxHtlcValueInFlightMsat / maxOf(htlcMinimumMsat, toMsat(dustLimitSatoshis));
   const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(maxAcceptedHtlcs), byValue)) : 0;
@@ -73,7 +78,10 @@ export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: re
     .filter((htlc) => htlc.channels.length > 0);
 }
 
-/** Sums up each channel's HTLC outputs into one amount at stake, including the forwards that we are about to offer. */
+/**
+ * Returns one entry per channel, with the total of its non-dust HTLCs. The totals include `asked`, the forwards that we
+ * are about to offer.
+ */
 export function allHtlcs(channels: Pick<ChannelManager, 'all' | 'get'>, asked: readonly OutgoingHtlc[]): HtlcAtStake[] {
   const unoffered = unofferedByChannel(channels, asked);
   const all: HtlcAtStake[] = [];
@@ -105,7 +113,7 @@ function unofferedByChannel(
   return sums;
 }
 
-/** Returns the keys of the HTLCs on a confirmed commitment that are still to be claimed. */
+/** Returns the keys of the HTLCs that we still have to claim. Returns undefined until a commitment has confirmed. */
 const unclaimedHtlcs = ({ data }: LiveChannel): Set<string> | undefined =>
   data.fundingSpend &&
   new Set(
