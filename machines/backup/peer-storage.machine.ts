@@ -5,8 +5,8 @@ import { cachedLogic } from '../stepping/cached-logic.ts';
 export type PeerStorageEvent =
   | { readonly type: 'connected' }
   /**
-   * The peer sent peer_storage_retrieval. `isNeeded` is true if the backup contains, or may contain, channels that we
-   * lack.
+   * The peer returned our backup in `peer_storage_retrieval`. `isNeeded` is true if the backup contains, or may
+   * contain, channels that are missing from our database.
    */
   | { readonly type: 'returned'; readonly isNeeded: boolean }
   /** The node has restored all channels in the backup that the peer returned. */
@@ -24,11 +24,14 @@ export type PeerStorageEffect =
 
 type Context = ActorContext<undefined, PeerStorageEffect | Unexpected>;
 
-/** Peers return our backup right after `init`. After this timeout we assume that the peer has none. */
+/**
+ * How long we wait for a peer to return our backup, which normally arrives right after `init`. After this timeout we
+ * assume that the peer has no backup.
+ */
 export const RETURN_MS = 10_000;
 /**
- * This delay combines several changes into one upload. It also helps with Core Lightning, which stores no backup until
- * it considers the channel open.
+ * How long we wait before uploading a backup, so that several changes share one upload. The delay also gives a Core
+ * Lightning peer time to consider a new channel open. Until then, that peer would not store our backup.
  */
 export const SETTLE_MS = 2_000;
 

@@ -2,16 +2,21 @@ import { setup, transition, type StateValueFrom } from 'xstate';
 import type { Sat } from '../../protocols/units.ts';
 
 /**
- * We risk broadcasting a possibly revoked commitment only if the HTLCs at stake are worth at least a tenth of the
- * channel's capacity.
+ * Decides when we risk broadcasting a commitment that may be revoked: the HTLCs at stake must be worth at least a tenth
+ * of the channel's capacity.
  */
 export const WORTHWHILE_PART = 10n;
-/** After a process crash without a reboot, peers have this number of blocks to prove that our stored state is stale. */
+/**
+ * If the process crashed but the machine did not reboot, we wait this many blocks before we trust our stored state
+ * again. The wait gives peers time to prove that the state is stale.
+ */
 export const OBJECTION_BLOCKS = 2;
 
 /**
- * The possible losses. If we do not broadcast our commitment, we lose `stakeSat`. If we broadcast it and it is revoked,
- * we lose our true balance, which is unknown and can be as high as `capacitySat`.
+ * What we could lose when our stored state may be stale:
+ * - If we do not broadcast our commitment, we lose `stakeSat`.
+ * - If we broadcast a commitment that turns out to be revoked, we lose our whole balance. The true balance is unknown,
+ *   and can be as high as `capacitySat`.
  */
 export interface Stakes {
   readonly stakeSat: Sat;
@@ -26,8 +31,8 @@ export type DoubtEvent =
   /** `OBJECTION_BLOCKS` have passed. */
   | { readonly type: 'nobodyObjects' }
   /**
-   * One of our own watchtowers lacks this state, and we are about to send the state there. After that, the watchtower
-   * only reflects our database, so it can no longer tell us whether the state is stale.
+   * One of our own watchtowers does not have this channel state, and we are about to upload it. After the upload, the
+   * watchtower would only repeat what our database says, so we can no longer use it to detect a stale state.
    */
   | { readonly type: 'towerLacks' }
   /** The peer has reported its own data loss or sent an error, without proving that our state is stale. */
@@ -45,8 +50,9 @@ const afterCrash = {
 } as const;
 
 /**
- * Tracks whether a channel's stored state may be stale. This chart is separate from the channel's chart, because a
- * channel's journal must replay to the same states on any computer.
+ * Tracks whether a channel's stored state may be stale. The answer depends on local events such as crashes, whereas a
+ * channel's journal must replay to the same states on any computer. This statechart is therefore separate from the
+ * channel's statechart.
  */
 export const doubtMachine = setup({
   types: { events: {} as DoubtEvent },
@@ -93,7 +99,10 @@ export const doubtMachine = setup({
 export type DoubtState = StateValueFrom<typeof doubtMachine>;
 export type Doubt = Exclude<DoubtState, 'trusted'>;
 
-/** Maps the condition of the database at startup to the event that this chart receives for each channel. */
+/**
+ * At startup, this statechart receives one of these events for each channel. The condition of the database selects the
+ * event.
+ */
 export const START_EVENTS = {
   crashed: { type: 'processCrashed' },
   unconfirmed: { type: 'uncleanStop' },

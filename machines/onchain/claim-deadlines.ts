@@ -16,7 +16,7 @@ export type UpstreamExpiryOf = (offeredId: bigint) => number | undefined;
 
 export type ChannelHtlcs = Pick<ChannelContext, 'data' | 'htlcs'>;
 
-/** A transaction may take this many blocks to confirm. */
+/** The number of blocks that we allow for a transaction to confirm. */
 const BLOCKS_TO_CONFIRM = 12;
 
 /** Returns the deadline for the claim of an output. */
@@ -29,7 +29,8 @@ export function outputDeadline(
   if (kind !== 'htlc' || htlc === undefined) return undefined;
   if (htlc.direction === 'received') return htlc.cltvExpiry;
   if (paymentPreimage !== undefined || isFulfilled(context, htlc)) return undefined;
-  // The commitment may have been confirmed after the expiry.
+  // The timeout claim cannot start until the HTLC has expired and the commitment has confirmed, so use the later of the
+  // two heights.
   return timeoutDeadline(Math.max(htlc.cltvExpiry, blockHeight), upstreamExpiryOf(htlc.id));
 }
 
@@ -50,8 +51,8 @@ export function commitmentDeadline(
 }
 
 /**
- * Returns the confirmation deadline that an HTLC imposes on an unconfirmed funding transaction: halfway between the
- * force close and the commitment's deadline.
+ * Returns the height by which an unconfirmed funding transaction must confirm for us to enforce `htlc`. This deadline
+ * lies halfway between the height at which we would force close and the commitment's deadline.
  */
 export function fundingDeadline(
   context: ChannelHtlcs,
@@ -64,10 +65,13 @@ export function fundingDeadline(
 }
 
 /**
- * Returns the deadline for the timeout claim of a forwarded HTLC, which is valid from height `start`. The peer can
- * reveal the preimage until our claim confirms, and we then need `FULFILMENT_BLOCKS` to enforce the upstream HTLC. If
- * the two expiries are too close for that, the claim gets `BLOCKS_TO_CONFIRM` blocks instead. Those blocks are cut
- * short at the height at which we fail the upstream HTLC.
+ * Returns the deadline for the timeout claim of a forwarded HTLC. The claim becomes valid at height `start`.
+ *
+ * The peer can reveal the preimage at any time until our claim confirms, and we would then need `FULFILMENT_BLOCKS`
+ * blocks to enforce the upstream HTLC. The deadline is therefore normally `FULFILMENT_BLOCKS` before `upstreamExpiry`.
+ *
+ * If that leaves the claim fewer than `BLOCKS_TO_CONFIRM` blocks, we extend the deadline to
+ * `start + BLOCKS_TO_CONFIRM`, but never past the height at which we fail the upstream HTLC.
  */
 function timeoutDeadline(start: number, upstreamExpiry: number | undefined): number | undefined {
   if (upstreamExpiry === undefined) return undefined;

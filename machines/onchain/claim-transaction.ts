@@ -41,7 +41,10 @@ const WITNESS_SIZE: Readonly<Record<ClaimWitness['kind'], number>> = {
   stream_return: SIGNATURE_SIZE,
 };
 
-/** Returns the weight of a claim's input, with its witness at its largest (BOLT 5, "Appendix A: Expected Weights"). */
+/**
+ * Returns the weight of a claim's input, assuming the largest possible witness
+ * (BOLT 5, "Appendix A: Expected Weights").
+ */
 export function claimInputWeight({ witness, witnessScript }: Claim): number {
   const withoutPreimage = witness.kind === 'htlc_transaction' && witness.paymentPreimage === undefined;
   const elements = WITNESS_SIZE[witness.kind] - (withoutPreimage ? 32 : 0);
@@ -55,15 +58,16 @@ export function outputWeight(outputScript: Uint8Array): number {
 
 /** Returns the maximum weight of a transaction that spends these claims and pays to these scripts. */
 export function claimTransactionWeight(claims: readonly Claim[], scripts: readonly Uint8Array[]): number {
-  // The first term is version, lock time and the two counts; the second is the segwit marker and flag.
+  // The first term covers the version, the lock time, and the input and output counts. The final 2 covers the segwit
+  // marker and flag.
   const frame = 4 * (8 + compactSize(claims.length) + compactSize(scripts.length)) + 2;
   const inputs = claims.reduce((sum, claim) => sum + claimInputWeight(claim), 0);
   return frame + inputs + scripts.reduce((sum, outputScript) => sum + outputWeight(outputScript), 0);
 }
 
 /**
- * Returns the claims' paired outputs. Each must have the same index as its claim's input, so those claims must come
- * first.
+ * Returns the `pairedOutput` of each claim that has one. A paired output must have the same index as its claim's input,
+ * so the claims with a paired output must come first in `claims`.
  */
 export function pairedOutputs(claims: readonly Claim[]): ClaimOutput[] {
   const paired = claims.flatMap(({ pairedOutput }) => pairedOutput ?? []);
@@ -100,11 +104,12 @@ export function claimTransaction(claims: readonly Claim[], outputs: readonly Cla
 
 /**
  * Returns the hash that we sign for the claim. The transaction must be complete except for its witnesses. The sighash
- * type is always SIGHASH_ALL, since otherwise anyone could add to the transaction (BOLT 5, "Generation of HTLC
- * Transactions"). Several claims of one transaction share its `sighashes`.
+ * type is always SIGHASH_ALL, since otherwise anyone could add to the transaction
+ * (BOLT 5, "Generation of HTLC Transactions"). When signing several claims in one transaction, pass the same
+ * `sighashes` to each call.
  *
- * Throws `RangeError` if input `inputIndex` does not belong to the claim, or if the output, sequence or lock time of an
- * HTLC transaction differ from what the peer signed.
+ * Throws `RangeError` if the input at `inputIndex` does not belong to the claim. Also throws `RangeError` if the
+ * output, sequence or lock time of an HTLC transaction differs from what the peer signed.
  */
 export function claimSighash(
   transaction: Transaction,
@@ -118,8 +123,12 @@ export function claimSighash(
 
 /**
  * Returns the complete witness of a claim (BOLT 3, "Commitment Transaction Outputs" and "HTLC-Timeout and HTLC-Success
- * Transactions"). `signature` is ours over `claimSighash`, 64 bytes. Throws `CommitmentError` `wrong_preimage` if a
- * preimage is missing, does not hash to what the script wants, or is not needed.
+ * Transactions"). `signature` is our 64-byte signature over `claimSighash`.
+ *
+ * Throws `CommitmentError` with the code `wrong_preimage` if:
+ * - a required preimage is missing,
+ * - the preimage does not match the hash in the script, or
+ * - a preimage is given for an HTLC-timeout transaction.
  */
 export function claimWitness({ witness, witnessScript }: Claim, signature: Uint8Array): Uint8Array[] {
   if (witness.kind === 'shared_anchor') return [];
@@ -184,15 +193,16 @@ function expectNoPreimage(paymentPreimage: Uint8Array | undefined): void {
 }
 
 /**
- * Only the script of an HTLC that the commitment's owner received contains an expiry (BOLT 3, "Received HTLC Outputs").
+ * Returns whether this is the script of a received HTLC, from the viewpoint of the commitment's owner. A received
+ * HTLC's script checks the expiry, while an offered HTLC's script does not (BOLT 3, "Received HTLC Outputs").
  */
 function isReceived(witnessScript: Uint8Array): boolean {
   return script.decompile(witnessScript)?.includes(opcodes.OP_CHECKLOCKTIMEVERIFY) ?? false;
 }
 
 /**
- * Finds the payment hash in an HTLC script, between OP_HASH160 and OP_EQUALVERIFY. The revocation key's hash does not
- * match, since OP_EQUAL follows it.
+ * Finds the payment hash in an HTLC script, between OP_HASH160 and OP_EQUALVERIFY. The script also contains the hash of
+ * the revocation key, but the search skips that hash because it is followed by OP_EQUAL.
  */
 function paymentHash160(witnessScript: Uint8Array): Uint8Array | undefined {
   const chunks = script.decompile(witnessScript) ?? [];
@@ -201,7 +211,7 @@ function paymentHash160(witnessScript: Uint8Array): Uint8Array | undefined {
   return at < 0 || typeof hash === 'number' ? undefined : hash;
 }
 
-/** Returns the size in bytes of Bitcoin's variable-length count. */
+/** Returns the number of bytes that `value` takes in Bitcoin's CompactSize encoding. */
 function compactSize(value: number): number {
   return value < 0xfd ? 1 : 3;
 }

@@ -5,15 +5,16 @@ import type { DisplayTxid, Sat, Txid } from '../../protocols/units.ts';
 export const REPLACEABLE = 0xfffffffd;
 
 export interface Outpoint {
-  /** 32 bytes in internal order. */
+  /** 32 bytes, in Bitcoin's internal byte order. */
   readonly txid: Txid;
   readonly outputIndex: number;
 }
 
 /**
  * The kinds of witness that a claim can have. The comments show the stack elements that precede the witness script
- * (BOLT 3, "Commitment Transaction Outputs" and "HTLC-Timeout and HTLC-Success Transactions"). Per-commitment points
- * and secrets belong to the commitment from which the output descends.
+ * (BOLT 3, "Commitment Transaction Outputs" and "HTLC-Timeout and HTLC-Success Transactions"). `perCommitmentPoint` and
+ * `perCommitmentSecret` refer to the commitment that created the output, either directly or through an HTLC
+ * transaction.
  */
 export type ClaimWitness =
   /** `to_local` of our own commitment, or the output of our own HTLC transaction: `<sig> <>`. */
@@ -29,23 +30,21 @@ export type ClaimWitness =
   /** An HTLC that we received, on the peer's commitment: `<sig> <preimage>`. */
   | { readonly kind: 'htlc_success'; readonly perCommitmentPoint: Uint8Array; readonly paymentPreimage: Uint8Array }
   /**
-   * An HTLC on our own commitment is spent by the HTLC transaction that the peer signed with
-   * SIGHASH_SINGLE|ANYONECANPAY: `<> <remote sig> <local sig> <preimage or empty>`. The preimage is there for an HTLC
-   * that we received.
+   * An HTLC on our own commitment: `<> <remote sig> <local sig> <preimage or empty>`. We spend it with an HTLC
+   * transaction, which the peer signed with SIGHASH_SINGLE|ANYONECANPAY. The witness includes the preimage only if we
+   * received the HTLC.
    */
   | {
       readonly kind: 'htlc_transaction';
       readonly commitmentNumber: number;
-      /** This is the lowest of our commitments that is not revoked. The signer refuses to sign for lower ones. */
+      /** The number of our oldest unrevoked commitment. The signer refuses to sign for any older commitment. */
       readonly lowestUnrevoked: number;
       readonly remoteSignature: Uint8Array;
       readonly paymentPreimage: Uint8Array | undefined;
     }
-  /**
-   * `to_local` of a revoked commitment, or the output of an HTLC transaction that spends one of its HTLCs: `<sig> 1`.
-   */
+  /** `to_local` of a revoked commitment, or the output of one of that commitment's HTLC transactions: `<sig> 1`. */
   | { readonly kind: 'revoked_delayed'; readonly perCommitmentSecret: Uint8Array }
-  /** An HTLC of a revoked commitment, of either direction: `<sig> <revocation pubkey>`. */
+  /** An offered or received HTLC on a revoked commitment: `<sig> <revocation pubkey>`. */
   | { readonly kind: 'revoked_htlc'; readonly perCommitmentSecret: Uint8Array; readonly revocationPubkey: Uint8Array }
   /**
    * A stream channel's funding output, spent by the payee: `<payer sig> <sig> 1`. The payer signed with
@@ -54,7 +53,7 @@ export type ClaimWitness =
   | { readonly kind: 'stream_closing'; readonly payeeSalt: Uint8Array; readonly payerSignature: Uint8Array }
   /** A stream channel's funding output, refunded to the payer after the expiry: `<sig> <>`. */
   | { readonly kind: 'stream_refund' }
-  /** The output of a stream channel's closing transaction that goes back to the payer: `<sig>`. */
+  /** The payer's change output in a stream channel's closing transaction: `<sig>`. */
   | { readonly kind: 'stream_return' };
 
 /**
@@ -67,8 +66,8 @@ export interface Claim {
   /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;
   /**
-   * The required transaction version (default 2). It is set if the peer signed a TRUC transaction, or if the parent is
-   * an unconfirmed TRUC transaction.
+   * The version that the spending transaction must have (default 2). This field is set if the peer signed the spend as
+   * a TRUC transaction, or if the output belongs to an unconfirmed TRUC transaction.
    */
   readonly version?: number;
   /**
@@ -77,34 +76,38 @@ export interface Claim {
    */
   readonly sequence: number;
   /**
-   * The transaction's lock time must be at least this. Where `pairedOutput` exists it must be exactly this, since the
-   * peer signed it.
+   * The minimum lock time of the spending transaction. If the claim has a `pairedOutput`, the lock time must be exactly
+   * this value, because the peer's signature covers it.
    */
   readonly lockTime: number;
   readonly witness: ClaimWitness;
   /**
-   * An output that the transaction must have at the same index as the claim's input. For an HTLC transaction it has the
-   * input's full value. For a stream channel it is the payer's change.
+   * An output that the spending transaction must contain, at the same index as the claim's input. In an HTLC
+   * transaction, this output carries the input's full value. In a stream channel's closing transaction, it is the
+   * payer's change.
    */
   readonly pairedOutput: { readonly script: Uint8Array; readonly amountSat: Sat } | undefined;
   /**
-   * The peer could also spend the output, now or before the deadline. That would invalidate our whole transaction, so
-   * such a claim is batched only with claims that can be retried.
+   * True if the peer could also spend the output, now or before the deadline. The peer's spend would invalidate our
+   * whole transaction, and every other claim in it would have to be retried. A contested claim is therefore batched
+   * only with claims of the same kind.
    */
   readonly isContested: boolean;
   /**
-   * Our transaction should confirm below this height. From then on the peer can spend the output, or the delay causes
-   * another loss. Undefined if waiting costs nothing.
+   * Our transaction should confirm before this height. Any later, we risk a loss, for example because the peer can then
+   * spend the output. Undefined if waiting costs nothing.
    */
   readonly deadline: number | undefined;
   /**
-   * The peer gets the whole output unless our transaction confirms soon, so the claim's entire value may be spent on
-   * fees.
+   * True if we lose the whole output to the peer unless our transaction confirms soon. In that case we may spend the
+   * claim's entire value on fees.
    */
   readonly isLastChance?: boolean;
 }
 
-/** Returns a claim's value minus its paired output, which is the amount available for fees and for our wallet. */
+/**
+ * Returns the amount that a claim leaves for fees and for our wallet: its value minus the value of its paired output.
+ */
 export const remainderSat = ({ amountSat, pairedOutput }: Claim): Sat => amountSat - (pairedOutput?.amountSat ?? 0n);
 
 /**
@@ -121,30 +124,43 @@ export interface CommitmentBump {
    */
   readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
-  /** The unconfirmed splice that the commitment spends. The CPFP transaction must pay for both. */
+  /**
+   * Set if the commitment spends an unconfirmed splice. The CPFP transaction must then pay for both the splice and the
+   * commitment.
+   */
   readonly splice?: {
     readonly weight: number;
     readonly feeSat: Sat;
     /** The peer initiated the splice or contributed to it. */
     readonly hasPeerPart: boolean;
   };
-  /** The total fee of the mempool transactions that the commitment and its CPFP transaction must replace. */
+  /**
+   * The total fee paid by conflicting transactions in the mempool. The commitment and its CPFP transaction must replace
+   * those transactions.
+   */
   readonly displacedSat?: Sat;
-  /** Undefined if the commitment has no anchor for us, in which case it has no funds of ours either. */
+  /**
+   * The claim on our anchor. Undefined if the commitment has no anchor for us, which happens only if we have no funds
+   * in it.
+   */
   readonly anchor: Claim | undefined;
   /**
-   * Our `to_remote` output, if it has no CSV delay. The CPFP transaction spends it too, and so needs no wallet UTXO.
+   * Our `to_remote` output, if it has no CSV delay. The CPFP transaction spends this output along with the anchor, so
+   * it can pay its fee without a wallet UTXO.
    */
   readonly balance?: Claim | undefined;
-  /** The peer failed this zero-fee channel, so we expect it to broadcast and pay for its own commitment. */
+  /**
+   * True if this is a zero-fee channel and the peer failed it with an `error`. We then expect the peer to broadcast its
+   * own commitment and pay the fee.
+   */
   readonly isPeersTurn?: boolean;
   /** The user requested this force close. */
   readonly isOwnersClose?: boolean;
   /** Our total funds in the commitment, including HTLCs. The fee budget is a fraction of this amount. */
   readonly ownSat: Sat;
   /**
-   * The part of `ownSat` that is in received HTLCs that we have not fulfilled. It does not count towards the automatic
-   * fee budget.
+   * The total of the received HTLCs that we have not fulfilled. This amount is included in `ownSat`, but does not count
+   * towards the automatic fee budget.
    */
   readonly unearnedSat?: Sat;
   /**
@@ -154,7 +170,10 @@ export interface CommitmentBump {
   readonly valueAtStakeSat: Sat;
   /** The largest single HTLC in `valueAtStakeSat`. */
   readonly largestAtStakeSat?: Sat;
-  /** The number of HTLC transactions with a deadline that follow the commitment. The wallet must pay their fees too. */
+  /**
+   * The number of HTLC transactions that must confirm by a deadline once the commitment has confirmed. The wallet must
+   * pay their fees too.
+   */
   readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;
 }

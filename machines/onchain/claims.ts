@@ -23,7 +23,7 @@ import {
 import { REPLACEABLE, type Claim, type ClaimWitness, type CommitmentBump, type Stake } from './claim.ts';
 import type { OutputRow } from './output.ts';
 
-/** Returns a claim for each output of a closed channel that is in the state `claimable`. */
+/** Returns a claim for each `claimable` output of a closed channel. */
 export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
   const { ending, outputs } = context.data;
   if (ending === undefined) return [];
@@ -38,9 +38,10 @@ export function claimsOf(context: ChannelContext, upstreamExpiryOf: UpstreamExpi
  * Describes an unconfirmed commitment, so that it can be fee-bumped through our anchor (BOLT 5, "Failing a Channel").
  * `own` is our signed commitment, and `inMempool` is the mempool transaction that spends the funding output.
  *
- * If the peer's commitment is in the mempool, we fee-bump it instead of ours. Ours might never replace it, since two
- * descendants are enough to pin a commitment against any fee. The peer's commitment is also better for us, since we can
- * claim its HTLCs without wallet UTXOs.
+ * If the peer's commitment is in the mempool, we fee-bump that commitment instead of our own, for two reasons:
+ * - We might never manage to replace it. Two descendant transactions are enough to pin a commitment, whatever fee we
+ *   offer.
+ * - We can claim the HTLCs on the peer's commitment without using wallet UTXOs.
  */
 export function bumpOf(
   context: ChannelContext,
@@ -51,7 +52,8 @@ export function bumpOf(
   const built = ownCommitment(context);
   const { data } = context;
   const { version, hasFeerate } = formatRulesOf(data);
-  // The version check excludes a mutual close that pays to the shared anchor's script.
+  // A mutual close could pay to the shared anchor's script and thus look like a commitment. Checking the version tells
+  // the two apart.
   const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
   const balance = balanceIn(commitment, data);
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
@@ -59,8 +61,8 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
-  // `ownSat` counts only the HTLCs in our own commitment. If we have offered an HTLC that is not in that commitment
-  // yet, its amount is still part of `to_local`.
+  // `ownSat` counts only the HTLCs in our own commitment, to avoid counting an amount twice. Until an offered HTLC is
+  // added to that commitment, its amount is still part of `to_local`.
   const inOwn = built.htlcs.map(({ htlc }) => htlc);
   const earned = new Set(
     htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),
@@ -99,9 +101,11 @@ export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamEx
 }
 
 /**
- * Returns the total of the HTLCs that we may need a force close to enforce: offered HTLCs whose preimage is unknown,
- * and received HTLCs that we fulfilled. Our own payments are included, since a payment may be one leg of a swap with a
- * hold invoice.
+ * Returns the total value of the HTLCs that we might have to enforce by force closing:
+ * - offered HTLCs whose preimage is unknown
+ * - received HTLCs that we have fulfilled
+ *
+ * Our own payments count as well as forwards, since a payment to a hold invoice may be one leg of a swap.
  */
 export function unsecuredSat(context: ChannelHtlcs): Sat {
   const rows = [...context.htlcs.rows()].filter((row) => {
@@ -111,14 +115,15 @@ export function unsecuredSat(context: ChannelHtlcs): Sat {
   return sumOf(rows.map(({ details }) => details));
 }
 
-/** Returns whether the HTLC is large enough for an output in the commitment of either side. */
+/** Returns whether the HTLC is large enough to have an output in at least one side's commitment. */
 function hasOutput({ data }: ChannelHtlcs, { amountMsat }: HtlcDetails): boolean {
   const { local, remote } = negotiated(data);
   return toSatFloor(amountMsat) >= minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis);
 }
 
 /**
- * Returns our `to_remote` output in the peer's commitment, if it has no CSV delay and can therefore be spent for CPFP.
+ * Returns a claim on our `to_remote` output in the peer's commitment, for use in a CPFP transaction. Returns undefined
+ * if the output has a CSV delay, since it then cannot be spent while the commitment is unconfirmed.
  */
 export function balanceIn(commitment: Transaction, data: ChannelData): Claim | undefined {
   const { outputDelay, version } = formatRulesOf(data);
@@ -179,8 +184,8 @@ function claimOf(
     lockTime: isTimeout ? (row.htlc?.cltvExpiry ?? 0) : 0,
     witness,
     pairedOutput: paired && { script: paired.script, amountSat: paired.value },
-    // The peer can still claim an expired HTLC with the preimage. It can also spend the HTLC outputs of its revoked
-    // commitment with HTLC transactions.
+    // The peer can race us in two cases. It can claim an HTLC that we offered by using the preimage, even after the
+    // expiry. And it can use HTLC transactions to spend the HTLC outputs of its revoked commitment.
     isContested: isTimeout || row.kind === 'revoked_htlc',
   };
 }
@@ -248,8 +253,8 @@ function htlcTransactionWitness(
   if (remoteSignature === undefined) return undefined;
   return {
     kind: 'htlc_transaction',
-    // Pass the number of the confirmed commitment, so that the signer can refuse if it is revoked. `built` always has
-    // our latest number.
+    // Pass the number of the commitment that actually confirmed, so that the signer can refuse if that commitment is
+    // revoked. The number in `built` would defeat this check, since `built` is always our latest commitment.
     commitmentNumber: ending.commitmentNumber,
     lowestUnrevoked: data.localCommitmentNumber,
     remoteSignature,

@@ -20,7 +20,8 @@ interface Place {
 
 /**
  * Lists the outputs to watch in an unrevoked commitment of either side (BOLT 5, "Unilateral Close Handling"): our
- * balance, our anchor and each HTLC. An HTLC without an output gets a row as well.
+ * balance, our anchor and each HTLC. The list also has a `no_output` row for each HTLC that has no output in the
+ * commitment.
  */
 export function outputsOfCommitment(
   built: BuiltCommitment,
@@ -37,8 +38,8 @@ export function outputsOfCommitment(
 }
 
 /**
- * Makes a row for each HTLC without an output. Those in `trimmed` were in the commitment but too small for an output,
- * so the miners got their amount.
+ * Creates a row for each HTLC that has no output. `trimmed` lists the HTLCs that were part of the commitment but too
+ * small for an output. Their amounts went to the miners.
  */
 function withoutOutputs(
   rows: Iterable<HtlcRow>,
@@ -100,9 +101,12 @@ function withoutOutput({ details, removal }: HtlcRow, blockHeight: number, amoun
 }
 
 /**
- * Lists the outputs of a revoked commitment of the peer, all of which we can claim (BOLT 5, "Revoked Transaction Close
- * Handling"). HTLC outputs are identified by matching their scripts against pending and past HTLCs. Each pending HTLC
- * also gets a `no_output` row. That row resolves the HTLC regardless of who spends the outputs.
+ * Lists the outputs of a commitment that the peer has revoked. We can claim all of them
+ * (BOLT 5, "Revoked Transaction Close Handling"). We identify the HTLC outputs by matching their scripts against
+ * pending and past HTLCs.
+ *
+ * The list also has a `no_output` row for each pending HTLC, so that the HTLC is resolved no matter who spends the
+ * commitment's outputs.
  */
 export function outputsOfRevoked(
   channel: NegotiatedChannel,
@@ -135,8 +139,9 @@ export function outputsOfRevoked(
 }
 
 /**
- * Lists our outputs in a peer's commitment that we cannot rebuild because of data loss. We can find only our anchor and
- * our `to_remote` output, whose keys are static (BOLT 2, "Message Retransmission").
+ * Lists our outputs in the peer's commitment when data loss prevents us from rebuilding that commitment. We can
+ * recognize only our anchor and our `to_remote` output, because these two use static keys
+ * (BOLT 2, "Message Retransmission").
  */
 export function outputsOfUnknown(
   channel: NegotiatedChannel,
@@ -152,8 +157,8 @@ export function outputsOfUnknown(
 }
 
 /**
- * Lists our outputs in our own commitment, if we lost data after force closing. Only `to_local` and our anchor can be
- * claimed. The HTLCs are lost, since we no longer have the peer's signatures for them.
+ * Lists our outputs in our own commitment, for the case where we force closed and then lost data. We can claim only
+ * `to_local` and our anchor. The HTLCs are lost, since we no longer have the peer's signatures for them.
  */
 export function outputsOfLostOwn(
   channel: NegotiatedChannel,
@@ -174,8 +179,8 @@ export function outputsOfLostOwn(
 }
 
 /**
- * Returns whether a commitment is ours, by looking for our `to_local` script. Without that output, our commitment is
- * indistinguishable from the peer's.
+ * Returns whether a commitment is ours, by looking for our `to_local` script among its outputs. If our commitment has
+ * no `to_local` output, we cannot tell it from the peer's commitment, and the result is false.
  */
 export function isLostOwn(channel: NegotiatedChannel, { outs }: Transaction, perCommitmentPoint: Uint8Array): boolean {
   const toLocal = p2wsh(ownToLocal(channel, perCommitmentPoint));

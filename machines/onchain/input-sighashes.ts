@@ -9,9 +9,11 @@ import { uint64 } from '../commitment/transaction-hash.ts';
 export type InputSighashes = (inputIndex: number, scriptCode: Uint8Array, amountSat: Sat) => Uint8Array;
 
 /**
- * Precomputes the parts of the sighash that all inputs share (BIP 143). `hashForWitnessV0` of bitcoinjs-lib hashes the
- * whole transaction for each input, which takes seconds for a thousand inputs. Only the witnesses may change after this
- * call.
+ * Precomputes the parts of the sighash that all inputs share (BIP 143). After this call, only the transaction's
+ * witnesses may change.
+ *
+ * We avoid bitcoinjs-lib's `hashForWitnessV0` because it hashes the whole transaction again for each input. With a
+ * thousand inputs, that takes seconds.
  */
 export function inputSighashes({ version, ins, outs, locktime }: Transaction): InputSighashes {
   const head = concat([
@@ -35,7 +37,7 @@ export function inputSighashes({ version, ins, outs, locktime }: Transaction): I
 
 const outpoint = ({ hash, index }: TxInput): Uint8Array[] => [hash, uint32(index)];
 
-/** Puts Bitcoin's variable-length count before a script. */
+/** Prefixes a script with its length, in Bitcoin's CompactSize encoding. */
 function withLength(script: Uint8Array): Uint8Array[] {
   const { length } = script;
   if (length < 0xfd) return [Uint8Array.of(length), script];

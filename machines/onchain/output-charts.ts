@@ -20,13 +20,13 @@ const isExpiredBy = ({ row }: OutputContext, event: OutputEvent, blocks: number)
 const isMature = ({ row }: OutputContext, event: OutputEvent): boolean =>
   event.type === 'blockConnected' && depthOf(row.blockHeight, event.height) >= row.csvDelay;
 
-/** All charts of outputs use these guards and actions. */
+/** The guards and actions shared by all output statecharts. */
 const outputSetup = setup({
   types: { context: {} as OutputContext, input: {} as OutputContext, events: {} as OutputEvent },
   guards: {
     isMature: ({ context, event }) => isMature(context, event),
-    // The locktime of an HTLC-timeout transaction is the expiry, so it can first confirm in the block after that
-    // height.
+    // An HTLC-timeout transaction uses the HTLC's expiry as its locktime. Once the tip reaches the expiry height, the
+    // transaction can confirm in the next block.
     isExpired: ({ context, event }) => isExpiredBy(context, event, 0),
     isLongExpired: ({ context, event }) => isExpiredBy(context, event, context.depths.reasonableDepth),
     isIrrevocablyExpired: ({ context, event }) => isExpiredBy(context, event, context.depths.irrevocableDepth),
@@ -64,8 +64,8 @@ const outputSetup = setup({
 });
 
 /**
- * Transitions for a reorg. `orphaned` applies if the output's own transaction was removed, and `unspent` if only the
- * spending transaction was removed.
+ * Transitions for a reorg. `orphaned` applies if the reorg removed the transaction that created the output. `unspent`
+ * also covers a reorg that removed only the spending transaction.
  */
 const orphaned = { guard: 'isOrphaned', target: 'unconfirmed', actions: 'forgetSpend' } as const;
 const unspent = [orphaned, { guard: 'isSpendGone', target: 'waiting', actions: 'forgetSpend' }] as const;
@@ -79,8 +79,8 @@ const spent = {
 } as const;
 
 /**
- * If the peer's spend reveals the preimage, we use it to fulfill the upstream HTLC, regardless of who finally gets this
- * output.
+ * Like `spent`, but also reports any preimage that the peer's spend reveals. We use the preimage to fulfill the
+ * upstream HTLC, no matter who gets this output in the end.
  */
 const learning = {
   spent: [
@@ -180,8 +180,8 @@ export const htlcChart = outputSetup.createMachine({
         'The HTLC was received and expired, and this node does not know the preimage. The peer may time it out. ' +
         '(BOLT 5, "HTLC Output Handling: Local Commitment, Remote Offers")',
       on: {
-        // We keep watching the expired output. Until the peer spends it, we can still claim it if the preimage arrives
-        // from downstream.
+        // We keep watching the output after the expiry, because the preimage may still arrive from downstream. We can
+        // then claim the output, as long as the peer has not spent it.
         blockConnected: { guard: 'isIrrevocablyExpired', target: 'resolved', actions: 'tellTheirs' },
         preimageKnown: { target: 'claimable', actions: 'notePreimage' },
         blockDisconnected: immature,

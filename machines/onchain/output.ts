@@ -3,14 +3,15 @@ import type { HtlcDetails } from '../htlc/htlc.machine.ts';
 import type { Outpoint } from './claim.ts';
 
 /**
- * An output has one of these meanings for this node (BOLT 5, "Commitment Transaction"):
- * - `to_local`, `second_stage`: it is ours after a delay, on our own commitment or on our own HTLC transaction;
- * - `to_remote`: it is ours, on the peer's commitment;
- * - `anchor`: it is our anchor or the shared one, on either commitment;
- * - `htlc`: it is an HTLC of either direction;
- * - `no_output`: an HTLC has no output, because it was too small or not in the confirmed commitment;
- * - `revoked_to_local`, `revoked_htlc`, `revoked_second_stage`: it would be the peer's, but the peer had revoked the
- *   commitment, so it is ours.
+ * The kinds of output that we watch (BOLT 5, "Commitment Transaction"):
+ * - `to_local`: our balance on our own commitment, spendable after a delay
+ * - `second_stage`: the output of our own HTLC transaction, spendable after a delay
+ * - `to_remote`: our balance on the peer's commitment
+ * - `anchor`: our anchor or the shared anchor, on either commitment
+ * - `htlc`: an offered or received HTLC
+ * - `no_output`: a placeholder for an HTLC that was too small for an output, or was not in the confirmed commitment
+ * - `revoked_to_local`, `revoked_htlc`, `revoked_second_stage`: the peer's outputs, which we can claim because the peer
+ *   had revoked the commitment
  */
 export type OutputKind =
   | 'to_local'
@@ -23,7 +24,7 @@ export type OutputKind =
   | 'revoked_htlc'
   | 'revoked_second_stage';
 
-/** The charts of outputs have these states. Each kind of output uses some of them. */
+/** The states of the output statecharts. Each kind of output uses a subset of these states. */
 export type OutputState =
   | 'unconfirmed'
   | 'waiting'
@@ -37,15 +38,15 @@ export type OutputState =
   | 'resolved';
 
 /**
- * The HTLC that an output belongs to. It has only the fields needed to identify the output, since past HTLCs of revoked
- * commitments are stored without the rest.
+ * The HTLC that an output belongs to. This type has only the fields needed to identify the output, because we store no
+ * other fields for the past HTLCs of revoked commitments.
  */
 export interface OutputHtlc extends Pick<HtlcDetails, 'direction' | 'amountMsat' | 'paymentHash' | 'cltvExpiry'> {
   readonly id: bigint;
 }
 
 export interface OutputSpend {
-  /** 32 bytes in internal order. */
+  /** 32 bytes, in Bitcoin's internal byte order. */
   readonly txid: Txid;
   readonly blockHeight: number;
   /** Whose transaction spent the output. */
@@ -53,8 +54,8 @@ export interface OutputSpend {
 }
 
 /**
- * The stored state of one watched output, which belongs either to the commitment that closed the channel or to one of
- * its HTLC transactions.
+ * The stored state of one watched output. The output is part of the commitment that closed the channel, or of one of
+ * that commitment's HTLC transactions.
  */
 export interface OutputRow {
   readonly kind: OutputKind;
@@ -66,16 +67,16 @@ export interface OutputRow {
   readonly amountSat: Sat;
   /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;
-  /** The script demands this many confirmations before we may spend the output; 0 means none. */
+  /** The number of confirmations that the script requires before we can spend the output, or 0 if there is no delay. */
   readonly csvDelay: number;
-  /** The height at which the transaction that created the output confirmed. */
+  /** The confirmation height of the transaction that created the output. */
   readonly blockHeight: number;
   readonly htlc: OutputHtlc | undefined;
   /**
    * For a received HTLC, the preimage with which we claim it. For an offered HTLC, the preimage that the peer revealed.
    */
   readonly paymentPreimage: Uint8Array | undefined;
-  /** For a second-stage output, the HTLC output that its transaction spent. */
+  /** Set for the output of a second-stage HTLC transaction: the commitment output that the HTLC transaction spent. */
   readonly parent: Outpoint | undefined;
   readonly spend: OutputSpend | undefined;
 }
@@ -85,7 +86,7 @@ export const isSharedAnchor = ({ kind, witnessScript }: OutputRow): boolean =>
 
 export type OutputEvent =
   | { readonly type: 'blockConnected'; readonly height: number }
-  /** A reorg removed the block of that height. */
+  /** A reorg removed the block at `height`. */
   | { readonly type: 'blockDisconnected'; readonly height: number }
   /** The transaction that created the output has confirmed, possibly again after a reorg. */
   | { readonly type: 'confirmed'; readonly height: number }
@@ -95,12 +96,12 @@ export type OutputEvent =
       /** The HTLC preimage, if the spending transaction reveals it. */
       readonly paymentPreimage: Uint8Array | undefined;
     }
-  /** The preimage of a received HTLC became known, so it can be claimed. */
+  /** We have learned the preimage of a received HTLC, so we can now claim the HTLC. */
   | { readonly type: 'preimageKnown'; readonly paymentPreimage: Uint8Array }
   /** The peer's claim of an offered HTLC is in the mempool, and reveals the preimage. */
   | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array };
 
-/** An output's chart reports these facts about its HTLC. */
+/** What an output's statechart reports about the corresponding HTLC. */
 export type OutputEffect =
   /** A transaction revealed the preimage of an HTLC that we offered. The upstream channel needs it immediately. */
   | { readonly type: 'fulfilled'; readonly paymentPreimage: Uint8Array }
@@ -110,8 +111,8 @@ export type OutputEffect =
 /** The confirmation thresholds for on-chain resolution. */
 export interface Depths {
   /**
-   * The confirmations required before we act on an HTLC's outcome in the upstream channel. BOLT 5 calls this a
-   * "reasonable depth".
+   * The number of confirmations that an HTLC's on-chain outcome needs before we pass that outcome on to the upstream
+   * channel. BOLT 5 calls this a "reasonable depth".
    */
   readonly reasonableDepth: number;
   /** At this depth a transaction counts as irrevocable (BOLT 5, "General Nomenclature"). */

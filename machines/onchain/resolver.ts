@@ -8,8 +8,10 @@ export interface ResolverStep {
 }
 
 /**
- * Applies one event to an output's row. Returns the new row, or the same object if nothing changed. The actor exists
- * only for this call. Output rows are stored in the channel's data, so the channel's journal and recovery cover them.
+ * Applies one event to an output's row. Returns the new row, or the same object if nothing changed.
+ *
+ * The output's actor exists only during this call and needs no storage of its own. Output rows are part of the
+ * channel's data, so they are journaled and recovered along with the channel.
  */
 export function resolve(row: OutputRow, event: OutputEvent, depths: Depths): ResolverStep {
   const effects: OutputEffect[] = [];

@@ -7,8 +7,8 @@ import { isSharedAnchor, type OutputRow } from './output.ts';
 type Witness = readonly Uint8Array[];
 
 /**
- * Returns whose transaction spends a watched output. The witness shows which path through the script it takes, and only
- * one side could take that path (BOLT 3, "Commitment Transaction Outputs"). `owner` is the owner of the commitment.
+ * Returns which side spent a watched output. The witness shows which script path was used, and each path is available
+ * to only one side (BOLT 3, "Commitment Transaction Outputs"). `owner` is the side whose commitment confirmed.
  */
 export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' | 'peer' {
   const { kind, htlc } = row;
@@ -22,14 +22,15 @@ export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' |
     case 'revoked_second_stage':
       return usesRevocationKey(witness) ? 'us' : 'peer';
     case 'anchor':
-      // The shared anchor needs no signature, so only the wallet can recognize our own CPFP transaction (see
-      // `withOwnCpfp`).
+      // A spend of the shared anchor has no signature to identify the spender, so we attribute it to the peer here.
+      // Only the wallet can tell whether the spend was our own CPFP transaction (see `withOwnCpfp`).
       return isSharedAnchor(row) || isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
       // The witness is `<sig> <revocation pubkey>`. Only the revocation path takes a public key.
       return witness.length === 3 && witness[1]?.length === 33 ? 'us' : 'peer';
     case 'htlc': {
-      // Only the owner of the commitment can use an HTLC transaction, which needs both keys.
+      // A witness of five items has both sides' signatures, so the spend is an HTLC transaction. Only the commitment's
+      // owner can use HTLC transactions.
       const byOwner = witness.length === 5;
       return byOwner === (owner === 'local') ? 'us' : 'peer';
     }
@@ -61,8 +62,8 @@ export function inputSpending({ outpoint }: Pick<OutputRow, 'outpoint'>, { ins }
 const isEmpty = (item: Uint8Array | undefined): boolean => item === undefined || item.length === 0;
 
 /**
- * Returns whether OP_IF treats the item as false. Consensus accepts any encoding of zero, including negative zero,
- * although only the empty item is standard.
+ * Returns whether OP_IF treats the item as false. Under the consensus rules, any encoding of zero is false, including
+ * negative zero, even though relay policy allows only the empty item for false.
  */
 const isFalse = (item: Uint8Array | undefined): boolean =>
   item === undefined || item.every((byte, at) => byte === 0 || (byte === 0x80 && at === item.length - 1));

@@ -1,12 +1,13 @@
 /**
- * bitcoind writes amounts as JSON numbers in BTC with eight decimals. Only this file converts them to satoshi and back.
+ * Converts between satoshis and bitcoind's amounts, which are JSON numbers in BTC with eight decimals. No other file
+ * does this conversion.
  */
 
 import type { Sat } from '../../../protocols/units.ts';
 
 /**
- * Returns the number for an amount in bitcoind's JSON. The number is exact: every amount up to 21 million BTC can be
- * converted back without loss.
+ * Converts satoshis to a BTC amount for bitcoind's JSON. Every amount up to 21 million BTC can be converted back
+ * without loss.
  */
 export function satToBtc(amountSat: Sat): number {
   const digits = (amountSat < 0n ? -amountSat : amountSat).toString().padStart(9, '0');
@@ -14,8 +15,8 @@ export function satToBtc(amountSat: Sat): number {
 }
 
 /**
- * Returns the satoshi of an amount in bitcoind's JSON. Returns undefined if it has more than eight decimals or is not a
- * finite number.
+ * Converts a BTC amount from bitcoind's JSON to satoshis. Returns undefined if `btc` has more than eight decimals or is
+ * not a finite number.
  */
 export function btcToSat(btc: number): Sat | undefined {
   if (!Number.isFinite(btc) || Math.abs(btc) >= 1e12) return undefined;

@@ -5,13 +5,16 @@ import { provenTransactions } from './block-roots.ts';
 import type { Block, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainAnswerError, ChainRpcError } from './errors.ts';
 
-/** bitcoind uses this code for errors that have no code of their own. */
+/** bitcoind's generic error code, used when no specific code applies. */
 const MISC_ERROR = -1;
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/);
 const heightSchema = z.number().int().min(0).max(0x7fffffff);
 
-/** A pattern with a repeated group would overflow the stack of the regular expression on a block of 4.2 MB. */
+/**
+ * Checks the length and the characters separately. A single pattern with a repeated group would overflow the regular
+ * expression engine's stack on a 4.2 MB block.
+ */
 const hexSchema = z.string().refine((text) => text.length % 2 === 0 && !/[^0-9a-f]/.test(text), 'expected hex');
 
 const txOut = z.object({
@@ -22,7 +25,7 @@ const txOut = z.object({
 });
 export type TxOut = z.output<typeof txOut>;
 
-/** Describes the fields of bitcoind's responses that this node reads. Other fields are not checked. */
+/** Schemas for bitcoind's responses. They check only the fields that this node reads. */
 export const answers = {
   hash: hashSchema,
   hex: hexSchema,
@@ -36,10 +39,13 @@ export const answers = {
     initialblockdownload: z.boolean(),
     signet_challenge: z.string().optional(),
   }),
-  /** `getblockchaininfo` for the tip, `getblockheader` for another block. The time is in seconds since 1970. */
+  /**
+   * A block's time, in seconds since 1970. It comes from `getblockchaininfo` for the tip, and from `getblockheader` for
+   * any other block.
+   */
   blockTime: z.object({ time: z.number().int() }),
   networkInfo: z.object({ version: z.number().int(), subversion: z.string().optional() }),
-  /** `getdeploymentinfo`. Only Bitcoin Knots has `blake2b`. */
+  /** The response to `getdeploymentinfo`. Only Bitcoin Knots returns the `blake2b` field. */
   deployments: z.object({
     deployments: z.record(z.string(), z.unknown()),
     blake2b: z.object({ height: heightSchema }).optional(),
@@ -72,8 +78,8 @@ export const answers = {
 } as const;
 
 /**
- * Calls the backend and validates its response. Rejects like `ChainRpc`, or with `ChainAnswerError` if the response is
- * malformed.
+ * Calls the backend and validates its response. Rejects with `ChainAnswerError` if the response is malformed, and
+ * passes on any error from `ChainRpc`.
  */
 export async function ask<T>(
   rpc: ChainRpc,

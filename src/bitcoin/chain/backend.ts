@@ -16,7 +16,7 @@ import { takesZeroFee } from './zero-fee-policy.ts';
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
 const MIN_VERSION = 280_000;
 const RETRY_MS = 1_000;
-/** A message that has not changed is repeated at this interval. */
+/** While the reason for waiting stays the same, we report it again at this interval. */
 const REPEAT_MS = 60_000;
 
 export interface BackendCheck extends WantedChain {
@@ -31,10 +31,14 @@ export interface BackendCheck extends WantedChain {
 }
 
 /**
- * Resolves when the backend can be used: it is on the right chain, new enough, started and, except on regtest, caught
- * up with its network. The node waits for this as long as it takes. At a stale height, it would accept expired HTLCs.
- * The node also waits if the backend is unreachable or rejects the password. After a power cut, the backend may simply
- * not have finished starting. Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
+ * Resolves once the backend is usable: it has started, is on the right chain, has a supported version and, except on
+ * regtest, is fully synced. There is no timeout, because a node that ran at a stale block height would accept expired
+ * HTLCs.
+ *
+ * We also keep waiting if the backend is unreachable or rejects the password, since it may still be starting up, for
+ * example after a power cut.
+ *
+ * Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
 export async function requireBackend(check: BackendCheck): Promise<{ readonly relaysZeroFee: boolean }> {
   const { rpc, clock, network, onWaiting, onLack, signal } = check;
@@ -50,7 +54,8 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
     signal?.throwIfAborted();
     try {
       const { initialblockdownload, blocks, headers, program } = await checkBackend(rpc, check);
-      // Regtest has no network to catch up with. There the flag only means that no block has come for a day.
+      // Ignore `initialblockdownload` on regtest, which has no network to sync with. On regtest, the flag only means
+      // that no block has been mined for a day.
       if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: await takesZeroFee(rpc, program) };
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
       onLack?.(place);
@@ -64,9 +69,11 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
 }
 
 /**
- * Checks the backend before the node creates its seed. If the login or the network is wrong, no seed is created, so the
- * operator can still choose a passphrase on the next attempt. Rejects with `ChainLoginError` or the errors of
- * `requireBackend`. An unreachable backend is not an error, since it may still be starting.
+ * Checks the backend before the node creates its seed. A wrong login or network thus stops the node while it has no
+ * seed yet, and the operator can still choose a passphrase for the seed on the next attempt.
+ *
+ * Rejects with `ChainLoginError` or with the same errors as `requireBackend`. An unreachable backend is not an error,
+ * since it may still be starting.
  */
 export async function checkBeforeSeed(rpc: ChainRpc, wanted: WantedChain): Promise<void> {
   try {

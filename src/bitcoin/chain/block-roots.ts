@@ -1,6 +1,7 @@
 /**
- * Checks a block's transactions against its header. bitcoinjs-lib can do so too, but parses first, serializes each
- * transaction twice and hashes in JavaScript. Here the block's own bytes are hashed natively, before any are parsed.
+ * Checks a block's transactions against its header. We hash the block's raw bytes with native code, before parsing any
+ * transaction. The equivalent check in bitcoinjs-lib is slower: it parses the block first, serializes each transaction
+ * twice and hashes in JavaScript.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { concat, equals } from 'uint8arrays';
@@ -20,7 +21,10 @@ const MERKLE_ROOT_AT = 36;
 /** BIP 141 defines the coinbase's wtxid as all zeros. */
 const COINBASE_WTXID = new Uint8Array(32);
 
-/** Returns the transactions of a block, or undefined unless its header commits to them and to their witnesses. */
+/**
+ * Returns the transactions of a block. Returns undefined if the block's header does not commit to these transactions
+ * and their witnesses.
+ */
 export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   const layouts = layoutsOf(raw);
   const [first, ...others] = layouts;
@@ -28,11 +32,12 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   const root = rootOf(txids);
   if (first === undefined || root === undefined) return undefined;
   if (!equals(root, raw.subarray(MERKLE_ROOT_AT, MERKLE_ROOT_AT + root.length))) return undefined;
-  // No hash covers the structure of the coinbase's witness, so check that it is a single item (BIP 141, "Commitment
-  // structure").
+  // Check that the coinbase's witness is a single item (BIP 141, "Commitment structure"). No hash covers the number of
+  // items, so the hash checks would not detect extra ones.
   if (first.witnessesAt !== undefined && first.numWitnessItems !== 1) return undefined;
   const coinbase = Transaction.fromBuffer(first.bytes);
-  // Guards against a forged block: two Merkle hashes can parse as a 64-byte transaction, but never as a coinbase.
+  // A forged block could pass off a pair of Merkle hashes as a 64-byte transaction. Such a pair never parses as a
+  // coinbase, so this check rejects the forgery.
   if (!coinbase.isCoinbase()) return undefined;
   const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
   // Some blocks from before segwit have a witness commitment, but no witnesses.
@@ -69,8 +74,9 @@ function withoutWitnesses({ bytes, witnessesAt }: TransactionLayout): Uint8Array
 }
 
 /**
- * Returns the Merkle root. Returns undefined if the list is empty or two sibling hashes are equal, since duplicating
- * the last transactions of a block leaves its root unchanged (CVE-2012-2459).
+ * Returns the Merkle root, or undefined if the list is empty. Also returns undefined if two sibling hashes are equal.
+ * Without that check, an attacker could duplicate the last transactions of a block without changing the root
+ * (CVE-2012-2459).
  */
 function rootOf(hashes: readonly Uint8Array[]): Uint8Array | undefined {
   if (hashes.length <= 1) return hashes[0];

@@ -1,4 +1,7 @@
-/** Checks that bitcoind can broadcast, so that a problem is found before a penalty transaction depends on it. */
+/**
+ * Checks that bitcoind can broadcast transactions, so that we discover any problem before we need to broadcast a
+ * penalty transaction.
+ */
 import type { Clock } from '../../common/runtime/clock.ts';
 import { answers, ask } from './answers.ts';
 import type { ChainRpc } from './chain.ts';
@@ -6,12 +9,15 @@ import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 const METHOD_NOT_FOUND = -32_601;
-/** Probes with an invalid transaction. If the call is allowed, bitcoind just returns a decoding error. */
+/**
+ * We test each broadcast method by calling it with an invalid transaction. If the method is allowed, bitcoind just
+ * returns a decoding error.
+ */
 const TRIALS = { sendrawtransaction: ['00'], submitpackage: [['00']] };
 
 /**
  * Returns the reason why bitcoind cannot broadcast, if any. Rejects if bitcoind is unreachable. Do not use this on
- * regtest, where a bitcoind mines by itself and needs no connection.
+ * regtest: the check requires peers, but a regtest bitcoind mines its own blocks and needs no peers.
  */
 export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefined> {
   const { connections } = await ask(rpc, answers.connections, 'getnetworkinfo');

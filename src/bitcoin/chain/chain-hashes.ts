@@ -1,6 +1,6 @@
 import { hexOf } from '../../../protocols/hex.ts';
 
-/** Holds BOLT 7's `chain_hash` of each network, as on the wire: the hash of the network's first block. */
+/** The BOLT 7 `chain_hash` of each network: the hash of its genesis block, in wire byte order. */
 export const CHAIN_HASHES = {
   main: '6fe28c0ab6f1b372c1a6a246ae63f74f931e8365e15a089c68d6190000000000',
   test: '43497fd7f826957108f4a30fd9cec3aeba79972084e90ead01ea330900000000',
@@ -10,7 +10,8 @@ export const CHAIN_HASHES = {
 } as const;
 
 /**
- * All signets have the same first block. This script, which each block must satisfy, marks the default one (BIP 325).
+ * The challenge of the default signet, which is the script that each block must satisfy (BIP 325). All signets share
+ * the same genesis block, so we tell them apart by their challenge.
  */
 export const DEFAULT_SIGNET_CHALLENGE =
   '512103ad5e0edad18cb1f0fc0d28a3d4f1f3e445640337489abb10404f2d1e086be430' +

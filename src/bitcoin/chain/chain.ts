@@ -2,19 +2,23 @@ import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
 /**
- * Calls bitcoind's JSON-RPC, on which `RpcChain` builds a `Chain`. The HTTP client implements this interface, and talks
- * to a real bitcoind or to an embedded chain in another process. Tests and the simulation call the embedded chain in
- * the same process. Rejects with `ChainRpcError`, which has bitcoind's own numeric code and message, or with
- * `ChainUnavailableError`.
+ * The interface to bitcoind's JSON-RPC. `RpcChain` implements `Chain` on top of it.
+ *
+ * The HTTP client implements this interface, and connects either to a real bitcoind or to Runnel's embedded chain in
+ * another process. Tests and the simulation call the embedded chain directly, in the same process.
+ *
+ * A failed call rejects with `ChainUnavailableError` or `ChainRpcError`. A `ChainRpcError` carries bitcoind's own error
+ * code and message.
  */
 export interface ChainRpc {
   call(method: string, params?: readonly unknown[]): Promise<unknown>;
 }
 
 /**
- * Holds a block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order. If a
- * light backend skips a block because the filter does not match, the block has no transactions at all, not even a
- * coinbase: see `Chain.follow`.
+ * A block with its decoded transactions. Hashes and txids are hex in the usual (reversed) display order.
+ *
+ * A light backend may skip downloading a block whose compact filter does not match (see `Chain.follow`). For such a
+ * block, `transactions` is empty and does not even contain the coinbase.
  */
 export interface Block {
   readonly height: number;
@@ -35,7 +39,7 @@ export interface BlockRef {
 export type ChainEvent =
   /** `isBuried` is true if the backend already had later blocks when this block was fetched. */
   | { readonly type: 'blockConnected'; readonly block: Block; readonly isBuried?: boolean }
-  /** `below` is the block under the disconnected one, from which the chain continues. */
+  /** `below` is the parent of the disconnected block, and becomes the new tip. */
   | { readonly type: 'blockDisconnected'; readonly block: BlockRef; readonly below: BlockRef };
 
 /** Describes an unspent output on the chain. */
@@ -51,22 +55,23 @@ export interface UnspentOutput {
 export interface BitcoinPeerInfo {
   /** `host:port` */
   readonly address: string;
-  /** Whether it serves compact block filters (BIP 157). */
+  /** Whether the peer serves compact block filters (BIP 157). */
   readonly hasFilters: boolean;
-  /** How far its clock was ahead of ours when it connected. */
+  /** How far the peer's clock was ahead of ours when the connection was made. */
   readonly clockOffsetSeconds?: number;
 }
 
 /** The extra methods of a light backend, which reads the chain from Bitcoin's P2P network. */
 export interface LightBackend {
   /**
-   * Resolves with `relayed` if a broadcast transaction has confirmed, or has reached a peer that we did not send it to.
-   * The P2P protocol reports no rejections, so `unknown` may mean that the transaction is invalid, pays too little, or
-   * is merely slow. Takes up to a minute, and never rejects.
+   * Finds out what happened to a transaction that we broadcast. Takes up to a minute, and never rejects.
+   * - `relayed`: the transaction has confirmed, or has propagated to a peer that did not get it from us.
+   * - `unknown`: the transaction may be invalid, pay too low a fee, or just be slow to propagate. We cannot tell which,
+   *   because the P2P protocol does not report rejections.
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
-  /** True on a custom signet, where the known block heights of the default signet do not apply. */
+  /** True on a custom signet. The block heights that we know for the default signet do not apply to a custom signet. */
   readonly isCustomSignet?: boolean;
 }
 
@@ -74,31 +79,36 @@ export interface LightBackend {
 export interface Chain {
   /**
    * Present in light mode. A light backend has no UTXO set, so `outputAt` and `unspentOutput` reject with
-   * `NeedsFullNodeError`. Its broadcasts are never rejected: see `fateOf`.
+   * `NeedsFullNodeError`. A light backend also never reports a broadcast as rejected, so use `fateOf` to check on a
+   * transaction.
    */
   readonly light?: LightBackend | undefined;
   /** Returns the network's name in `getblockchaininfo`: 'regtest', 'signet', 'test', 'testnet4' or 'main'. */
   network(): Promise<string>;
   tip(): Promise<BlockRef>;
-  /** Returns the block of this height on the best chain. Rejects with `ChainRpcError` above the tip. */
+  /** Returns the block at `height` on the best chain. Rejects with `ChainRpcError` if `height` is above the tip. */
   blockAt(height: number): Promise<BlockRef>;
-  /** Returns the time in that block's header, in Unix seconds. Rejects with `ChainRpcError` above the tip. */
+  /**
+   * Returns the timestamp of the block at `height`, in Unix seconds. Rejects with `ChainRpcError` if `height` is above
+   * the tip.
+   */
   blockTime(height: number): Promise<number>;
   /**
-   * Follows the best chain from the block after `from`. If `from` is undefined, it starts after the present tip,
-   * without history. Gives each event to `onEvent` and waits for its promise before the next. If the backend is
-   * unavailable, it keeps trying. The returned function stops it.
+   * Follows the best chain, starting with the block after `from`, or after the current tip if `from` is undefined.
+   * Passes each event to `onEvent`, and waits for `onEvent` to finish before delivering the next event. Keeps retrying
+   * while the backend is unavailable. Call the returned function to stop following.
    *
-   * `onError` is called at most once, when following has ended by itself and no more events will come. Its errors are
-   * `UnknownBlockError` (the backend has never seen `from`), `ReorgTooDeepError` (more blocks would have to be
-   * disconnected than a node may undo), `BlockPrunedError` (the backend has deleted the next block), or whatever
-   * `onEvent` rejected with.
+   * `onError` is called at most once, on a fatal error. No events are delivered afterwards. The error is one of:
+   * - `UnknownBlockError`: the backend has never seen `from`.
+   * - `ReorgTooDeepError`: a reorg is deeper than the node is allowed to undo.
+   * - `BlockPrunedError`: the backend has deleted the next block.
+   * - Any error from `onEvent`.
    *
    * `onCaughtUp` is called after each poll of the backend, once `onEvent` has processed every block.
    *
-   * With `watchedScripts`, a light backend may skip a block far below the tip. It does so only if no transaction in the
-   * block pays to or spends from one of these output scripts. The function is called for each block, after the previous
-   * block was handled. If it returns undefined, the full block is fetched.
+   * `watchedScripts` lets a light backend skip downloading blocks far below the tip. A block is skipped only if none of
+   * its transactions pays to or spends from a watched output script. `watchedScripts` is called again for each block,
+   * after the previous block has been handled. If it returns undefined, the full block is fetched.
    */
   follow(
     from: BlockRef | undefined,
@@ -108,25 +118,27 @@ export interface Chain {
     watchedScripts?: () => readonly Uint8Array[] | undefined,
   ): () => void;
   /**
-   * Polls the backend again after a system sleep, when connections may be dead and responses stale: see `SleepWatch`.
-   * The next `onCaughtUp` call is for a poll that started after this call.
+   * Polls the backend again. Call this when the computer wakes from sleep, since connections may then be dead and
+   * responses stale (see `SleepWatch`). A poll that is already in progress will not trigger `onCaughtUp`.
    */
   refresh?(): void;
   /**
-   * Broadcasts a transaction. If it is already in the mempool or a block, this succeeds too. Throws
-   * `BroadcastRejectedError` with the reason.
+   * Broadcasts a transaction. Also succeeds if the transaction is already in the mempool or confirmed. If the backend
+   * rejects the transaction, throws `BroadcastRejectedError` with the reason.
    */
   broadcast(transaction: Transaction): Promise<void>;
   /**
-   * Brings a child and its parents into the mempool as one package, if a parent alone pays too little to be accepted.
-   * The child comes last and pays for them. At most 25 transactions are allowed. Transactions that are already in the
-   * mempool or a block count as accepted, and only the rest is validated. Throws `BroadcastRejectedError` with the
-   * first transaction that was rejected, and the reason; the others may be in the mempool then.
+   * Submits a child and its parents to the mempool as one package. Use this when a parent's fee is too low for it to be
+   * accepted alone. The child must come last, and pays for the parents. A package has at most 25 transactions. Any
+   * transaction that is already in the mempool or confirmed counts as accepted and is not validated again.
+   *
+   * Throws `BroadcastRejectedError` with the first rejected transaction and the reason. The other transactions may
+   * still have entered the mempool.
    */
   submitPackage(transactions: readonly Transaction[]): Promise<void>;
   /**
-   * Returns the confirmed output at the position of a BOLT 7 short channel id, or undefined if it does not exist or was
-   * spent.
+   * Returns the confirmed output identified by the three parts of a BOLT 7 short channel id. Returns undefined if the
+   * output does not exist or has been spent.
    */
   outputAt(
     blockHeight: number,
@@ -134,17 +146,19 @@ export interface Chain {
     outputIndex: number,
   ): Promise<(UnspentOutput & { txid: DisplayTxid }) | undefined>;
   /**
-   * Looks up an unspent output, taking the mempool into account, or returns undefined. The result is valid for the
-   * chain tip `tipHash`. An output in the mempool has 0 confirmations.
+   * Looks up an unspent output, taking the mempool into account. Returns undefined if there is no such output.
+   * `tipHash` in the result is the chain tip at the time of the lookup. An output in the mempool has 0 confirmations.
    */
   unspentOutput(
     txid: DisplayTxid,
     outputIndex: number,
   ): Promise<(UnspentOutput & { readonly tipHash: string }) | undefined>;
   /**
-   * Returns the distinct mempool transactions that spend any of these outputs. A light backend finds only the spends
-   * that were announced since the first query for the output. It also asks its peers for the `likely` txids. It cannot
-   * validate any of these transactions, so a misbehaving peer may have forged them.
+   * Returns the mempool transactions that spend any of `outputs`, without duplicates.
+   *
+   * A light backend starts watching an output the first time we query it, and misses any spend that was announced
+   * earlier. It also asks its peers directly for the txids in `likely`. A light backend cannot validate transactions,
+   * so its results may have been forged by a misbehaving peer.
    */
   mempoolSpends(
     outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],

@@ -18,7 +18,7 @@ export class ChainUnavailableError extends RunnelError {
   }
 }
 
-/** Thrown when the node deliberately withholds one transaction. Other broadcasts still work. */
+/** Thrown when the node deliberately refuses to broadcast a particular transaction. Other broadcasts still work. */
 export class WithheldError extends ChainUnavailableError {}
 
 /** Thrown when bitcoind responds, but rejects this node's user and password. */
@@ -31,8 +31,8 @@ export class ChainForbiddenError extends ChainUnavailableError {}
 export class ChainStartingError extends ChainUnavailableError {}
 
 /**
- * Thrown when bitcoind responds, but lacks blocks that this node has seen. It is reindexing, or downloading blocks that
- * it lost in a crash.
+ * Thrown when bitcoind responds, but lacks blocks that this node has already seen. This happens while bitcoind is
+ * reindexing, or is downloading blocks that it lost in a crash.
  */
 export class ChainBehindError extends ChainUnavailableError {
   constructor(tipHeight: number, height: number) {
@@ -54,7 +54,9 @@ export class WrongNetworkError extends RunnelError {
   }
 }
 
-/** Thrown when the backend gives the right name for its network, but follows a fork of it or another signet. */
+/**
+ * Thrown when the backend reports the expected network name, but follows a fork of that network or a different signet.
+ */
 export class OtherChainError extends RunnelError {
   constructor(network: string, reason: string, advice: string) {
     super('chain_wrong_network', `bitcoind is on another chain than this node's (${network}): ${reason}; ${advice}`, {
@@ -65,7 +67,8 @@ export class OtherChainError extends RunnelError {
 }
 
 /**
- * Thrown when the backend lacks calls that the node needs. Versions have the form of `getnetworkinfo`: 280000 is 28.0.
+ * Thrown when the backend is too old to support the calls that the node needs. Versions are numbered as in
+ * `getnetworkinfo`, where 280000 means 28.0.
  */
 export class BackendTooOldError extends RunnelError {
   constructor(version: number, least: number) {
@@ -138,8 +141,8 @@ export class FeeEstimateUnavailableError extends RunnelError {
 }
 
 /**
- * Thrown when the backend does not know the block from which to follow the chain. Either the backend is on another
- * network, or its chain was created again.
+ * Thrown when we want to follow the chain from a block that the backend does not know. Either the backend is on another
+ * network, or its chain has been recreated from scratch.
  */
 export class UnknownBlockError extends RunnelError {
   constructor(hash: string, height: number) {
@@ -152,7 +155,7 @@ export class UnknownBlockError extends RunnelError {
   }
 }
 
-/** Thrown when a reorg removed more blocks than a node may undo by itself. */
+/** Thrown when a reorg is deeper than the node is allowed to undo automatically. */
 export class ReorgTooDeepError extends RunnelError {
   constructor(hash: string, height: number, limit: number) {
     super(

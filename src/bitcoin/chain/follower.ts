@@ -6,13 +6,13 @@ import type { Block, BlockRef, ChainEvent, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainBehindError, ChainRpcError, ReorgTooDeepError, UnknownBlockError } from './errors.ts';
 
 /**
- * The maximum reorg depth, one day of blocks. A deeper reorg suggests that the backend is on another chain, which the
- * owner must investigate.
+ * The maximum reorg depth, one day of blocks. A deeper reorg suggests that the backend is on another chain, so we stop
+ * following it and leave the operator to investigate.
  */
 export const MAX_REORG_DEPTH = 144;
 /**
- * The maximum time between polls, unless the configured interval is longer. Polling covers for lost block
- * notifications, and detects when the backend is reachable again.
+ * The maximum time between polls, unless the configured interval is longer. We never stop polling, because a block
+ * notification can get lost, and because we must notice when an unreachable backend comes back.
  */
 const MAX_INTERVAL_MS = 30_000;
 const BLOCK_NOT_FOUND = -5;
@@ -22,8 +22,8 @@ export interface FollowerOptions {
   readonly clock: Clock;
   readonly pollIntervalMs: number;
   /**
-   * Called with the reason when the backend cannot be followed, once for each kind of reason. Called with undefined
-   * when it can be followed again.
+   * Called with the error when polling the backend starts to fail, and again whenever the class of the error changes.
+   * Called with undefined once polling succeeds again.
    */
   readonly onAvailability: (problem: Error | undefined) => void;
   /** Called whenever the handler has processed all of the backend's blocks. */
@@ -34,7 +34,7 @@ export interface FollowerOptions {
 
 /**
  * Subscribes to block notifications. Calls `onBlock` for each new block, and `onListening` whenever the subscription
- * goes up or down. It is initially down. The returned function unsubscribes.
+ * connects or disconnects. The subscription starts out disconnected. The returned function unsubscribes.
  */
 export type BlockNotices = (onBlock: () => void, onListening: (isListening: boolean) => void) => () => void;
 
@@ -56,7 +56,7 @@ export function followChain(
   return follower;
 }
 
-/** Stops the follower permanently, because a handler rejected or the chain cannot be followed any further. */
+/** Thrown to stop the follower permanently, when `onEvent` has failed or the chain cannot be followed any further. */
 class FollowingEnded extends Error {
   readonly reason: Error;
 
@@ -76,7 +76,7 @@ class Follower {
   #problem: Error | undefined;
   #failures = 0;
   #isPolling = false;
-  /** True if there may be a new block since the current poll began. */
+  /** True if another poll is needed, because a block may have arrived since the current poll began. */
   #isDue = false;
   /** True if the current poll began before a `refresh`, so its result may be stale. */
   #isOutdated = false;
@@ -153,7 +153,7 @@ class Follower {
     this.#failures = problem === undefined ? 0 : this.#failures + 1;
     if (before?.constructor !== problem?.constructor) onAvailability(problem);
     if (problem === undefined) onCaughtUp();
-    // `onCaughtUp` may have begun the next poll, by a `refresh`.
+    // `onCaughtUp` may have called `refresh`, which would already have started the next poll.
     if (this.#tasks.isStopped || this.#isPolling) return;
     if (this.#isDue && problem === undefined) return this.#poll();
     const longestMs = Math.max(MAX_INTERVAL_MS, pollIntervalMs);
@@ -174,14 +174,15 @@ class Follower {
     let header = await this.#rewind();
     while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
-      // `header` belongs to the block's parent, which has exactly two confirmations if the block is the tip.
+      // `header` is the header of this block's parent. The parent of the tip has exactly two confirmations, so more
+      // than two means that later blocks exist.
       await this.#notify({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // A reorg may have happened while the block was handled.
       header = await this.#rewind();
     }
   }
 
-  /** Disconnects blocks until the handler's tip is on the best chain. Returns the header of that tip. */
+  /** Disconnects blocks until `#current` is on the best chain, and returns the header of that block. */
   async #rewind() {
     if (this.#current === undefined || this.#tasks.isStopped) return undefined;
     const left: BlockRef[] = [];
@@ -200,7 +201,7 @@ class Follower {
     return header;
   }
 
-  /** Passes an event to the handler. `current` is the handler's chain tip after the event. */
+  /** Passes an event to `onEvent`. `current` is our chain tip once the event has been applied. */
   async #notify(event: ChainEvent, current: BlockRef): Promise<void> {
     if (this.#tasks.isStopped) return;
     try {
@@ -220,8 +221,10 @@ class Follower {
   }
 
   /**
-   * Returns the header of the handler's last block. Rejects with `ChainBehindError` if the backend is merely behind,
-   * because it is reindexing or lost its last blocks in a crash. Neither case is a reorg, so the node must wait.
+   * Returns the header of `current`, the last block that we processed.
+   *
+   * The backend may not have reached that block, because it is reindexing or lost its latest blocks in a crash. We then
+   * reject with `ChainBehindError`, so that the node waits for the backend instead of assuming a reorg.
    */
   async #currentHeader(current: BlockRef) {
     const header = await this.#headerIfKnown(current.hash);
@@ -230,7 +233,7 @@ class Follower {
     if (initialblockdownload || (header === undefined && blocks < current.height)) {
       throw new ChainBehindError(blocks, current.height);
     }
-    // The backend may have caught up between the two calls.
+    // Ask for the header again, since the backend may have caught up between the two calls above.
     return this.#header(current);
   }
 

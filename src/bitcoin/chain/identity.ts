@@ -8,11 +8,13 @@ import type { BlockRef, ChainRpc } from './chain.ts';
 import { ChainForbiddenError, OtherChainError } from './errors.ts';
 
 /**
- * Bitcoin Knots left mainnet at block 961,632, and eCash at block 973,728. Bitcoin's hash for block 973,728 comes from
- * `network.ts` of smolcars/ecashjr-wallet. That project took it from mempool.space and blockstream.info.
+ * One checkpoint per network, used to detect a backend that follows a fork.
  *
- * Bitcoin Core 32 names the other blocks in `src/kernel/chainparams.cpp`, as UTXO snapshots or as blocks that it
- * assumes valid. Knots changed the proof of work of testnet4 at block 150,308.
+ * On mainnet, Bitcoin Knots forked off at block 961,632, and eCash at block 973,728. We took Bitcoin's hash for block
+ * 973,728 from `network.ts` in smolcars/ecashjr-wallet. That project took it from mempool.space and blockstream.info.
+ *
+ * The other checkpoints come from `src/kernel/chainparams.cpp` in Bitcoin Core 32, where they are UTXO snapshot or
+ * assumed-valid blocks. On testnet4, Knots forked off at block 150,308 by changing the proof of work.
  */
 export const KNOWN_BLOCKS: Readonly<Record<string, BlockRef>> = {
   main: { height: 973_728, hash: '0000000000000000000104150b08ff89bbb2d11bab42c245c82b8165ab2e2c11' },
@@ -25,13 +27,16 @@ export const KNOWN_BLOCKS: Readonly<Record<string, BlockRef>> = {
 export interface WantedChain {
   /** The network's name in `getblockchaininfo`. */
   readonly network: string;
-  /** In hex. Without it, a bitcoind may be on any signet. */
+  /** The expected signet challenge, in hex. If it is undefined, we accept a bitcoind on any signet. */
   readonly signetChallenge?: string | undefined;
 }
 
 const USE_CORE = 'use Bitcoin Core, or run a light node (--chain-backend p2p)';
 
-/** Rejects with `OtherChainError` if a backend of the right network follows another chain, or is going to. */
+/**
+ * Rejects with `OtherChainError` if the backend follows a different chain, despite reporting the right network name.
+ * Also rejects if the backend's consensus rules will lead it onto a different chain later.
+ */
 export async function checkIdentity(
   rpc: ChainRpc,
   { network, signetChallenge }: WantedChain,
@@ -41,15 +46,15 @@ export async function checkIdentity(
   const refuse = (reason: string, advice = USE_CORE): never => {
     throw new OtherChainError(network, reason, advice);
   };
-  // Bitcoin Core 28 does not report its signet challenge.
+  // Skip the comparison if the backend does not report its signet challenge, as is the case with Bitcoin Core 28.
   if (signetChallenge !== undefined && challenge !== undefined && challenge !== signetChallenge)
     refuse(
       `its signet has the challenge ${challenge}`,
       'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
     );
 
-  // The deployments reveal a fork without days of block download. If `rpcwhitelist` forbids the call, we rely on the
-  // block checks below.
+  // `getdeploymentinfo` reveals a fork right away, whereas the block checks below may have to wait days for the backend
+  // to sync. If `rpcwhitelist` forbids the call, we rely on the block checks alone.
   if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
     const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo').catch(
       (error: unknown): z.infer<typeof answers.deployments> => {

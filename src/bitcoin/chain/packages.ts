@@ -2,21 +2,25 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { hexOf } from '../../../protocols/hex.ts';
 
 /**
- * Unconfirmed transactions, keyed by txid in internal byte order. Each is hashed only once, since there may be hundreds
- * when feerates are high.
+ * Unconfirmed transactions, keyed by txid in internal byte order. The map lets us hash each transaction only once. That
+ * matters when feerates are high and hundreds of transactions may be waiting.
  */
 type Waiting = ReadonlyMap<string, Transaction>;
 
 /**
- * Returns a package for `submitpackage`: the transaction's unconfirmed parents, followed by the transaction. This
- * rebroadcasts a parent that was evicted or pays too little by itself. If the parents depend on each other, which a
- * package does not allow, returns the transaction alone.
+ * Returns a package for `submitpackage`: the transaction's unconfirmed parents, followed by the transaction itself.
+ * Including the parents helps if one of them was evicted from the mempool, or pays too little to be accepted alone.
+ *
+ * The parents in a package must not depend on each other. If they do, the result contains only `transaction`.
  */
 export function packageOf(transaction: Transaction, waiting: readonly Transaction[]): Transaction[] {
   return packageIn(transaction, byId(waiting));
 }
 
-/** Groups all unconfirmed transactions into packages, parents first. A parent is not also listed on its own. */
+/**
+ * Groups all unconfirmed transactions into packages, each with the parents first. A transaction that is included as a
+ * parent does not also get a single-transaction package.
+ */
 export function packagesOf(waiting: readonly Transaction[]): Transaction[][] {
   const known = byId(waiting);
   const packages = [...known.values()].map((transaction) => packageIn(transaction, known));

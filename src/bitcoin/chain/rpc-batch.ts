@@ -6,12 +6,12 @@ export interface GatheredCall {
   reject(error: unknown): void;
 }
 
-/** One request has at most this many calls, since bitcoind works on them one after the other. */
+/** The maximum number of calls in one batch request. We limit it because bitcoind processes a batch sequentially. */
 const MAX_CALLS = 100;
 
 /**
- * Batches the calls made in the same tick, and merges identical calls. An HTTP request costs many times as much as a
- * short call.
+ * Batches the RPC calls made in the same tick, and merges identical calls. Batching pays off because the overhead of an
+ * HTTP request is many times the cost of a simple call.
  */
 export class CallGatherer {
   readonly #send: (calls: readonly GatheredCall[]) => void;

@@ -18,7 +18,8 @@ import { followChain, type BlockNotices, type Following } from './follower.ts';
 export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
 const DEFAULT_POLL_INTERVAL_MS = 500;
 /**
- * Regtest uses this feerate of 4 sat/vB. Nobody competes for blocks there, so the next block confirms the transaction.
+ * The fallback feerate on regtest, 4 sat/vB. Regtest has no competition for block space, so this is enough to confirm
+ * in the next block.
  */
 export const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
 const REMEMBERED_BLOCKS = 64;
@@ -32,18 +33,21 @@ const ALREADY_IN_UTXO_SET = -27;
 const ALREADY_THERE = ['txn-already-in-mempool', 'txn-already-known'];
 const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
 /**
- * bitcoind gives these texts for a transaction that it did not validate. This happens when it has rejected the whole
- * package, or another transaction in the package. The reason is then in `package_msg`. Newer versions of Bitcoin Core
- * use the second text.
+ * The error strings that bitcoind returns when it has skipped one of a package's transactions. bitcoind skips a
+ * transaction after rejecting the whole package or another transaction in it. The actual reason is then in
+ * `package_msg`. Newer versions of Bitcoin Core say `package-not-validated` instead of `unevaluated`.
  */
 const UNEVALUATED = 'unevaluated';
 const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
-/** `package_msg` begins with this text if a package cannot replace its conflicts in the mempool. */
+/** `package_msg` begins with this text if the package fails to replace conflicting transactions in the mempool. */
 const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
 /**
- * This value of bitcoind's `maxfeerate` allows every feerate. The default of 0.1 BTC/kvB protects people from typing
- * mistakes, but bitcoind applies the limit to each transaction separately. The CPFP transaction of a large commitment
- * exceeds the limit even at an ordinary package feerate. We limit fees when we build a transaction instead.
+ * Passing this value as `maxfeerate` turns off bitcoind's feerate limit. We enforce our own fee limits when we build a
+ * transaction.
+ *
+ * bitcoind's default limit of 0.1 BTC/kvB guards against typos, but applies to each transaction in a package
+ * separately. A CPFP transaction that pays for a large commitment would exceed that limit even at an ordinary package
+ * feerate.
  */
 const ANY_FEERATE = 0;
 
@@ -60,8 +64,8 @@ export interface RpcChainOptions {
   /** Estimates above this feerate are lowered to it. */
   readonly maxFeeratePerKw?: number;
   /**
-   * Called with the reason when `follow` cannot continue for now, once for each kind of reason. Called with undefined
-   * when it can again.
+   * Called with the error when `follow` is temporarily unable to continue, and again whenever the class of the error
+   * changes. Called with undefined once `follow` has recovered.
    */
   readonly onAvailability?: (problem: Error | undefined) => void;
   /** The backend's block notifications. With them, `follow` polls less often. */
@@ -129,8 +133,8 @@ export class RpcChain implements Chain {
       const { rpcCode, message } = error;
       if (rpcCode === ALREADY_IN_UTXO_SET) return;
       if (rpcCode === TRANSACTION_REJECTED && saysAlreadyThere(message)) return;
-      // Once all outputs of a confirmed transaction are spent, bitcoind no longer recognizes it, and only reports that
-      // its inputs are missing.
+      // The transaction may already be confirmed, so look it up. Once all outputs of a confirmed transaction are spent,
+      // `sendrawtransaction` no longer recognizes it and reports missing inputs instead.
       if (rpcCode === TRANSACTION_ERROR && (await this.#isKnown(txid))) return;
       throw new BroadcastRejectedError(txid, message, { cause: error });
     }
@@ -139,12 +143,12 @@ export class RpcChain implements Chain {
   async submitPackage(transactions: readonly Transaction[]): Promise<void> {
     const [first] = transactions;
     if (first === undefined) return;
-    // bitcoind before version 29 accepts no package of a single transaction.
+    // Before version 29, bitcoind rejects a package that has only one transaction.
     if (transactions.length === 1) return this.broadcast(first);
     const { message, refusals } = await this.#submit(transactions);
     if (refusals.size === 0) return;
-    // If the child is in the mempool or confirmed, so are its parents. We check the child because bitcoind does not
-    // recognise a confirmed parent whose outputs are all spent.
+    // If the child is in the mempool or confirmed, then so are its parents, and we are done. Checking the parents would
+    // be unreliable, because bitcoind does not recognize a confirmed transaction once all its outputs are spent.
     const child = transactions.at(-1) ?? first;
     if (await this.#isThere(child, refusals.get(child.getId()))) return;
     const rest: Transaction[] = [];
@@ -156,8 +160,8 @@ export class RpcChain implements Chain {
     if (rest.length < transactions.length) return this.submitPackage(rest);
     const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
     const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
-    // bitcoind reports a parent's fee as too low even if the package pays enough and failed only on a conflict. Use the
-    // package's error in that case.
+    // When a package pays enough but fails to replace a conflicting transaction, bitcoind still reports that the
+    // parent's fee is too low. That reason is misleading, so we report the package's error instead.
     const hasRival = paysTooLittle(reason) && message.startsWith(PACKAGE_REPLACEMENT_FAILED);
     throw new BroadcastRejectedError(refused.getId(), hasRival ? message : reason);
   }
@@ -203,7 +207,7 @@ export class RpcChain implements Chain {
     const { rpc, maxFeeratePerKw = DEFAULT_MAX_FEERATE_PER_KW } = this.#options;
     const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks]);
     const estimate = feerate === undefined ? await this.#fallback(targetBlocks) : perKw(feerate);
-    // Never return less than the mempool minimum, which the backend would reject.
+    // Raise the estimate to the mempool minimum, since the backend would reject a transaction that pays less.
     return Math.max(
       FLOOR_FEERATE_PER_KW,
       Math.min(Math.max(estimate, await this.floorFeeratePerKw()), maxFeeratePerKw),
@@ -224,15 +228,15 @@ export class RpcChain implements Chain {
     if (fallbackFeeratePerKw !== undefined) return fallbackFeeratePerKw;
     const network = await this.network();
     if (network === 'regtest') return REGTEST_FALLBACK_FEERATE_PER_KW;
-    // A test network may be too quiet for estimates. On mainnet, the mempool minimum is no guide to the feerate needed
-    // to confirm.
+    // A test network may have too few transactions for an estimate, so we fall back to the mempool minimum. On mainnet
+    // we throw instead, because the mempool minimum does not tell us what feerate will confirm.
     if (network !== 'main') return this.floorFeeratePerKw();
     throw new FeeEstimateUnavailableError(targetBlocks);
   }
 
   /**
-   * Submits a package. Resolves with bitcoind's message about the whole package, and the rejections of single
-   * transactions by txid.
+   * Submits a package. Resolves with `message`, bitcoind's result for the whole package, and `refusals`, which maps the
+   * txid of each rejected transaction to the reason.
    */
   async #submit(transactions: readonly Transaction[]) {
     try {
@@ -257,14 +261,18 @@ export class RpcChain implements Chain {
     }
   }
 
-  /** Infers from its rejection reason whether a transaction of a package is already in the mempool or confirmed. */
+  /**
+   * Returns whether a transaction from a submitted package is in the mempool or confirmed. `refusal` is bitcoind's
+   * reason for rejecting that transaction, if any.
+   */
   async #isThere(transaction: Transaction, refusal: string | undefined): Promise<boolean> {
     if (refusal === undefined || saysAlreadyThere(refusal)) return true;
     return refusal.startsWith(MISSING_INPUTS) && (await this.#isKnown(transaction.getId()));
   }
 
   /**
-   * Tells whether the mempool or the chain has a transaction. Without txindex, bitcoind does not find confirmed ones.
+   * Returns whether a transaction is in the mempool or confirmed. bitcoind finds a confirmed transaction only if
+   * `txindex` is enabled.
    */
   async #isKnown(txid: DisplayTxid): Promise<boolean> {
     const call = ask(this.#options.rpc, answers.transaction, 'getrawtransaction', [txid, 1]);

@@ -6,26 +6,30 @@ import type { ChainRpc } from './chain.ts';
 
 const MINUTE_MS = 60_000;
 /**
- * A gap this long between blocks occurs about once in three years. If the tip is older, bitcoind has almost certainly
- * missed a block.
+ * The age at which we consider the tip stale. A real gap of this length between blocks occurs only about once in three
+ * years, so an older tip almost certainly means that bitcoind has missed a block.
  */
 export const OLDEST_TIP_MS = 120 * MINUTE_MS;
-/** A shorter limit applies if bitcoind has no connections, or does not answer this node. */
+/** The shorter age limit that applies while bitcoind has no peers or does not respond to us. */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const POLL_INTERVAL_MS = MINUTE_MS;
-/** The shorter polling interval after a system sleep, when payments are waiting for a fresh tip. */
+/**
+ * The polling interval after the computer wakes from sleep. It is short because payments have to wait until the tip is
+ * fresh.
+ */
 const EAGER_INTERVAL_MS = 2_000;
 
 export interface TipAgeOptions {
   readonly rpc: ChainRpc;
   readonly clock: Clock;
-  /** Called with the reason when the chain's height cannot be relied on, and with undefined when it can be again. */
+  /** Called with the reason when the tip becomes stale, and with undefined when the tip is fresh again. */
   readonly onChange: (problem: string | undefined) => void;
 }
 
 /**
- * Detects a stale chain tip by comparing its timestamp with the clock. After its initial sync, bitcoind never reports
- * being behind. If it loses its network, it keeps returning an old height, at which expired HTLCs look valid.
+ * Detects a stale chain tip by comparing the tip's timestamp with the clock. We need this check because bitcoind never
+ * reports being behind once its initial sync is done. If bitcoind loses its network connection, it just keeps returning
+ * an old height, and expired HTLCs would still look valid to us.
  *
  * Do not use this on regtest, where blocks are mined on demand.
  */
@@ -36,7 +40,7 @@ export class TipAge {
    * of this `TipAge`.
    */
   #tipTimeMs: number;
-  /** The number of nodes that bitcoind is connected to, or undefined while it does not answer. */
+  /** bitcoind's number of peers, or undefined while bitcoind does not respond. */
   #connections: number | undefined;
   #said: string | undefined;
   #hasStarted = false;
@@ -84,7 +88,8 @@ export class TipAge {
       this.#tipTimeMs = time * 1_000;
       this.#connections = connections;
     } catch {
-      // The chain follower already reports an unreachable backend. Meanwhile the last known tip keeps ageing.
+      // Do not report the error, since the chain follower already reports an unreachable backend. We go on checking the
+      // age of the last known tip.
       this.#connections = undefined;
     }
     if (this.#tasks.isStopped) return;

@@ -1,4 +1,4 @@
-/** Finds the commitment to a block's witnesses in its coinbase (BIP 141, "Commitment structure"). */
+/** Finds the witness commitment in a block's coinbase (BIP 141, "Commitment structure"). */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { bytesOf } from '../../../protocols/hex.ts';
@@ -9,8 +9,8 @@ const START = WITNESS_COMMITMENT_PREFIX.length;
 const END = START + 32;
 
 /**
- * Returns the index of the witness commitment output, or -1. We do not use bitcoinjs-lib here. It misses the commitment
- * if a later, shorter output has the same prefix, and then rejects a valid block.
+ * Returns the index of the witness commitment output, or -1. We do not use bitcoinjs-lib here, because it can reject a
+ * valid block: it overlooks the commitment if a later output has a shorter script with the same prefix.
  */
 export function witnessCommitmentIndex(coinbase: Transaction): number {
   return coinbase.outs.findLastIndex(

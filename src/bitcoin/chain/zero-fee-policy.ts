@@ -11,8 +11,9 @@ import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 const MIN_VERSION = 290_000;
 
 /**
- * Returns true if the backend relays zero-fee commitments. Bitcoin Knots relays them only with `-corepolicy`, so we
- * probe it, and return false if it forbids the probe. Rejects if the backend is unreachable.
+ * Returns true if the backend relays zero-fee commitments. Bitcoin Knots relays them only when run with `-corepolicy`,
+ * so we probe a Knots backend with a test transaction. If the backend forbids the probe's RPC calls, the result is
+ * false. Rejects if the backend is unreachable.
  */
 export async function takesZeroFee(
   rpc: ChainRpc,
@@ -31,7 +32,7 @@ export async function takesZeroFee(
   }
 }
 
-/** Returns a transaction with an anchor of 1 sat. The output that it spends does not exist. */
+/** Returns a test transaction that has an anchor of 1 sat and spends a nonexistent output. */
 function withDustAnchor(): Transaction {
   const transaction = new Transaction();
   transaction.version = TRUC_VERSION;

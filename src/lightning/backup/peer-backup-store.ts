@@ -24,16 +24,19 @@ export interface PeerBackupRecord {
   readonly digest: string;
   readonly numChannels: number;
   readonly madeAtMs: number;
-  /** When the peer returned this backup, or undefined if it has not. Peer storage has no other acknowledgment. */
+  /**
+   * The time at which the peer returned this backup to us, or undefined if it has not done so. The peer storage
+   * protocol has no acknowledgment, so a returned backup is our only proof that the peer stored it.
+   */
   readonly returnedAtMs: number | undefined;
 }
 
-/** A backup that a peer returned with channels that were missing from our database. */
+/** A backup that a peer returned, in which we found channels that were missing from our database. */
 export interface FoundBackup {
   readonly nodeId: NodeId;
   readonly numChannels: number;
   readonly foundAtMs: number;
-  /** The backup stays here until its channels are restored, since the peer may not return it again. */
+  /** We keep the backup here until its channels are restored, since the peer might not return it a second time. */
   readonly blob: Uint8Array | undefined;
 }
 

@@ -48,7 +48,8 @@ export class PeerStorage {
   }
 
   /**
-   * Call this before notifying the peer's channels, since we must return the peer's blob before `channel_reestablish`.
+   * Call this before notifying the peer's channels of the connection. The channels then send `channel_reestablish`, and
+   * we must return the peer's blob before that message.
    */
   peerChanged(nodeId: NodeId, isUp: boolean): void {
     const blob = isUp ? this.held.get(nodeId) : undefined;
@@ -61,15 +62,16 @@ export class PeerStorage {
     else this.copies.returned(nodeId, blob);
   }
 
-  /** Call this for each channel that a turn touched, once the turn is on disk. */
+  /** Call this for each channel that a turn affected, after the turn's database transaction is on disk. */
   channelChanged(channel: LiveChannel, before: ChannelStateValue): void {
     if (channel.isEnded) this.held.review();
     if (channel.lifecycle === 'normal' && lifecycleOf(before) !== 'normal') this.copies.channelOpened(channel.nodeId);
   }
 
   /**
-   * Returns whether an unknown channel id could belong to a channel that we lost. If so, we send no `error`. On an
-   * `error`, the peer would force close, and might delete our only backup before we can use it to claim our funds.
+   * Returns whether an unknown channel id could belong to a channel whose data we lost. We do not send an `error` for
+   * such a channel. An `error` would make the peer force close, and the peer might then delete our only backup before
+   * we have used it to claim our funds.
    */
   mayBeLost(channelId: Uint8Array): boolean {
     return this.#parts.backups.isPastUnknown || this.restorer.expects(channelId);

@@ -8,8 +8,9 @@ import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 
 /**
- * A restore skips this many channel indexes, since channels opened after the backup may have used them. Keys must never
- * be reused: a peer with the old channel's revocation secrets could steal the new channel's funds.
+ * The number of channel indexes that a restore skips. Channels opened after the backup was made may have used these
+ * indexes, and reusing an index would reuse its keys. A peer that knows the old channel's revocation secrets could then
+ * steal the new channel's funds.
  */
 const PASSED_OVER_INDEXES = 100_000;
 /** BIP 32: a hardened child index has 31 bits. */
@@ -19,17 +20,17 @@ const MAX_NEXT_INDEX = 0x7fff_ffff;
 export const pastUnknownIndexes = (nextIndex: number): number =>
   Math.min(nextIndex + PASSED_OVER_INDEXES, MAX_NEXT_INDEX);
 
-/** Says what a restore would do on this node. */
+/** Describes what restoring a backup would do on this node. */
 export interface RestorePlan {
   readonly restored: readonly BackupChannel[];
-  /** Channels of the backup that the node already knows. They stay as they are. */
+  /** The channels in the backup that this node already has. The restore leaves them unchanged. */
   readonly refused: readonly BackupChannel[];
   readonly streams: readonly BackupStream[];
   readonly scanFromHeight: number;
   readonly nextChannelIndex: number;
 }
 
-/** Lists the channels that the node has on disk, live or ended. */
+/** The channels in the node's database, both open and closed. */
 export type KnownChannels = readonly Pick<ChannelData, 'channelIndex' | 'funding'>[];
 
 /** The signer method needed to verify that a channel's keys derive from our seed. */

@@ -17,23 +17,27 @@ interface PendingSplice {
 }
 
 /**
- * Finds the transactions in one block that create or spend a funding output, or that spend an output of a channel's
- * close. A block may contain a whole chain of such transactions, so the outputs of each match are watched too.
+ * Finds the transactions in one block that concern our channels. Such a transaction creates a funding output, spends a
+ * funding output, or spends an output of a channel's close. These transactions can build on each other within one
+ * block, so we also watch the outputs of each transaction that we find.
  */
 export class BlockWatch {
   /**
-   * The channels by funding outpoint. Several channels may share one, since a peer can claim any outpoint for a new
-   * channel.
+   * The channels, keyed by funding outpoint. Several channels may share an outpoint, since a peer can name any outpoint
+   * when it opens a channel.
    */
   readonly #fundingOutputs = new Map<string, LiveChannel[]>();
-  /** The outputs whose spend concerns a channel: funding outputs, including those of pending splices. */
+  /** The funding outputs that we watch for spends, including the outputs of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
   /**
-   * Candidates for the new funding output after an unknown splice. Only the witness of a later spend shows whether a
-   * candidate really is the funding output.
+   * Outputs that may be a channel's new funding output, after a splice of which we have no record. We find out whether
+   * a candidate is the funding output only when it is spent, by inspecting the witness.
    */
   readonly #possible = new Map<string, LiveChannel[]>();
-  /** The channels whose stored state may lack the real funding outpoint, keyed by the funding script to search for. */
+  /**
+   * The channels whose stored funding outpoint may be missing or wrong. They are keyed by funding script, because we
+   * search the block for that script.
+   */
   readonly #scripts = new Map<string, LiveChannel[]>();
   readonly #outputs = new Map<string, LiveChannel[]>();
   /** The pending splices, keyed by the UTXOs that they spend. */
@@ -45,8 +49,9 @@ export class BlockWatch {
       const { outputs } = channel.data;
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
       const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
-      // Skip a channel that is searching for its funding output. That output may change within the block, so
-      // `fundingOutputsFoundIn` reports each candidate instead.
+      // Leave a channel out of `#fundingOutputs` while it is still searching for its funding output, because its
+      // current candidate may change within this block. `fundingOutputsFoundIn` reports each candidate for such a
+      // channel.
       for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
         if (funding !== undefined) add(this.#fundingOutputs, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingOutputsToWatch(channel.data))
@@ -81,13 +86,17 @@ export class BlockWatch {
       .filter(({ channel }) => !isOwnSplice(channel.data, transaction));
   }
 
-  /** Watches these outputs of a splice that the channel did not know. */
+  /**
+   * Watches the given outputs as candidates for the channel's new funding output. `txid` is a splice of which the
+   * channel has no record.
+   */
   follow(txid: Txid, outputIndexes: readonly number[], channel: LiveChannel): void {
     for (const outputIndex of outputIndexes) add(this.#possible, keyOf(txid, outputIndex), channel);
   }
 
   /**
-   * Returns the candidate outputs that this transaction spends without our funding key. They were not funding outputs.
+   * Returns the candidate funding outputs that this transaction rules out. If a candidate is spent and the witness does
+   * not contain our funding key, that candidate was not the funding output.
    */
   ruledOutBy({ ins }: Transaction): { readonly channel: LiveChannel; readonly outpoint: Funding }[] {
     if (this.#possible.size === 0) return [];
@@ -99,8 +108,9 @@ export class BlockWatch {
   }
 
   /**
-   * Records the transaction for each channel that watches an output spent by it. Those channels then watch the
-   * transaction's outputs too. `closing` lists the channels that this transaction closes.
+   * If the transaction spends an output that a channel is watching, records the transaction as relevant to that
+   * channel. The channel then watches the transaction's outputs too. `closing` lists the channels that this transaction
+   * closes.
    */
   noteSpends(transaction: Transaction, closing: readonly LiveChannel[]): void {
     for (const channel of closing) {
@@ -147,8 +157,8 @@ export class BlockWatch {
   }
 
   /**
-   * Returns the block's transactions that affect a channel's on-chain resolution, or undefined if the block has no
-   * effect.
+   * Returns the transactions in this block that affect the on-chain resolution of `channel`. Returns undefined if the
+   * block does not affect that resolution.
    */
   relevantTo(channel: LiveChannel): readonly Uint8Array[] | undefined {
     return this.#relevant.get(channel);

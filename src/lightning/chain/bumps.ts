@@ -21,23 +21,31 @@ export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): F
 }
 
 interface Evicted {
-  /** The peer's commitment on the locked funding output, as last seen in the mempool. */
+  /**
+   * The peer's commitment, as we last saw it in the mempool. It spends the locked funding output rather than a pending
+   * splice.
+   */
   readonly evicted: Transaction | undefined;
   /**
-   * Returns true if the wallet cannot fee-bump our own commitment. We then use the peer's commitment to replace a
-   * splice.
+   * Returns true if the wallet cannot fee-bump our own commitment. To replace a splice in the mempool, we then use the
+   * peer's commitment instead, because our balance in that commitment can pay the CPFP fee.
    */
   readonly needsBalance: (bump: CommitmentBump) => boolean;
 }
 
 /**
- * Returns the options for confirming a commitment, between which the sweeper chooses:
- * - `bump` follows the mempool. It is the peer's commitment, or a commitment on top of a splice in the mempool. If the
- *   mempool has neither, `bump` is the peer's evicted commitment. If we have not stored one, `bump` is our own
- *   commitment.
- * - `replacement` is our commitment on the locked funding output. It would replace the transactions in the mempool.
+ * Returns the ways to get a commitment confirmed. The sweeper chooses between them.
  *
- * A light node passes its block height as `turn`.
+ * `bump` builds on what is in the mempool, where possible. It is the first of these that is available:
+ * 1. a commitment that spends a splice in the mempool
+ * 2. the peer's commitment in the mempool
+ * 3. the peer's commitment that we stored before it was evicted from the mempool
+ * 4. our own commitment
+ *
+ * `replacement` spends the locked funding output, and would replace the transactions in the mempool. It is our own
+ * commitment, unless `needsBalance` applies.
+ *
+ * Only a light node passes `turn`. It is the block height, and selects which commitment to try in this block.
  */
 export function commitmentBump(
   channel: LiveChannel,
@@ -70,8 +78,9 @@ export function commitmentBump(
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }
-  // A light node cannot know which commitment miners have, or whether our CPFP transaction was accepted. So it
-  // alternates between the peer's commitments and ours with each block, and broadcasts each as a package.
+  // A light node cannot know which commitment is in the miners' mempools, or whether they accepted our CPFP
+  // transaction. We therefore rotate through the peer's commitments and our own, one per block, and broadcast each
+  // commitment in a package with its CPFP transaction.
   const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
     const spends = mempool.closingSpends(channel, on?.splice);
     const rivals = spends.length > 0 ? channel.rivalTxids : [];
@@ -83,8 +92,8 @@ export function commitmentBump(
 }
 
 /**
- * Leaves out the commitments that the node withholds. The sweeper would otherwise give a UTXO to a CPFP transaction
- * that no mempool sees, and raise its fee block by block.
+ * Removes the commitments that the node refuses to broadcast. Otherwise the sweeper would tie up a UTXO in a CPFP
+ * transaction that never reaches a mempool, and would raise that transaction's fee with every block.
  */
 export function withoutWithheld(
   { channelIndex, bump, other, replacement }: ChannelBump,
