@@ -4,8 +4,8 @@ import { concat } from 'uint8arrays/concat';
 import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 
 /**
- * bitcoinjs-lib reads and writes witnesses only within a transaction. These bytes surround the witness of a transaction
- * with one input and no output.
+ * bitcoinjs-lib cannot read or write a witness on its own, so we wrap the witness in a dummy transaction with one input
+ * and no outputs. `HEAD` and `TAIL` are that transaction's bytes before and after the witness.
  */
 const HEAD = Uint8Array.of(2, 0, 0, 0, 0, 1, 1, ...new Uint8Array(41), 0);
 const TAIL = new Uint8Array(4);

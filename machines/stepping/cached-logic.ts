@@ -25,7 +25,10 @@ export interface TakenTogether {
 
 let recorded: TakenTogether[] | undefined;
 
-/** Runs `work` synchronously, and returns its result with the transitions that `cachedLogic` actors took meanwhile. */
+/**
+ * Runs `work` synchronously. Returns the result of `work`, and every transition that a `cachedLogic` actor took during
+ * the call.
+ */
 export function transitionsDuring<Result>(work: () => Result): [Result, TakenTogether[]] {
   const taken: TakenTogether[] = [];
   recorded = taken;
@@ -37,9 +40,11 @@ export function transitionsDuring<Result>(work: () => Result): [Result, TakenTog
 }
 
 /**
- * Returns actor logic that behaves like the machine but is faster, for charts that run on every payment. XState
- * recomputes the states to exit and enter for each event, which costs a sixth of a busy node's time. This logic caches
- * that result for each combination of states and transitions, and runs only the guards and actions each time.
+ * Returns a faster drop-in replacement for `machine`, meant for statecharts that run on every payment.
+ *
+ * For each event, XState recomputes which states to exit and enter. That computation takes a sixth of a busy node's
+ * time. The replacement caches the result for each combination of states and transitions, so only the guards and
+ * actions run every time.
  *
  * Throws if the chart uses an unsupported XState feature (see `unsupportedIn`).
  */
@@ -55,7 +60,7 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
   const configurations = new Configurations(machine);
 
   function transition(snapshot: AnyMachineSnapshot, event: AnyEventObject, scope: AnyActorScope): AnyMachineSnapshot {
-    // XState handles its own events, which stop an actor or report a child's error.
+    // Leave XState's built-in events to XState. These events stop an actor or report an error in a child actor.
     if (event.type.startsWith('xstate.')) return machine.transition(snapshot, event, scope);
     const macrostep = new Macrostep(configurations, snapshot, event, scope);
     macrostep.takeEvent();
@@ -79,7 +84,8 @@ function makeLogic(machine: AnyStateMachine): AnyStateMachine {
     return { ...(resolved.get(key) as AnyMachineSnapshot), context };
   }
 
-  // Snapshots from `resolveState` need no restoring. XState's default would scan every byte of the context for actors.
+  // A snapshot from `resolveState` is ready to use, so return it unchanged. XState's default `restoreSnapshot` would
+  // scan every byte of the context, looking for actors.
   const restoreSnapshot = (snapshot: AnyMachineSnapshot): AnyMachineSnapshot => snapshot;
 
   return Object.assign(Object.create(machine), { transition, getInitialSnapshot, resolveState, restoreSnapshot });
@@ -172,7 +178,7 @@ class Macrostep {
   }
 }
 
-/** Lists the XState features that a state or its descendants use but `cachedLogic` does not support. */
+/** Lists each use of an XState feature that `cachedLogic` does not support. Checks `node` and all its descendants. */
 function unsupportedIn(node: AnyStateNode): string[] {
   const { machine, id, type, parent } = node;
   const transitions = [...[...node.transitions.values()].flat(), ...(node.always ?? [])];

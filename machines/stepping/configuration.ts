@@ -21,7 +21,8 @@ export interface Microstep {
 }
 
 /**
- * An active state's transitions for one event. Its `own` transitions apply only if no `inner` state handles the event.
+ * The transitions that one event could trigger in an active state. The state's `own` transitions apply only if none of
+ * its child states (`inner`) handles the event.
  */
 export interface Candidates {
   readonly inner: readonly Candidates[];
@@ -35,13 +36,13 @@ interface Known {
 }
 
 /**
- * A set of states that are active together. Results that depend only on the chart's structure are the same for all
- * actors, so XState computes them once and this class caches them.
+ * A set of states that are active together. This class caches the results that XState derives from the chart's
+ * structure alone. Such results are the same for all actors, so they need to be computed only once.
  */
 export class Configuration {
   /** A snapshot with these states and an empty context. */
   readonly snapshot: AnyMachineSnapshot;
-  /** For each active leaf state, its eventless transitions followed by those of its ancestors. */
+  /** One list per active leaf state. Each list has the leaf's eventless transitions first, then its ancestors'. */
   readonly eventless: readonly (readonly Transition[])[];
   readonly #all: Configurations;
   readonly #candidates = new Map<string, Candidates>();
@@ -76,7 +77,7 @@ export class Configuration {
   }
 }
 
-/** Holds the configurations that the actors of one chart have been in. */
+/** Caches every configuration (set of active states) reached so far by the actors of one chart. */
 export class Configurations {
   readonly machine: AnyStateMachine;
   readonly #byIds = new Map<string, Configuration>();
@@ -87,7 +88,10 @@ export class Configurations {
     this.machine = machine;
   }
 
-  /** The order of the states is part of a configuration, since XState runs the regions in that order. */
+  /**
+   * Returns the configuration for the snapshot's active states. The same states in a different order count as a
+   * different configuration, because XState runs parallel regions in the order of this list.
+   */
   of(snapshot: AnyMachineSnapshot): Configuration {
     let found = this.#byNodes.get(snapshot._nodes);
     if (found !== undefined) return found;
@@ -103,7 +107,7 @@ export class Configurations {
     return (this.#initial ??= this.#first(getInitialMicrosteps(this.#dryMachine([]), undefined), []));
   }
 
-  /** Uses XState to compute the microstep for these transitions from the snapshot's states. */
+  /** Asks XState for the microstep that results from taking `transitions` in the snapshot `from`. */
   resolve(from: AnyMachineSnapshot, transitions: readonly Transition[]): Microstep {
     const machine = this.#dryMachine(transitions);
     return this.#first(getMicrosteps(machine, { ...from, machine }, DRY_EVENT), from._nodes);
@@ -126,7 +130,8 @@ export class Configurations {
     return Object.assign(Object.create(machine), {
       config: { ...machine.config, context: {} },
       implementations: { ...machine.implementations, actions: {}, guards },
-      // XState creates a temporary actor here. Its initial snapshot would otherwise run the real guards and actions.
+      // XState creates a temporary actor for the dry run. Without this stub, computing that actor's initial snapshot
+      // would run the real guards and actions.
       getInitialSnapshot: () => undefined,
       getTransitionData: (_: unknown, event: AnyEventObject) => (event === DRY_EVENT ? transitions : []),
     });

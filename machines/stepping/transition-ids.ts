@@ -1,10 +1,10 @@
 import type { AnyStateNode } from 'xstate';
 import type { Transition } from './configuration.ts';
 
-/** Returns the id that a state has in the charts' pictures and exports. */
+/** Returns the id used for a state in statechart diagrams and exported charts. */
 export const stateId = ({ machine, path }: AnyStateNode): string => [machine.id, ...path].join('.');
 
-/** Returns the id that a transition has in the charts' pictures and exports. */
+/** Returns the id used for a transition in statechart diagrams and exported charts. */
 export function transitionId(transition: Transition): string {
   const { source, eventType } = transition;
   const candidates = eventType === '' ? source.always : source.transitions.get(eventType);

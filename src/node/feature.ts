@@ -1,4 +1,4 @@
-/** A feature joins a node through this interface, and in no other way. */
+/** The interfaces in this file are the only way for a feature module to plug into a node. */
 import type { NodeId } from '../../protocols/units.ts';
 import type { Answers, Methods } from '../api/method.ts';
 import type { Alarms } from '../common/alarms/alarms.ts';
@@ -11,7 +11,7 @@ import type { Node } from './node.ts';
 /** The exports of a feature's `contract.ts`. */
 export interface FeatureContract {
   readonly methods: Methods;
-  /** The advice for each of its alarms, by the alarm's code. */
+  /** Maps each of the feature's alarm codes to advice for the operator. */
   readonly alarms?: Readonly<Record<string, string>>;
   /** Converts the feature's `settings` tables into its options. */
   readonly optionsOf?: (tables: never) => object;
@@ -23,12 +23,12 @@ export interface Own<Contract extends FeatureContract, Adapters = unknown> {
   readonly alarms: Pick<Alarms<keyof Contract['alarms'] & string>, 'raise' | 'clear' | 'list'>;
 }
 
-/** A running feature. Its hooks are listed in the order of the node's lifecycle. */
+/** A running feature. The hooks below appear in the order in which they occur in the node's lifecycle. */
 export interface Running<Table extends Methods = Methods> {
   readonly api: Answers<Table>;
   /**
-   * The slots that the feature implements. A slot is an interface through which the core delegates a decision about
-   * money.
+   * The slots that the feature implements. A slot is an interface that the node's core calls to let a feature make a
+   * decision about money.
    */
   readonly slots?: Partial<Slots>;
   /** Writes the feature's rows in the transaction of each turn. */
@@ -38,11 +38,11 @@ export interface Running<Table extends Methods = Methods> {
   /** Called once the node has caught up with the chain, before any peer connects. */
   beforePeers?(): void;
   afterPeers?(): void;
-  /** Called once a turn that changed the channel is on disk. */
+  /** Called after a channel has changed, once the change is on disk. */
   channelChanged?(channel: LiveChannel): void;
   /** Called whenever the node has processed all known blocks. */
   chainCurrent?(): void;
-  /** Tells whether the node must stay connected to a peer with which it has no channel. */
+  /** Returns true if the feature needs a connection to this peer, even though we have no channel with the peer. */
   needsPeer?(nodeId: NodeId): boolean;
   /** Called at shutdown. Timers in `node.tasks` are already stopped, and need no cleanup here. */
   stop?(): void;
@@ -50,14 +50,14 @@ export interface Running<Table extends Methods = Methods> {
 
 export interface Feature<Contract extends FeatureContract, Adapters, Made> {
   readonly contract: Contract;
-  /** The feature's migrations, keyed by a component name that must never change. They run before `create`. */
+  /** The feature's migrations, keyed by component name. The names must never change. Migrations run before `create`. */
   readonly migrations?: Readonly<Record<string, readonly Migration[]>>;
   terms?(options: Own<Contract, Adapters>['options']): FeatureTerms;
   /** Creates the feature's components. They must stay idle until a hook or an API method is called. */
   create(node: Node, own: Own<Contract, Adapters>): Made;
 }
 
-/** The type-erased form of a feature that the core uses. */
+/** `Feature` without its type parameters. The node's core handles all features through this type. */
 export interface AnyFeature extends Pick<Feature<FeatureContract, unknown, unknown>, 'contract' | 'migrations'> {
   terms?(options: never): FeatureTerms;
   create(node: Node, own: never): Omit<Running, 'api'> & { readonly api: object };

@@ -1,6 +1,6 @@
 /**
- * Wires up a node's components. Each function here implements one component's callbacks. The callbacks may use
- * components that are created later.
+ * Wires up a node's components. Each function here implements one component's callbacks. Through these callbacks, a
+ * component can reach the components that were created after it.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
@@ -66,8 +66,8 @@ export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
     },
     requestDisconnect(channel, reason) {
       parts.disconnectBackoff.request(channel, reason);
-      // The channel may have rejected the peer's feerate because of a stale estimate. Refresh the estimate before the
-      // peer reconnects.
+      // The channel may be disconnecting because it rejected the peer's feerate, and our own fee estimate may be out of
+      // date. Refresh the estimate before the peer reconnects.
       parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
@@ -180,14 +180,14 @@ export function streamListener({ onchainResolver, backups, peerStreams, options 
   };
 }
 
-/** Lists the participants in turns, and handles the recovery from a discarded turn. */
+/** Returns the components that take part in every turn, and the callbacks that handle a failed turn. */
 export function turnHandlers(parts: NodeParts): TurnHandlers {
   const { channels, payments, feed, streams, backups, onchainResolver, opener, accepter, dispatcher } = parts;
   const { logger, onFatal } = parts.options;
   return {
     channels,
     payments,
-    // The event log comes last, since it records the changes that the other participants write.
+    // `moneyFeed`, the log of money events, comes last because it records the changes written by the others.
     others: [
       parts.offers,
       feed,
@@ -207,8 +207,8 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       // A storage failure stops the node, but never closes a channel.
       if (error instanceof StorageError && error.endsTransaction) onFatal(error);
     },
-    // The turn is on disk, but some of its messages were not sent. After a restart, they are retransmitted from the
-    // stored state.
+    // The turn is on disk, but some of its messages were not sent. Stop the node: after a restart, it retransmits those
+    // messages from the stored state.
     onReleaseFailed(error) {
       logger.error({ err: error }, 'a turn was committed, but some of its effects failed: the node must stop');
       onFatal(error);
@@ -294,8 +294,9 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnectBackoff: parts.disconnectBackoff,
     allowance: new SpliceRateLimit(clock),
-    // A BOLT 8 peer sends all its gossip over this connection. Every kind of peer also sends the `channel_update` of a
-    // private channel this way. The gossip store rejects such an update, but we need it for our route hints (BOLT 7).
+    // Handles gossip that arrives as a direct peer message. BOLT 8 peers send all their gossip this way. The
+    // `channel_update` of a private channel also arrives this way, whichever transport the peer uses. The gossip store
+    // rejects updates for private channels, so we keep them separately for our route hints (BOLT 7).
     onGossip(nodeId, bytes) {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },
@@ -329,8 +330,8 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onMessage(nodeId, bytes) {
       peers.message(nodeId, bytes);
       const pause = both(backlog.waitFor(nodeId), gossip.waitFor(nodeId));
-      // Mark the connection as busy, since a ping or its pong may be delayed behind queued messages in either
-      // direction.
+      // If messages are queued in either direction, our ping or the peer's pong may be stuck behind them. Mark the
+      // connection as busy, so that a late pong is not mistaken for a dead connection.
       if (pause !== undefined || parts.options.network.queuedBytes(nodeId) > 0) peers.linkBusy(nodeId);
       return pause;
     },
@@ -346,8 +347,8 @@ const both = (one: Promise<void> | undefined, other: Promise<void> | undefined):
   one === undefined || other === undefined ? (one ?? other) : one.then(() => other);
 
 /**
- * BOLT 7 lets a node close the connection to a peer that sends forged gossip. A peer with a channel is kept, since
- * money is at stake in the channel.
+ * Handles a peer that sent forged gossip, and returns true if we stay connected. BOLT 7 allows us to disconnect such a
+ * peer. We stay connected if we have a channel with the peer, because that channel's funds are at stake.
  */
 function keepsMisbehavingPeer({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
   gossip.peerDistrusted(nodeId);

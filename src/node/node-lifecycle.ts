@@ -5,7 +5,7 @@ import { takeUpFees } from '../lightning/policies/balance-fees.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
 import type { NodeParts } from './node-parts.ts';
 
-/** Starts and stops the parts of a node in the order in which they depend on each other. */
+/** Starts and stops the components of a node in dependency order. */
 export class NodeLifecycle {
   readonly #parts: NodeParts;
 
@@ -18,26 +18,26 @@ export class NodeLifecycle {
     return this.#parts.feed.height;
   }
 
-  /** Loads the node and lets it join its networks. */
+  /** Loads the node's state, catches up with the chain, and starts connecting to peers. */
   async start(): Promise<void> {
     await this.load();
     await this.join();
   }
 
-  /** Restores channels and payments from the disk. From then on the API can show them, even without a chain. */
+  /** Restores channels and payments from disk. The API can then show them, even if the chain backend is unavailable. */
   async load(): Promise<void> {
     const { gossip, liquidityStore, liquidity, funding, channels, payments } = this.#parts;
     gossip.start();
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
-    // Load the payments first, since restored channels notify them again about their HTLCs. To handle such a
-    // notification, a payment must know what it last requested from that channel.
+    // Load the payments before the channels get their `restored` event, which makes each channel repeat its HTLC
+    // notifications. To handle such a notification, a payment must know what it last asked the channel to do.
     await payments.start();
     for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }
 
-  /** Processes the blocks that the node missed, and then joins the mesh. */
+  /** Processes the blocks that the node missed, and then starts the peer-to-peer network. */
   async join(): Promise<void> {
     const { options, backups, waking, follower, channels, dispatcher, peers, peerStreams, balanceFees } = this.#parts;
     const { network, recovery } = options;
@@ -45,8 +45,8 @@ export class NodeLifecycle {
     await this.#parts.unverifiedChannels.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
-    // A watchtower may reveal that our database is stale. Check this before any block or peer can trigger a force
-    // close.
+    // Contact our watchtowers first, since they may reveal that our database is stale. We need to know that before a
+    // block or a peer can trigger a force close.
     await this.#parts.towers.start();
     signal.throwIfAborted();
     waking.start();
@@ -57,7 +57,7 @@ export class NodeLifecycle {
     this.#parts.peerStorage.restorer.start();
     for (const feature of Object.values(this.#parts.features)) feature.beforePeers?.();
     await network.start(networkHandlers(this.#parts));
-    // If `stop` was called while the network was starting, the network is still running.
+    // If the node was stopped during `network.start`, the network has started anyway, so stop it again.
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
@@ -66,7 +66,8 @@ export class NodeLifecycle {
     peerStreams.start();
     for (const feature of Object.values(this.#parts.features)) feature.afterPeers?.();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
-    // The announcer knows the channels once the turn that restores them is on disk.
+    // Resume our `node_announcement` only after the `restored` events above are committed. Until then, the announcer
+    // does not know our channels.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);

@@ -29,7 +29,7 @@ import { lndTowerMigrations } from '../lightning/towers/lnd/schema.ts';
 import { towerMigrations } from '../lightning/towers/tower-store.ts';
 import { booksMigrations } from './create/payments.ts';
 
-/** Lists the migrations that the core's parts run, by component and in their order. */
+/** The migrations of all core components, keyed by component name and listed in the order in which they run. */
 export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   feed: feedMigrations,
   'last commit': lastCommitMigrations,

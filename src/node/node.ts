@@ -42,9 +42,9 @@ export type Node = NodeParts & NodeLifecycle;
 /**
  * Creates a node, which stays idle until `start`.
  *
- * Each factory function takes the components created before it, so the types enforce the order. A component reaches
- * later components through handlers, for example when a channel sends a message. All handlers are set at the end of
- * this function.
+ * Each factory function receives the components created before it, so the type checker enforces the creation order.
+ * Some components also need to call a component that is created later, for example when a channel sends a message to a
+ * peer. Such calls go through handlers, which are all installed at the end of this function.
  */
 export function createNode(given: NodeOptions, features: Readonly<Record<string, AnyFeature>>): Node {
   const { gate = new Gate() } = given;

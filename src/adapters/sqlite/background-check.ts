@@ -1,7 +1,9 @@
 /**
- * Reads every row of a large database, and checks that each row is in its table's indexes. We avoid SQLite's own
- * checks, since they hold one read transaction for minutes, and the write-ahead log grows meanwhile. They would also
- * start over after each restart.
+ * Reads every row of a large database, and checks that each row is in its table's indexes.
+ *
+ * We avoid SQLite's built-in integrity checks for two reasons:
+ * - They hold one read transaction open for minutes, during which the write-ahead log keeps growing.
+ * - They would have to start over whenever the node restarts.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { deserialize, serialize } from 'node:v8';
@@ -10,16 +12,19 @@ import { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 
-/** The delay before the first check after a start, and the interval at which we test whether a check is due. */
+/** How often we test whether a check is due. This is also the delay between startup and the first check. */
 const WAIT_MS = 60_000;
 const REST_MS = 24 * 60 * 60_000;
 const SLICE_MS = 2;
-/** The check works in short time slices. After each slice, it pauses for this multiple of the slice's duration. */
+/** The check runs in short time slices. Each slice is followed by a pause `PAUSE_FACTOR` times as long as the slice. */
 const PAUSE_FACTOR = 50;
 const ROWS_AT_ONCE = 32;
 const SAVE_INTERVAL_MS = 10_000;
 
-/** The table and key of the last checked row, or the time at which the last full pass ended. */
+/**
+ * During a pass over the database, `table` and `after` are the table and key of the last checked row. Between passes,
+ * `endedAtMs` is the time when the last pass ended.
+ */
 interface Progress {
   readonly table?: string;
   readonly after?: readonly SqlValue[];
@@ -56,7 +61,8 @@ export function checkInBackground(
     }
     saveProgress(path, (progress = { endedAtMs: clock.now() }));
   }
-  // The check can fail if a migration has changed the table. The next attempt then restarts at the table's first row.
+  // The check can throw if a migration has changed the table being checked. In that case, reset the position so that
+  // the next attempt starts at the table's first row.
   tasks.repeat(WAIT_MS, () => check().catch(() => void (progress = { ...progress, after: [] })));
   return () => {
     if (!tasks.isStopped && progress.table !== undefined) saveProgress(path, progress);
@@ -64,7 +70,9 @@ export function checkInBackground(
   };
 }
 
-/** Yields after every few rows, with no transaction open. */
+/**
+ * Checks the tables, resuming at `from`. Yields its progress every few rows. No transaction stays open across a yield.
+ */
 export function* checkTables(database: Database, from: Progress, found: (what: string) => void): Generator<Progress> {
   const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
   for (const table of tables.slice(Math.max(0, tables.indexOf(from.table ?? '')))) {
@@ -97,14 +105,14 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
   const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
   const key = hasRowid ? ['_rowid_'] : columns('WHERE pk > 0 ORDER BY pk');
   const conditions = [
-    // Comparing a value with itself reads all of its pages.
+    // Comparing a column with itself forces SQLite to read every page on which the value is stored.
     ...columns('').map((column) => `${column} IS ${column}`),
     ...(withIndexes ? indexConditions(database, table, key) : []),
   ];
   return (after) => {
     const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
-    // The `_sat` suffix makes integer keys come back as signed bigints. `is_sound` also checks the key order, since a
-    // damaged B-tree may return rows in any order.
+    // The key columns get a `_sat` alias only so that `Database` returns integer keys as signed bigints. `is_sound`
+    // repeats the `follows` condition of the WHERE clause, because a damaged B-tree may return rows out of order.
     const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
         ${[follows, ...conditions].join(' AND ')} AS is_sound
       FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;
@@ -119,8 +127,8 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
 }
 
 /**
- * Returns one SQL condition per index, which is false if row `a` is wrongly missing from that index. Skips indexes on
- * expressions.
+ * Returns one SQL condition per index. A condition is false if the row aliased as `a` belongs in the index but is
+ * missing from it. Indexes on expressions are skipped.
  */
 function indexConditions(database: Database, table: string, key: readonly string[]): string[] {
   const indexes = database.all<{ name: string; sql: string | null }>(

@@ -11,14 +11,17 @@ import { identityOf, stampOf } from './file-stamp.ts';
 
 export interface NotedCommit {
   readonly databaseId: string;
-  /** 0 means that `databaseId` may not have been written to the database yet. */
+  /** The number of the last commit. The value 0 means that the database may not contain `databaseId` yet. */
   readonly number: number;
 }
 
-/** The name does not match `runnel.db*`, so the file stays behind when an operator moves or copies the database. */
+/**
+ * Returns the path of the commit file. Its name deliberately does not match `runnel.db*`, so the commit file stays
+ * behind when an operator moves or copies the database files.
+ */
 export const commitPathOf = (databasePath: string): string => join(dirname(databasePath), 'last-commit');
 
-/** The line has a fixed length, far below the size of a disk sector, so overwriting it is atomic. */
+/** Formats the commit file's record. Its length is fixed and far below a disk sector, so overwriting it is atomic. */
 function lineOf({ databaseId, number }: NotedCommit): string {
   const text = `${databaseId} ${String(number).padStart(16, '0')}`;
   return `${text} ${crc32(text).toString(16).padStart(8, '0')}\n`;
@@ -60,8 +63,8 @@ export class CommitFile {
   }
 
   /**
-   * Must be called only after the commit is durable, so that this file is never ahead of the database. The file may lag
-   * behind, so it needs no fsync.
+   * Records a commit number. Call this only after the commit is durable, because this file must never be ahead of the
+   * database. The file is allowed to lag behind, so we skip the fsync.
    */
   note(number: number): void {
     writeSync(this.#file, lineOf({ databaseId: this.#databaseId, number }) + stampOf(this.#identity), 0);

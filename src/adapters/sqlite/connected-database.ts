@@ -7,8 +7,8 @@ import { CachedStatement } from './statement.ts';
 const MAX_CACHED_STATEMENTS = 500;
 
 /**
- * The statements that begin and end a transaction. While `mark` keeps an outer transaction open, we use savepoints
- * instead.
+ * The statements that begin and end a transaction. `MARKED` applies after a call to `mark`. It uses savepoints, because
+ * `mark` keeps an outer transaction open.
  */
 const UNMARKED = { write: 'BEGIN IMMEDIATE', commit: 'COMMIT', rollback: 'ROLLBACK' };
 const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
@@ -94,7 +94,7 @@ export class ConnectedDatabase implements RewindableDatabase {
   execute(script: string): void {
     this.#endReading();
     this.#guarded('migrating', () => this.#native.exec(script));
-    this.#forgetStatements(); // prepared for the schema before the script
+    this.#forgetStatements(); // the script may have changed the schema, making cached statements stale
   }
 
   mark(): void {
@@ -116,11 +116,12 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#state = 'closed';
     this.#forgetStatements();
     try {
-      // Checkpoint the WAL now, since the driver closes the file only when the last statement is garbage-collected. If
-      // this fails, the WAL is recovered at the next open.
+      // Checkpoint the WAL explicitly. SQLite would do so on closing the file, but the driver keeps the file open until
+      // the last statement is garbage-collected. If the checkpoint fails, SQLite recovers the WAL when the database is
+      // next opened.
       if (!this.#readonly) this.#native.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch {
-      // The disk is full or read-only. Everything committed is in the WAL.
+      // The disk is full or read-only. We can ignore the error, since the committed data is safe in the WAL.
     }
     this.#native.close();
   }
@@ -147,9 +148,10 @@ export class ConnectedDatabase implements RewindableDatabase {
   }
 
   /**
-   * Runs one operation and throws its errors as `StorageError`. Some errors make SQLite roll back the transaction by
-   * itself. After such an error, we refuse the transaction's remaining operations, since each would otherwise be
-   * committed on its own.
+   * Runs `operation`, and converts any error into a `StorageError`.
+   *
+   * Some errors make SQLite roll back the open transaction by itself. After such an error, we reject the transaction's
+   * remaining operations. They would otherwise run in autocommit mode, and each would be committed separately.
    */
   #guarded<T>(doing: string, operation: () => T): T {
     if (this.#state === 'closed')

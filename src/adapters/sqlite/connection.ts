@@ -11,7 +11,7 @@ export interface Connection {
   close(): unknown;
 }
 
-/** A statement gives rows as arrays, and integers as bigints. */
+/** A prepared statement. It must return rows as arrays, and integers as bigints. */
 export interface PreparedStatement {
   columns(): readonly { readonly name: string }[];
   get(...parameters: Bindable[]): unknown;

@@ -24,8 +24,8 @@ export interface CopyFileOptions {
 }
 
 /**
- * Manages the SQLite file that is the local replica of the PostgreSQL log, and replaces that file when a snapshot is
- * restored.
+ * Manages the local SQLite replica, which is built from the commit log in PostgreSQL. Restoring a snapshot replaces the
+ * replica's file.
  */
 export class CopyFile implements CopyFolder {
   readonly threads: Threads | undefined;
@@ -36,7 +36,7 @@ export class CopyFile implements CopyFolder {
   #database: Database | undefined;
   #stopCheck: (() => void) | undefined;
 
-  /** `path` is absolute. The caller holds the lock of its folder. */
+  /** `path` must be absolute, and the caller must hold the lock on the folder that contains it. */
   constructor(path: string, pageBytes: number, options: CopyFileOptions = {}) {
     this.#options = options;
     this.threads = options.threads;
@@ -90,7 +90,10 @@ export class CopyFile implements CopyFolder {
     this.#database = undefined;
   }
 
-  /** Replaces the database atomically. Only the most recently replaced database is kept. */
+  /**
+   * Atomically replaces the database with the file `scratch`. The old database is kept as `<path>.replaced`,
+   * overwriting any earlier file of that name.
+   */
   #replaceBy(scratch: string): void {
     const path = this.#path;
     const aside = `${path}.replaced`;

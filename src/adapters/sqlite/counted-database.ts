@@ -7,9 +7,11 @@ import { RecordingDatabase } from '../../common/storage/recording-database.ts';
 import { CommitFile, writeCommitFile } from './commit-file.ts';
 
 /**
- * A node's database, which numbers its commits and is marked as in use until it is closed. Commits are durable when
- * they return, so the node's `Gate` is normally open. After a disk failure, the gate closes and all writes are
- * rejected, since a successful fsync after a failed one guarantees nothing.
+ * Wraps a node's database to number its commits, and to keep the `is_running` flag set until `close`.
+ *
+ * A commit is durable as soon as `transaction` returns, so the node's `Gate` is normally open. After a disk failure,
+ * the gate closes and all further writes are rejected. Retrying would be unsafe: once an fsync has failed, a later
+ * successful fsync does not prove that the data is on disk.
  */
 export class CountedDatabase extends RecordingDatabase {
   readonly gate: Gate = new Gate();
@@ -25,15 +27,15 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
-    // Write the id to the commit file first. In the other order, a crash could leave the id in the database alone, and
-    // the next start would mistake the database for a copy.
+    // Write a new id to the commit file before writing it to the database. If only the database had the id after a
+    // crash, the next startup would mistake the database for a copy from another data folder.
     if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
     inner.run(sql, databaseId, nodeId, number);
     this.#file = new CommitFile(inner.path, { databaseId, number });
-    // Checkpoint `is_running` into the main file. If somebody copies that file from a running node and omits the WAL,
-    // the flag lets us detect this.
+    // Checkpoint now, so that `is_running = 1` reaches the main database file. The flag lets us recognize a file that
+    // was copied from a running node without its WAL.
     inner.get('PRAGMA wal_checkpoint(PASSIVE)');
   }
 

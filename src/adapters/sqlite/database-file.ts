@@ -12,24 +12,24 @@ import { forgetDamage, needsWholeCheck } from './start-check.ts';
 export const APPLICATION_ID = 0x52756e6c;
 /**
  * These settings make commits durable. Without `fullfsync` (https://sqlite.org/pragma.html#pragma_fullfsync), macOS
- * would leave the data in the drive's cache. Other systems ignore that setting. Node.js also uses a full fsync for its
- * own files.
+ * would leave the data in the drive's cache. Other systems ignore that setting. Files written through Node.js need no
+ * such setting, because Node.js already uses a full fsync.
  */
 const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
 /**
- * SQLite waits this long for a lock, since readers and a checkpoint may hold one for a moment. The data folder's lock
- * keeps other writers out.
+ * How long SQLite waits for a database lock. Readers and checkpoints may hold such a lock briefly. We need not wait for
+ * other writers, because a separate lock on the data folder keeps them out.
  */
 const BUSY_TIMEOUT_MS = 2_000;
 /**
- * The WAL is checkpointed at this size, four times SQLite's default. Between checkpoints, many turns may change the
- * same page, and that page is copied to the main file only once.
+ * The WAL is checkpointed at this size, four times SQLite's default. Less frequent checkpoints save disk writes,
+ * because a checkpoint copies each page to the main file only once, however many turns changed that page.
  */
 const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
 
 /**
- * Opens the database at this absolute path. Creates the file if it is missing, and checks it otherwise. Throws
- * `StorageError`; a file that is damaged or foreign is left as it is.
+ * Opens the database at `path`, which must be absolute. A missing file is created, and an existing file is checked.
+ * Throws `StorageError` on failure. If the file is damaged or belongs to another program, it is left untouched.
  */
 export function openFile(path: string, readonly: boolean, pageBytes: number | undefined): Connection {
   inspectFile(path, readonly, (native) => {
@@ -58,8 +58,8 @@ export function openCheckedFile(path: string, readonly: boolean, pageBytes: numb
 }
 
 /**
- * Opens a read-only snapshot of a database that this process has already opened and checked. Later writes are not
- * visible.
+ * Opens a read-only snapshot, which does not see later writes. This process must already have opened and checked the
+ * database.
  */
 export function openFrozen(path: string): Connection {
   const native = connect(path, true);
@@ -128,8 +128,8 @@ function createFile(path: string, pageBytes: number | undefined): void {
     closeSync(openSync(temporary, 'wx', 0o600));
     const native = connect(temporary);
     if (pageBytes !== undefined) native.exec(`PRAGMA page_size = ${pageBytes}`);
-    // The file uses WAL from the start, so it never has a rollback journal. This matters because a read-only connection
-    // cannot play back such a journal.
+    // Enable WAL mode from the start, so that a crash never leaves the database with a rollback journal. A read-only
+    // connection, such as the one in `inspectFile`, cannot recover from a rollback journal.
     native.exec(`${DURABLE}; PRAGMA application_id = ${APPLICATION_ID}; PRAGMA journal_mode = WAL`);
     native.close();
     renameSync(temporary, path);
@@ -140,9 +140,11 @@ function createFile(path: string, pageBytes: number | undefined): void {
 }
 
 /**
- * Calls `inspect` on a Runnel database, or returns undefined if the file is missing. The connection is read-only, since
- * a writable connection would checkpoint the WAL on close and so change the file. `readonly` is the mode in which the
- * caller will open the file later.
+ * Opens a Runnel database and returns the result of `inspect`, or undefined if the file is missing.
+ *
+ * `inspect` always gets a read-only connection, because closing a writable connection would checkpoint the WAL and
+ * modify the file. The `readonly` parameter says how the caller will open the file afterwards. If `readonly` is false,
+ * we also check that the file is writable.
  */
 export function inspectFile<Found>(
   path: string,
@@ -151,7 +153,7 @@ export function inspectFile<Found>(
 ): Found | undefined {
   if (!existsSync(path)) return undefined;
   if (!statSync(path).isFile()) throw new StorageError('storage_io', `${path} is not a file`, { path });
-  // `createFile` never leaves an empty file behind, so this file has lost its content.
+  // An empty file must have lost its content, because `createFile` never leaves an empty database behind.
   if (statSync(path).size === 0) throw damagedError(path, 'it is empty');
   if (!readonly) assertWritable(path);
   const native = connect(path, true);

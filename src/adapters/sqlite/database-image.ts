@@ -1,8 +1,11 @@
-/** Copies a whole database into plain values and back. The driver lacks SQLite's serialization. */
+/**
+ * Converts a whole database to plain JavaScript values (an "image") and back. We do this ourselves because the driver
+ * does not expose SQLite's serialization API.
+ */
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 
 export interface DatabaseImage {
-  /** The statements that make tables, indexes, views and triggers, in the order in which they ran. */
+  /** The CREATE statements for all tables, indexes, views and triggers, in order of creation. */
   readonly schema: readonly string[];
   /** The tables that have rows. */
   readonly tables: readonly TableImage[];
@@ -10,7 +13,7 @@ export interface DatabaseImage {
 
 export interface TableImage {
   readonly name: string;
-  /** Includes the rowid if the table has one, since the order of rows depends on it. */
+  /** The column names. The rowid is included if the table has one, so that a restore preserves the order of rows. */
   readonly columns: readonly string[];
   readonly rows: readonly (readonly SqlValue[])[];
 }
@@ -23,15 +26,18 @@ interface SchemaEntry {
 
 export const BLANK_IMAGE: DatabaseImage = { schema: [], tables: [] };
 
-/** SQLite keeps the counters of AUTOINCREMENT in this table, which it makes by itself. */
+/** SQLite creates this table automatically, to store the AUTOINCREMENT counters. */
 const SEQUENCES = 'sqlite_sequence';
 /**
- * An image may come from an untrusted file, so its statements may only define schema objects, and must not run queries
- * or access other files. Names must be plain and in the main schema, so that the next restore can drop them.
+ * Matches the statements allowed in an image's schema. An image may come from an untrusted file, so a statement may
+ * only define a schema object. It must not run queries or access other files. Each object must have a simple name and
+ * belong to the `main` schema, so that the next restore can drop the object.
  */
 const DEFINITION =
   /^CREATE (TABLE (\w+|"\w+")\s*\(|(UNIQUE )?INDEX \w+\s+ON\s|VIEW \w+\s+AS\s|TRIGGER \w+\s+(AFTER|BEFORE|INSTEAD)\s)/;
-/** A rowid may need all 64 bits. The `_u64` suffix makes it come back as a bigint. */
+/**
+ * The alias for selecting a rowid. A rowid may need all 64 bits, so we use the `_u64` suffix to read it as a bigint.
+ */
 const ROWID = 'own_rowid_u64';
 const NAME = /^\w+$/;
 
@@ -45,7 +51,8 @@ export function imageOf(database: Database): DatabaseImage {
 export function restoreImage(database: Database, { schema, tables }: DatabaseImage): void {
   const entries = entriesOf(database);
   const present = definitions(entries);
-  // The image already contains the rows that triggers created, so no trigger may fire while we load the image.
+  // Create the triggers only after loading the rows. They must not fire during the load, because their results are
+  // already in the image.
   const [triggers, others] = [schema.filter(isTrigger), schema.filter((sql) => !isTrigger(sql))];
   const kept = new Set(present.map(({ sql }) => sql).filter((sql) => !isTrigger(sql)));
   const hasSchema = kept.size === others.length && others.every((sql) => kept.has(sql));
@@ -64,8 +71,8 @@ export function restoreImage(database: Database, { schema, tables }: DatabaseIma
       }
       if (!hasSchema) others.forEach(define);
       const defined = new Set(entriesOf(database).map(({ name }) => name));
-      // Reject tables outside the schema, or an image could write to SQLite's internal tables, such as the table of raw
-      // pages.
+      // Reject any table that the schema does not define. Otherwise, a malicious image could write to SQLite's internal
+      // tables, such as the table that exposes raw database pages.
       const unknown = tables.find(({ name }) => !defined.has(name));
       if (unknown !== undefined) throw damaged(`it does not define ${JSON.stringify(unknown.name.slice(0, 60))}`);
       for (const table of tables) if (table.name !== SEQUENCES) insert(database, table);
@@ -93,7 +100,7 @@ function tableImage(database: Database, { name, sql }: SchemaEntry): TableImage[
   const rows = database.all<Record<string, SqlValue>>(`SELECT ${rowid}* FROM ${quoted(name)}`);
   if (rows[0] === undefined) return [];
   const columns = Object.keys(rows[0]).map((column) => (column === ROWID ? '_rowid_' : column));
-  // A `_u64` is read as unsigned, and bound as signed.
+  // `_u64` columns are read as unsigned but must be written as signed, so convert their values back.
   const stored = (value: SqlValue): SqlValue => (typeof value === 'bigint' ? BigInt.asIntN(64, value) : value);
   return [{ name, columns, rows: rows.map((row) => Object.values(row).map(stored)) }];
 }

@@ -1,8 +1,9 @@
 /**
- * Distinguishes a file left by a crashed process from a copy of that file. Each write ends the file with a stamp of the
- * machine's boot id, the file's device and inode, and the time.
- * - A copy has a different inode.
- * - A copy written over the original has a later ctime, which no program can set.
+ * Tells whether a file is the original left by a crashed process, or a copy of that file. Every write puts a stamp at
+ * the end of the file. The stamp covers the machine's boot id, the file's device and inode, and the current time. It
+ * reveals each kind of copy:
+ * - An ordinary copy has a different inode.
+ * - A copy written over the original has a ctime later than the stamp, and programs cannot set a file's ctime.
  * - A disk snapshot preserves inode and ctime, but is usually restored under a different boot id.
  *
  * docs/operating/backup.md lists the cases that the stamp cannot detect.
@@ -13,7 +14,7 @@ import { uptime } from 'node:os';
 
 /** The maximum delay between creating a stamp and writing it to the file. */
 export const MAX_WRITE_DELAY_MS = 500;
-/** Some filesystems round their times down by up to this. */
+/** Some filesystems round file timestamps down by up to this many milliseconds. */
 const MAX_ROUNDING_MS = 2_000;
 
 /**

@@ -6,7 +6,8 @@ export const connectNative = (name: string, readOnly = false): Connection =>
   new DatabaseSync(name, { readOnly, readBigInts: true, returnArrays: true });
 
 /**
- * Copies the pages that a connection sees into a new file, in another thread. The connection must stay open meanwhile.
+ * Copies the database, as seen by `connection`, to a new file at `path`. The copying runs on another thread, and
+ * `connection` must stay open until it finishes.
  */
 export const copyNative = (connection: Connection, path: string): Promise<unknown> =>
   backup(connection as DatabaseSyncInstance, path);

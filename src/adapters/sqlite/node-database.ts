@@ -1,4 +1,4 @@
-/** Opens the database of a node without PostgreSQL, and checks whether the database may be stale. */
+/** Opens the SQLite database of a node that does not use PostgreSQL, and checks whether the database may be stale. */
 import { existsSync, statSync } from 'node:fs';
 import type { Doubt } from '../../../machines/doubt/doubt.machine.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
@@ -16,9 +16,9 @@ import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.
 import { needsWholeCheck, noteDamage } from './start-check.ts';
 
 /**
- * At startup, the unfinished rows of these large tables are loaded through an index, so a damaged index could hide a
- * row. To detect this, we count the unfinished rows and compare the count with a table of totals, which is maintained
- * by triggers.
+ * At startup, we find unfinished payments, circuits and invoices through indexes, because their tables are large. A
+ * damaged index could hide a row. To detect that, we count the unfinished rows (the first query of each pair) and
+ * compare the count with a total maintained by triggers (the second query).
  */
 const LIVE_ROWS = [
   ['payments WHERE finished_ms IS NULL', "payment_totals WHERE state NOT IN ('succeeded', 'probed', 'failed')"],
@@ -36,8 +36,10 @@ export interface OpenedDatabase {
 }
 
 /**
- * Checks the file at this absolute path, repairs it if needed, and marks its channels as unverified if their state may
- * be stale. Throws `StorageError`, and changes nothing, if the file lacks commits or cannot be repaired.
+ * Opens and checks the database at the absolute `path`, and repairs it if needed. If the database may be stale, marks
+ * all channels as unverified.
+ *
+ * If commits are missing or the damage cannot be repaired, throws `StorageError` and leaves the file unchanged.
  */
 export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabase {
   undoHalfAdoption(path);
@@ -67,8 +69,8 @@ export function openNodeDatabase(path: string, pageBytes: number): OpenedDatabas
 }
 
 /**
- * Prepares the database for a node's writes. Throws `StorageError` if it contains another node's channels or
- * transactions.
+ * Prepares the database for writing by the node `nodeId`. Throws `StorageError` if the database contains another node's
+ * channels or wallet transactions.
  */
 export function takeDatabase(database: Database, nodeId: string, onFailure: (error: unknown) => void): CountedDatabase {
   const owner = lastCommitOf(database)?.node_id ?? nodeId;
@@ -83,15 +85,18 @@ const isLiveSound = (file: Database): boolean =>
     file.get(`SELECT 1 WHERE (SELECT count(*) FROM ${rows}) = (SELECT total(total) FROM ${totals})`),
   );
 
-/** `hasLog` tells whether a write-ahead log came with the file. */
+/**
+ * Returns why the database's channel states may be stale, or undefined if they can be trusted. Throws if commits are
+ * missing. `hasLog` is true if there was a non-empty write-ahead log beside the database file.
+ */
 function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   const { path } = file;
   const [last, noted] = [lastCommitOf(file), readCommitFile(path)];
   if (!hasTable(file, 'channels')) return undefined;
   if (last === undefined) {
     if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
-    // In the legacy format (see redo-log.ts), the salt is non-zero while the node runs. A clean shutdown removes the
-    // redo log.
+    // This database has the legacy format (see redo-log.ts). In that format, a clean shutdown resets the salt to 0 and
+    // removes the redo log. A non-zero salt therefore means that the node was still running.
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }

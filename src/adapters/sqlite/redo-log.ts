@@ -1,11 +1,12 @@
 /**
- * Reads the legacy redo log, which older versions of Runnel leave beside the database when they are killed. The log
- * contains the transactions that were not yet committed to SQLite. Each record has a 4-byte length, a 4-byte checksum,
- * and the encoded statements (`statements.ts`).
+ * Reads the legacy redo log. An older version of Runnel leaves this log beside the database if its process is killed.
+ * The log contains the transactions that were not yet committed to SQLite. Each record has a 4-byte length, a 4-byte
+ * checksum, and the encoded statements (`statements.ts`).
  *
- * Each SQLite commit stored a new *salt* as the database's `user_version`. The checksums form a chain that starts from
- * the salt, so only records written after that commit are valid. A salt of 0 means that there is no log. A damaged
- * record is indistinguishable from the end of the log.
+ * With each SQLite commit, those versions stored a new *salt* as the database's `user_version`. The salt seeds the
+ * first record's checksum, and each checksum seeds the next. As a result, a record is valid only if it was written
+ * after the last SQLite commit. A salt of 0 means that there is no log. A damaged record is indistinguishable from the
+ * end of the log.
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { crc32 } from 'node:zlib';
@@ -15,7 +16,10 @@ import { decodeStatements, runAgain, type Statement } from '../../common/storage
 
 const LOG_BYTES = 2 * 1_024 * 1_024;
 const HEAD_BYTES = 8;
-/** A delta-encoded text starts with `MARK`. Decoding joins its pieces with `SEPARATOR`. */
+/**
+ * A delta-encoded text parameter is `MARK` followed by a list of pieces. To decode it, `unshortened` resolves the
+ * pieces and joins them with `SEPARATOR`.
+ */
 const [MARK, SEPARATOR] = ['\0', '"}'];
 
 export const redoPathOf = (databasePath: string): string => `${databasePath}-redo`;
@@ -40,8 +44,9 @@ export function readRedoLog(databasePath: string, salt: number): Statement[] {
 }
 
 /**
- * Expands a delta-encoded text parameter, which is a list of pieces. Each piece is a literal string, or an index into
- * the previous list. The previous list is what the same statement last wrote to the same row.
+ * Expands the statement's delta-encoded text parameter, if there is one. The parameter is a list of pieces, and each
+ * piece is either a literal string or an index. An index reuses a piece of the previous value, meaning the value that
+ * the same SQL statement last wrote to the same row. `lastPieces` holds those previous values.
  */
 function unshortened(statement: Statement, lastPieces: Map<string, readonly string[]>): Statement {
   const { sql, parameters } = statement;
@@ -54,7 +59,10 @@ function unshortened(statement: Statement, lastPieces: Map<string, readonly stri
   return { ...statement, parameters: parameters.with(place, pieces.join(SEPARATOR)) };
 }
 
-/** Runs the statements of a log in the open transaction. Throws `StorageError` if they do not fit the database. */
+/**
+ * Replays logged statements in the open transaction. Throws `StorageError` if a statement's outcome differs from the
+ * logged outcome.
+ */
 export function redo(database: Database, statements: readonly Statement[]): void {
   const difference = runAgain(database, statements);
   if (difference === undefined) return;
@@ -63,11 +71,11 @@ export function redo(database: Database, statements: readonly Statement[]): void
 
 /** Replays and commits the redo log of a crashed process, and then removes the log. */
 export function recover(database: Database): void {
-  // If the process was killed during its last commit, a salt of 0 may not be durable yet. So commit once more before
-  // deleting an existing log.
+  // If a log file exists, commit once more before deleting it, even if the salt is already 0. The previous process may
+  // have been killed while committing that 0, in which case its commit may not be durable yet.
   if (saltOf(database) === 0 && !existsSync(redoPathOf(database.path))) return;
   database.transaction(() => {
-    // Another process may have committed while this one waited for the lock.
+    // Read the salt again, since another process may have committed while we waited for the write lock.
     const salt = saltOf(database);
     if (salt !== 0) redo(database, readRedoLog(database.path, salt));
     database.execute('PRAGMA user_version = 0');

@@ -1,4 +1,4 @@
-/** A map with a maximum size. When it is full, a new entry replaces the one that was set longest ago. */
+/** A map with a maximum size. Adding a key to a full map evicts the least recently written entry. */
 export class BoundedMap<K, V> {
   readonly #maxEntries: number;
   readonly #map = new Map<K, V>();

@@ -1,4 +1,7 @@
-/** Every module gets its time from a `Clock` and never reads the system's, so that a mesh can run on virtual time. */
+/**
+ * Every module gets the time from a `Clock` instead of reading the system clock. This lets a whole mesh of nodes run on
+ * virtual time.
+ */
 export interface Clock {
   /** Milliseconds since the Unix epoch. */
   now(): number;
@@ -13,7 +16,7 @@ export const systemClock: Clock = {
   now: () => Date.now(),
   setTimer(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
-    // A browser's timer is a number.
+    // In a browser, `setTimeout` returns a plain number, which has no `unref`.
     if (typeof timer === 'object') timer.unref();
     return () => clearTimeout(timer);
   },

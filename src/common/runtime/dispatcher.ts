@@ -1,12 +1,11 @@
 /**
- * Invariants of a turn. The structure of this file and of the `Gate` guarantees them, so none needs a check at run
- * time.
+ * Invariants of a turn. They follow from the structure of this file and of the `Gate`, so they need no run-time checks.
  *
- * 1. All changes of a turn are written in one database transaction, or none is.
- * 2. No message, broadcast or API response of a turn is sent before that transaction is durable.
+ * 1. A turn's changes are written atomically, in one database transaction.
+ * 2. A turn's messages, broadcasts and API responses are sent only after that transaction is durable.
  * 3. After a discarded turn, every participant is back in its stored state.
- * 4. A peer's messages are handled in the order of their arrival, also when their turn is repeated.
- * 5. The dispatcher repeats an event at most once, so a fault cannot make it loop.
+ * 4. A peer's messages are handled in order of arrival, even when they are retried after a discarded turn.
+ * 5. The dispatcher retries an event at most once, so a fault cannot cause an endless loop.
  */
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Database } from '../storage/database.ts';
@@ -27,15 +26,16 @@ export interface DispatcherOptions {
   readonly schedule: (run: () => void) => void;
 }
 
-/** The participants in turns, and the callbacks for failed turns. */
+/** The components that take part in every turn, and the callbacks that report failures. */
 export interface TurnHandlers {
   readonly channels: TurnParticipant<ChannelTurnEvent>;
   readonly payments: TurnParticipant<PaymentsEvent>;
   /**
-   * These parts receive no events, but their rows change with a turn: the wallet, and the node's position in the chain.
+   * Components that receive no events but are persisted as part of a turn. These are the wallet and the node's position
+   * in the chain.
    */
   readonly others?: readonly Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>[];
-  /** Called when a turn was discarded. Nothing of it was written or sent. */
+  /** Called after a turn is discarded. A discarded turn has written nothing and sent nothing. */
   readonly onDiscarded: (error: unknown) => void;
   /** Called when an `afterCommit` action has thrown, which is a bug. The other actions still run. */
   readonly onReleaseFailed: (error: unknown) => void;
@@ -52,37 +52,43 @@ export class TurnDiscardedError extends RunnelError {
 interface Work {
   readonly run: (turn: Turn) => void;
   /**
-   * Called if the turn is discarded. Work without this callback is retried once, since it has no caller that could
-   * retry.
+   * Tells the caller that the turn was discarded. If this callback is absent, there is no caller to retry the work, so
+   * the dispatcher itself retries it once.
    */
   readonly discarded?: (error: unknown) => void;
   readonly isRetry?: boolean;
   readonly mayWait?: boolean;
   readonly isUrgent?: boolean;
   /**
-   * Urgent work, such as a block, must not overtake this event. The event may tell a channel that its commitment is
-   * unsafe to broadcast.
+   * If true, urgent work (such as processing a block) must not overtake this event. The event might warn a channel that
+   * its commitment is unsafe to broadcast, and the channel must learn that before it reacts to a block.
    */
   readonly isBarrier?: boolean;
 }
 
-/** This limit bounds how long a commit is delayed while peers keep sending. */
+/** Limits the size of a turn, so that a steady stream of peer messages cannot keep delaying the database commit. */
 const MAX_EVENTS_PER_TURN = 256;
 /**
- * The maximum number of deferrable requests, such as new payments, in one turn. If a turn processed a whole burst,
- * payer and payee would work alternately instead of in parallel.
+ * The maximum number of deferrable requests (`mayWait`), such as new payments, in one turn. Spreading a burst of
+ * payments over several turns lets payer and payee work in parallel. Otherwise each would sit idle while the other
+ * processed the whole burst.
  */
 const MAX_REQUESTS_PER_TURN = 16;
 
 /**
- * The node's only event queue. In each turn, the dispatcher delivers external events to their actors in order of
- * arrival (but see `inTurn`), and processes all resulting events synchronously. It writes all changes in one database
- * transaction, and only then sends any output. So a crash can never make the node forget a state that it has committed
- * to with a peer.
+ * The node's only event queue. In each turn, the dispatcher:
  *
- * If an actor throws or the write fails, the whole turn is discarded, and its actors are reloaded from disk. A channel
- * whose actor threw or broke an invariant is frozen. The turn's other events, such as a peer's message or
- * disconnection, are retried once, each in a separate turn.
+ * 1. Delivers external events to their actors in order of arrival (`inTurn` describes the exceptions), and
+ *    synchronously processes all resulting events.
+ * 2. Writes all changes in one database transaction.
+ * 3. Sends the turn's output.
+ *
+ * Because the write comes before the output, a crash can never make the node forget a state that it has agreed with a
+ * peer.
+ *
+ * If an actor throws or the write fails, the whole turn is discarded, and the actors are reloaded from disk. If a
+ * channel's actor threw or broke an invariant, that channel is frozen. The turn's other events, such as peer messages
+ * and disconnections, are retried once, each in a separate turn.
  */
 export class Dispatcher {
   readonly #options: DispatcherOptions;
@@ -108,23 +114,26 @@ export class Dispatcher {
     this.#enqueue({ run: (turn) => turn.dispatch(event), isBarrier: true });
   }
 
-  /** Queues work that decides within the turn which events to dispatch. */
+  /** Queues `work` to run inside a turn. Unlike `submit`, this lets the caller choose the events once the turn runs. */
   run(work: (turn: Turn) => void): void {
     this.#enqueue({ run: work });
   }
 
   /**
-   * Runs `work` in a turn, and resolves with its result once the turn is written. The write may not be durable yet, so
-   * the result may leave the node only through the `Gate`. Rejects with `TurnDiscardedError` if the turn is discarded,
-   * or with the `RunnelError` that `work` threw. In the second case the turn continues, so `work` must throw before it
-   * changes anything.
+   * Runs `work` in a turn, and resolves with the result of `work` once the turn is written to the database. The write
+   * may not be durable yet, so the result must pass through the `Gate` before it leaves the node.
    *
-   * Requests with `mayWait` stay in order among themselves, but other events may overtake a burst of them. They are
-   * retried once if an `ActorFaultError` discards their turn, so `reset` must be able to undo all their changes.
+   * Rejects with `TurnDiscardedError` if the turn is discarded. If `work` throws a `RunnelError`, the promise rejects
+   * with that error, but the turn is not rolled back. `work` must therefore throw such an error before it changes
+   * anything.
    *
-   * Work with `isUrgent`, such as a block, jumps the queue if the next turn is already full. Urgent work may overtake
-   * peer messages, which is safe because a slower network would cause the same order. It never overtakes other urgent
-   * work, or events from `submit`.
+   * `mayWait` marks a request as deferrable. Deferrable requests stay in order among themselves, but during a burst
+   * other events may overtake them. A deferrable request is retried once if an `ActorFaultError` discards its turn, so
+   * the participants' `reset` must be able to undo everything that the request changes.
+   *
+   * `isUrgent` lets work, such as processing a block, jump the queue if the next turn is already full. Urgent work may
+   * overtake peer messages. That is safe because a slower network could have delayed those messages in the same way.
+   * Urgent work never overtakes other urgent work, or events from `submit`.
    */
   inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -240,7 +249,7 @@ export class Dispatcher {
       handlers.onDiscarded(error);
       return false;
     }
-    // A failing action must not prevent the others, since the turn is already committed.
+    // The turn is already committed, so the remaining actions must run even if one of them throws.
     const release = (action: () => void): void => {
       try {
         action();

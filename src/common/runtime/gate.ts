@@ -1,6 +1,9 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
-/** Thrown for a message or response that will never be sent, because the commits that it depends on may be lost. */
+/**
+ * Thrown when the gate drops a message or response. The output is never sent, because it depends on database commits
+ * that may have been lost.
+ */
 export class GateClosedError extends RunnelError {
   constructor(code = 'leadership_lost', cause = 'this daemon stopped leading') {
     super(code, `${cause} before the commit was durable, so the outcome is unknown`);
@@ -14,9 +17,11 @@ interface Held {
 }
 
 /**
- * Delays each output of the node (message, broadcast or response) until all earlier commits are acknowledged. The
- * outputs keep their order. So the node never reveals state that could be lost in a failover. Only PostgreSQL needs
- * acknowledgements, since SQLite commits are durable at once.
+ * Delays each output of the node (message, broadcast or response) until the database has acknowledged all earlier
+ * commits. This ensures that the node never reveals state that could be lost in a failover. Outputs are released in
+ * their original order.
+ *
+ * Only PostgreSQL commits need an acknowledgement. SQLite commits are durable immediately.
  */
 export class Gate {
   /** The maximum time that a turn waits for the previous turn's commit to be acknowledged. */
@@ -24,7 +29,7 @@ export class Gate {
   #written = 0;
   #acknowledged = 0;
   #held: Held[] = [];
-  /** The outputs before this index have been released. */
+  /** The index in `#held` of the next output to release. */
   #next = 0;
   /** Says why the gate has closed. */
   #closed: GateClosedError | undefined;
@@ -61,12 +66,15 @@ export class Gate {
     return this.through(() => Promise.resolve());
   }
 
-  /** Records a commit that is not acknowledged yet. Positions must increase. */
+  /** Records a commit that is not acknowledged yet. `position` must increase with each call. */
   wrote(position: number): void {
     this.#written = position;
   }
 
-  /** Releases the outputs that were waiting for commits up to this position. Errors from an output propagate. */
+  /**
+   * Marks all commits up to `position` as acknowledged, and releases the outputs that were waiting for them. If an
+   * output throws, the error propagates to the caller.
+   */
   acknowledge(position: number): void {
     this.#acknowledged = Math.max(this.#acknowledged, position);
     for (let held = this.#held[this.#next]; held !== undefined; held = this.#held[this.#next]) {

@@ -5,7 +5,7 @@ interface Chart<Event, State, Data> {
   subscribe(observer: { error(error: unknown): void }): unknown;
 }
 
-/** An actor in memory that knows whether its state is on disk. */
+/** Wraps a running actor, and tracks whether the actor's current state has been saved to disk. */
 export class LiveActor<Event, Effect, State, Data> {
   readonly #chart: Chart<Event, State, Data>;
   #effects: Effect[] = [];
@@ -31,8 +31,8 @@ export class LiveActor<Event, Effect, State, Data> {
   }
 
   /**
-   * Sends the event to the statechart and returns its effects. Rethrows the statechart's errors, which discard the
-   * turn.
+   * Sends `event` to the statechart and returns the resulting effects. If the statechart throws, the error is rethrown
+   * so that the dispatcher discards the turn.
    */
   send(event: Event): readonly Effect[] {
     this.#effects = [];
@@ -41,7 +41,7 @@ export class LiveActor<Event, Effect, State, Data> {
     return this.#effects;
   }
 
-  /** The state and data that the disk has, or undefined for a new actor. */
+  /** The state and data as last saved to disk, or undefined for a new actor. */
   get saved(): { readonly state: State; readonly data: Data } | undefined {
     return this.#saved;
   }
@@ -50,7 +50,7 @@ export class LiveActor<Event, Effect, State, Data> {
     return this.#saved?.state !== this.state || this.#saved.data !== this.data;
   }
 
-  /** Marks the present state as saved. The caller writes it in this turn, or has just read it. */
+  /** Marks the current state as saved. Call this after loading the state, or when writing it in the current turn. */
   markSaved(): this {
     this.#saved = { state: this.state, data: this.data };
     return this;

@@ -1,12 +1,12 @@
 /**
- * The real `setImmediate`, which keeps working when a test fakes the global timers. It is looked up at run time because
- * browsers load this file too.
+ * Node's real `setImmediate`, which keeps working when a test fakes the global timers. We look it up at run time
+ * because browsers also load this file, and they cannot import `node:timers`.
  */
 const realImmediate = globalThis.process?.getBuiltinModule?.('node:timers').setImmediate;
 
 let waiting = 0;
 
-/** Yields to the event loop. A browser worker has no other tasks to yield to, so there it resolves at once. */
+/** Yields to the event loop. Resolves immediately in a browser worker, which has no other tasks to yield to. */
 export function letOthersWork(): Promise<void> {
   if (!('setImmediate' in globalThis)) return Promise.resolve();
   waiting += 1;

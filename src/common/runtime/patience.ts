@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-/** Resolves like `answer`, or with undefined if that takes longer than `patienceMs`. */
+/** Waits for the promise `answer` and returns its result. Returns undefined after a timeout of `patienceMs`. */
 export async function answerWithin<T>(
   clock: Pick<Clock, 'setTimer'>,
   patienceMs: number,

@@ -1,7 +1,7 @@
 import { BoundedMap } from './bounded-map.ts';
 import type { Clock } from './clock.ts';
 
-/** A bucket of `burst` tokens that fills up again at `perSecond`. */
+/** A token bucket that holds up to `burst` tokens and refills at `perSecond` tokens per second. */
 export interface Rate {
   readonly burst: number;
   readonly perSecond: number;
@@ -13,8 +13,8 @@ interface Bucket {
 }
 
 /**
- * Token buckets by key. The number of buckets is limited, and a key whose bucket was evicted starts again with a full
- * bucket.
+ * Keeps one token bucket per key, for at most `maxKeys` keys. If a key's bucket is evicted, the key starts again with a
+ * full bucket.
  */
 export class RateLimiter {
   readonly #clock: Clock;
@@ -27,7 +27,7 @@ export class RateLimiter {
     this.#buckets = new BoundedMap(maxKeys);
   }
 
-  /** Takes the tokens and returns true if the bucket has them. */
+  /** Takes `tokens` from the key's bucket and returns true. If too few are left, takes none and returns false. */
   take(key: string, tokens = 1): boolean {
     const now = this.#clock.now();
     const { burst, perSecond } = this.#rate;

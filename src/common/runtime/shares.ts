@@ -1,4 +1,4 @@
-/** A count of messages and their total size. A limit is reached when either value reaches it. */
+/** A number of messages and their total size. A load is at its limit as soon as either field reaches its maximum. */
 interface Load {
   messages: number;
   bytes: number;
@@ -7,9 +7,11 @@ interface Load {
 const MIB = 1024 * 1024;
 
 /**
- * The limits on queued messages. One peer may queue as many as fit into a turn. Node ids are free to create, so all
- * peers without a channel together may queue only as much as a single peer. Peers with channels have a separate, larger
- * pool.
+ * The limits on queued messages:
+ * - `each` applies to a single peer, and allows as many messages as fit into one turn.
+ * - `kept` is a larger pool, shared by all peers that have a channel with us.
+ * - `strangers` is a separate pool, shared by all peers without a channel. It is no larger than a single peer's limit,
+ *   because an attacker can create any number of node ids for free.
  */
 export const SHARES = {
   each: { messages: 256, bytes: MIB },
@@ -29,8 +31,9 @@ const reaches = (load: Load, limit: Load): boolean => load.messages >= limit.mes
 /**
  * Counts each peer's queued messages, and decides when to apply backpressure to a peer.
  *
- * A peer waits only for its own messages to be processed. So even when its pool is full, each peer can send one message
- * at a time, and the pool exceeds its limit by at most one message per peer.
+ * A throttled peer waits until its own messages are processed, and never waits for the shared pool to drain. Each peer
+ * can therefore still send one message at a time while the pool is full. As a result, a pool can exceed its limit, but
+ * by at most one message per peer.
  */
 export class Shares<Peer> {
   readonly #isKept: (peer: Peer) => boolean;
@@ -39,8 +42,8 @@ export class Shares<Peer> {
   readonly #strangers: Load = { messages: 0, bytes: 0 };
 
   /**
-   * `isKept` returns true if the node has a channel with the peer. It is called when the peer's queue becomes
-   * non-empty.
+   * `isKept` must return true if we have a channel with the peer. It selects the peer's pool whenever a message is
+   * added to an empty queue.
    */
   constructor(isKept: (peer: Peer) => boolean) {
     this.#isKept = isKept;

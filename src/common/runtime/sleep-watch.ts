@@ -2,14 +2,14 @@ import type { Clock } from './clock.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /**
- * Clock jumps shorter than this are ignored, since a busy process can cause them too. Pings detect a dead connection
- * within this time anyway.
+ * Clock jumps shorter than this are ignored, because a busy process runs its timers late, which looks like a short
+ * jump. Pings detect a dead connection within this time anyway.
  */
 const JUMP_MS = 60_000;
 
 export interface SleepWatchOptions {
   readonly clock: Clock;
-  /** Returns the address that the machine has lost, if its network has changed since the last call. */
+  /** Detects a network change. If this machine has lost an address since the last call, returns that address. */
   readonly lostAddress?: (() => string | undefined) | undefined;
   readonly onWake: (reason: string) => void;
 }
@@ -20,7 +20,7 @@ export interface SleepWatchOptions {
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;
-  /** This is undefined while the watch does not run. */
+  /** The clock's time at the last check. Undefined before `start` and after `stop`. */
   #seenMs: number | undefined;
   #cancelTimer: () => void = () => {};
 
@@ -39,8 +39,8 @@ export class SleepWatch {
   }
 
   /**
-   * Returns true if the clock has jumped. Request handlers must call this, since after a sleep they may run before any
-   * timer.
+   * Calls `onWake` and returns true if the clock has jumped. Request handlers must call this method themselves, because
+   * a request that arrives just after a system sleep may be handled before the polling timer fires.
    */
   check(): boolean {
     if (this.#seenMs === undefined) return false;

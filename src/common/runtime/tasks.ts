@@ -2,10 +2,13 @@ import type { Clock } from './clock.ts';
 
 type Work = () => void;
 
-/** A timer of the system fires at once if its delay exceeds 2^31 ms, so `at` waits in steps of at most this length. */
+/**
+ * `at` splits a long wait into steps of at most this length, because `setTimeout` fires immediately if its delay
+ * exceeds 2^31 ms.
+ */
 const LONGEST_WAIT_MS = 24 * 60 * 60_000;
 
-/** Owns the timers of one component. After `stop` none of them runs, and new ones are ignored. */
+/** Owns the timers of one component. `stop` cancels all pending timers, and any timer set afterwards is ignored. */
 export class Tasks {
   readonly #clock: Clock;
   readonly #run: (work: Work) => void;
@@ -13,7 +16,7 @@ export class Tasks {
   readonly #stopping = new AbortController();
   readonly #onStop = new Set<() => void>();
 
-  /** `run` executes each callback that is due, and may wrap it in a turn. */
+  /** When a timer fires, its callback is passed to `run`. This lets the owner run the callback inside a turn. */
   constructor(clock: Clock, run: (work: Work) => void = (work) => work()) {
     this.#clock = clock;
     this.#run = run;
@@ -28,7 +31,7 @@ export class Tasks {
     return this.signal.aborted;
   }
 
-  /** Returns a child instance with separate timer names, which stops when this instance stops. */
+  /** Returns a child instance with its own namespace for timers. The child stops when this instance stops. */
   child(): Tasks {
     const child = new Tasks(this.#clock, this.#run);
     if (this.isStopped) child.stop(this.signal.reason);
@@ -37,8 +40,8 @@ export class Tasks {
   }
 
   /**
-   * Runs `work` once after a delay, replacing any timer with the same name. The returned function cancels whichever
-   * timer has that name.
+   * Runs `work` once after `delayMs`, replacing any timer with the same `name`. The returned function cancels by name:
+   * if this timer has since been replaced, the function cancels the replacement.
    */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
     this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
@@ -68,7 +71,7 @@ export class Tasks {
     });
   }
 
-  /** Resolves after the delay, or at `stop`. */
+  /** Resolves after `delayMs`, or earlier if `stop` is called. */
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => {
       if (this.isStopped) return resolve();
@@ -80,7 +83,7 @@ export class Tasks {
     });
   }
 
-  /** Returns when the timer of this name is due, or undefined if there is no such timer. */
+  /** Returns the due time of the timer called `name`, or undefined if there is no such timer. */
   timeOf(name: string): number | undefined {
     return this.#timers.get(name)?.atMs;
   }
@@ -90,7 +93,7 @@ export class Tasks {
     this.#timers.delete(name);
   }
 
-  /** Cancels all timers. Unlike `stop`, it allows new ones. */
+  /** Cancels all timers. Unlike `stop`, this method still allows new timers to be set afterwards. */
   clear(): void {
     for (const name of this.#timers.keys()) this.cancel(name);
   }
@@ -113,7 +116,7 @@ export class Tasks {
   }
 }
 
-/** Resolves after the delay, or as soon as the signal aborts. It serves code that owns no `Tasks`. */
+/** Resolves after `delayMs`, or as soon as `signal` aborts. Use this in code that has no `Tasks` instance. */
 export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     if (signal?.aborted === true) return resolve();

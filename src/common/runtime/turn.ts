@@ -20,11 +20,14 @@ export type TurnEvent =
 
 export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 
-/** Events that channels and the chain send to the payment actors, which send, receive and forward payments. */
+/** Events from the channels and the chain to the payment actors. Those actors send, receive and forward payments. */
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
   | { readonly type: 'blockHeight'; readonly height: number }
-  /** Sent after the turn's other events, so that channels that were full or quiescent can accept queued payments. */
+  /**
+   * Retries queued payments, in case their channels are no longer full or quiescent. Sent after the turn's other
+   * events.
+   */
   | { readonly type: 'continueQueued' };
 
 /**
@@ -32,16 +35,16 @@ export type PaymentsEvent =
  * and transactions may leave the node only through `afterCommit`, so that everything is on disk before it is sent.
  */
 export interface Turn {
-  /** Queues an event for this same turn, behind those that already wait. */
+  /** Queues an event to be handled in the current turn, after the events that were dispatched earlier. */
   dispatch(event: TurnEvent): void;
   /**
-   * Runs `action` once the turn is written, in the order of the calls. If the turn is discarded, `action` never runs.
-   * `action` must not throw.
+   * Runs `action` once the turn is written to the database. Actions run in the order in which they were registered. If
+   * the turn is discarded, `action` never runs. `action` must not throw.
    */
   afterCommit(action: () => void): void;
 }
 
-/** A participant holds live actors and writes their rows. */
+/** A component that takes part in turns. It keeps actors in memory and writes their state to the database. */
 export interface TurnParticipant<E> {
   handle(event: E, turn: Turn): void;
   /** Called when the turn's queue is empty, before `persist`. It may dispatch more events. */
@@ -51,8 +54,8 @@ export interface TurnParticipant<E> {
   /** Called when the turn is written, before any output is sent. It must not throw. */
   committed?(): void;
   /**
-   * Called when the turn was discarded: drops the state in memory and loads it from disk. If `isRepeated`, one actor
-   * was at fault, and all messages of the turn are handled again.
+   * Called after a turn is discarded. Drops the in-memory state and reloads it from disk. `isRepeated` is true if a
+   * single actor caused the failure and all of the turn's messages will be handled again.
    */
   reset(isRepeated?: boolean): void;
 }

@@ -7,14 +7,20 @@ export type { Migration } from './migrations.ts';
 /**
  * Gives synchronous access to a SQLite database.
  *
- * **SQL** is constant text with positional `?` parameters (no literal `?` elsewhere). Statements are prepared once and
- * cached.
+ * **SQL** must be constant text with positional `?` parameters, and must contain no other `?` character. Statements are
+ * prepared once and cached.
  *
- * **Integers.** A column (or `AS` name) that ends in `_sat` or `_msat` is read as a signed bigint, and one that ends in
- * `_u64` as an unsigned bigint. Every other integer is read as a number, which throws beyond 2^53. All are stored as
- * SQLite's signed 64-bit INTEGER without loss. Bigints from -2^63 to 2^63-1 are bound as they are: all bitcoin that can
- * exist is below 2^61 msat. A `_u64` value is bound with `u64(value)`, which keeps equality but not the order above
- * 2^63. Blobs are `Uint8Array`.
+ * **Reading integers.** The name of a column (or its `AS` alias) determines the type:
+ * - A name ending in `_sat` or `_msat` gives a signed bigint.
+ * - A name ending in `_u64` gives an unsigned bigint.
+ * - Any other name gives a number. Reading a value beyond 2^53 throws.
+ *
+ * **Writing integers.** All integers are stored losslessly as SQLite's signed 64-bit INTEGER. Bigints from -2^63 to
+ * 2^63-1 can be bound directly. This covers every amount, since the total bitcoin supply is below 2^61 msat. For a
+ * `_u64` column, bind `u64(value)`. Equality tests work on such a column, but values of 2^63 and above sort as negative
+ * numbers.
+ *
+ * **Blobs** are `Uint8Array`.
  */
 export interface Database {
   readonly path: string;
@@ -24,17 +30,21 @@ export interface Database {
   all<Row extends object>(sql: string, ...parameters: readonly SqlParameter[]): Row[];
   /** Runs a statement that returns no rows. `changes` is the number of rows that it inserted, updated or deleted. */
   run(sql: string, ...parameters: readonly SqlParameter[]): { readonly changes: number };
-  /** Runs several statements without parameters, such as those of a migration. */
+  /** Runs a multi-statement SQL script, such as a migration. The script cannot have parameters. */
   execute(script: string): void;
   /**
-   * Runs `work` (synchronous) between BEGIN IMMEDIATE and COMMIT. Once this returns, everything that `work` wrote is on
-   * the disk, or will be before the node's `Gate` releases any output. If `work` throws or the write fails, everything
-   * is rolled back and the error is passed on. Transactions cannot be nested: to combine writes, combine functions.
+   * Runs `work` between BEGIN IMMEDIATE and COMMIT. `work` must be synchronous.
+   *
+   * When this method returns, either the writes are already durable, or the node's `Gate` holds back all output until
+   * they are. If `work` throws or the write fails, everything is rolled back and the error is rethrown.
+   *
+   * Transactions cannot be nested. To combine the writes of several functions, call them from a single `work`.
    */
   transaction<T>(work: () => T): T;
   /**
-   * Runs `work` (synchronous) so that all its reads share one file lock. Otherwise each read takes and releases the
-   * lock, and locking costs several times as much as finding a row. Writes and transactions in `work` behave as usual.
+   * Runs the synchronous function `work` so that all its reads share one file lock. This saves time: normally each read
+   * takes and releases the lock, which costs several times as much as finding a row. Writes and transactions in `work`
+   * behave as usual.
    */
   reading<T>(work: () => T): T;
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
@@ -44,33 +54,36 @@ export interface Database {
 }
 
 /**
- * An in-memory database that can return to a marked state without copying. The mark is an open transaction. So if
- * SQLite rolls back by itself, for example when it is full, all writes since the mark are lost, and the failed
- * transaction throws `storage_io`.
+ * An in-memory database that can be rewound to an earlier, marked state without copying any data.
+ *
+ * `mark` works by opening a transaction and leaving it open. SQLite may roll that transaction back by itself, for
+ * example when the database is full. In that case, all writes since the mark are lost, and the failing `transaction`
+ * call throws `storage_io`.
  */
 export interface RewindableDatabase extends Database {
-  /** Remembers the present state. `PRAGMA foreign_keys` has no effect until `rewind`. */
+  /** Marks the current state for `rewind`. While the mark exists, changing `PRAGMA foreign_keys` has no effect. */
   mark(): void;
   /** Rolls back all writes since `mark`, and removes the mark. Returns false if the mark no longer existed. */
   rewind(): boolean;
 }
 
 /**
- * Runs several writes that belong together, in the open transaction or, if there is none, in one of their own. If
- * `work` throws in an open transaction, its earlier writes stay part of that transaction. So either let the error abort
- * the transaction, or make all checks before the first write.
+ * Runs `work` inside the open transaction, or in a new transaction if none is open.
+ *
+ * If a transaction was already open and `work` throws, this function does not undo the writes that `work` has made so
+ * far. Callers must either let the error abort the outer transaction, or make all checks before the first write.
  */
 export function atomically<T>(database: Database, work: () => T): T {
   return database.inTransaction ? work() : database.transaction(work);
 }
 
-/** Throws if the work of a transaction has returned a promise. */
+/** Throws if `result`, the return value of a transaction's callback, is a promise. The callback must be synchronous. */
 export function expectEnded(result: unknown, path: string): void {
   if (typeof result === 'object' && result !== null && 'then' in result)
     throw new StorageError('storage_misuse', 'a transaction ended before its work: it must be synchronous', { path });
 }
 
-/** Returns the rowid that the last INSERT gave its row. */
+/** Returns the rowid of the most recently inserted row. */
 export const lastRowId = (database: Pick<Database, 'get'>): number =>
   database.get<{ id: number }>('SELECT last_insert_rowid() AS id')?.id ?? 0;
 
@@ -97,8 +110,8 @@ export function dryRun<T>(database: Pick<Database, 'transaction'>, work: () => T
 }
 
 /**
- * Lists the types that a parameter may have. Integers are numbers or bigints, `undefined` stands for NULL, and booleans
- * for 0 and 1.
+ * The types allowed for a SQL parameter. Integers may be numbers or bigints. `undefined` is stored as NULL, and
+ * booleans are stored as 0 or 1.
  */
 export type SqlParameter = null | undefined | boolean | number | bigint | string | Uint8Array;
 
@@ -106,8 +119,8 @@ export type SqlParameter = null | undefined | boolean | number | bigint | string
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
 /**
- * Converts an unsigned 64-bit value to the signed one with the same bits, to be bound to a `_u64` column. Throws for
- * values outside of 0 to 2^64-1.
+ * Reinterprets an unsigned 64-bit value as signed, so that it can be bound to a `_u64` column. Throws if `value` is
+ * outside the range 0 to 2^64-1.
  */
 export function u64(value: bigint): bigint {
   if (BigInt.asUintN(64, value) !== value)

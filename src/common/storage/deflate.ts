@@ -1,6 +1,6 @@
 /**
- * Compresses bytes or text with raw deflate (RFC 1951), using zlib in Node.js and fflate elsewhere. The two are
- * compatible.
+ * Compresses bytes or text with raw deflate (RFC 1951), using zlib in Node.js and fflate elsewhere. Each library can
+ * read the other's output.
  */
 import { deflateSync, inflateSync } from 'fflate/browser';
 import { nodeZlib } from '../../../protocols/platform.ts';
@@ -17,7 +17,10 @@ export interface DeflateOptions {
 export const deflateBytes = (bytes: Uint8Array, options: DeflateOptions = {}): Uint8Array =>
   nodeZlib?.deflateRawSync(bytes, options) ?? deflateSync(bytes, options);
 
-/** Throws if the data is corrupt. Always uses the largest window size, since fflate compresses with that size. */
+/**
+ * Decompresses `bytes`, and throws if they are corrupt. Ignores `windowBits` and uses the largest window, because the
+ * data may come from fflate, which always compresses with the largest window.
+ */
 export const inflateBytes = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): Uint8Array =>
   nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }) ?? inflateSync(bytes, { dictionary });
 

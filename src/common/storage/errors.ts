@@ -1,16 +1,16 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
 /**
- * Names what can be wrong with the node's storage.
+ * The kinds of storage error.
  *
- * - `storage_damaged`: the file is not a sound SQLite database, or the part that was needed is gone
- * - `storage_foreign`: the file is a sound SQLite database of some other program or node
- * - `storage_newer`: a newer version of Runnel wrote the file, with migrations that this one does not know
+ * - `storage_damaged`: the file is not a valid SQLite database, or required data is missing
+ * - `storage_foreign`: the file is a valid SQLite database, but belongs to another program or node
+ * - `storage_newer`: a newer version of Runnel wrote the file, with migrations unknown to this version
  * - `storage_full`: the disk (or a quota) has no room left
- * - `storage_readonly`: the file, its folder or the connection cannot be written
- * - `storage_locked`: another process holds the file; `details.pid` names the process if it is known
+ * - `storage_readonly`: the file, its folder or the database connection is read-only
+ * - `storage_locked`: another process has locked the file; `details.pid` identifies the process, if known
  * - `storage_io`: the operating system failed to read or write, or the path cannot be opened
- * - `storage_constraint`: a row broke a constraint of the schema
+ * - `storage_constraint`: a row violated a constraint of the schema
  * - `storage_misuse`: the caller made a mistake (wrong SQL or parameters, nested transaction, closed database)
  */
 export type StorageErrorCode =
@@ -37,7 +37,10 @@ export class StorageError extends RunnelError {
     super(code, message, details, options);
   }
 
-  /** Tells whether SQLite may have rolled back the whole transaction, so that nothing more may be written in it. */
+  /**
+   * True if this error may have made SQLite roll back the whole transaction. The caller must not attempt further writes
+   * in that transaction.
+   */
   get endsTransaction(): boolean {
     return this.code !== 'storage_constraint' && this.code !== 'storage_misuse';
   }
@@ -68,14 +71,17 @@ const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
   EDQUOT: 'storage_full',
 };
 
-/** Never restore an older copy: a node would broadcast revoked commitments, and a paywall would honour spent credit. */
+/**
+ * The advice shown for a damaged database. Restoring an older copy is dangerous: a node would broadcast revoked
+ * commitments, and a paywall would accept prepaid credit that was already spent.
+ */
 export const AFTER_DAMAGE: string =
   'never put an older copy in its place: "After an accident" in docs/operating/backup.md says what to do';
 
 export const damagedError = (path: string, how: string): StorageError =>
   new StorageError('storage_damaged', `${path} is damaged: ${how} (${AFTER_DAMAGE})`, { path });
 
-/** Advice for some codes, so that an operator reads what to do and not only what happened. */
+/** Advice that is appended to the error message, to tell the operator what to do about the error. */
 const ADVICE: Partial<Record<StorageErrorCode, string>> = {
   storage_damaged: AFTER_DAMAGE,
   storage_full: 'free some disk space, but delete no file of the data folder',
@@ -84,7 +90,8 @@ const ADVICE: Partial<Record<StorageErrorCode, string>> = {
 };
 
 /**
- * Returns a `StorageError` for an error that SQLite or node:fs threw while `doing` something with the file at `path`.
+ * Converts an error from SQLite or node:fs into a `StorageError`. `doing` is a verb for the error message, such as
+ * "reading", and `path` is the affected file.
  */
 export function toStorageError(error: unknown, path: string, doing: string): StorageError {
   if (error instanceof StorageError) return error;
@@ -101,19 +108,22 @@ export function toStorageError(error: unknown, path: string, doing: string): Sto
   );
 }
 
-/** Maps an operating system error to our code. Errors from node:fs carry an `errno`, and SQLite's errors do not. */
+/**
+ * Maps an operating system error to our code, and returns undefined for other errors. We tell them apart by the `errno`
+ * property, which node:fs sets and SQLite does not.
+ */
 function errnoCode(error: unknown): StorageErrorCode | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) return undefined;
   return ERRNO_CODES[String(error.code)] ?? 'storage_io';
 }
 
 /**
- * Maps SQLite's messages to result codes. The native driver omits the code if an error occurs while it fetches all
- * rows.
+ * Maps SQLite's error messages to result codes. We need this fallback because the native driver omits the result code
+ * from errors thrown by a statement's `all` method.
  */
 const RESULT_CODES: Readonly<Record<string, number>> = { 'disk I/O error': 10, 'database disk image is malformed': 11 };
 
-/** Returns SQLite's result code of an error. */
+/** Returns the SQLite result code of `error`, if it has one. */
 function resultCode(error: unknown): number | undefined {
   if (typeof error === 'object' && error !== null && 'errcode' in error) return Number(error.errcode);
   return error instanceof Error ? RESULT_CODES[error.message] : undefined;

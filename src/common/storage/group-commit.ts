@@ -2,7 +2,10 @@
 export interface Entry {
   /** Called once the entry is on disk. */
   written(): void;
-  /** Called if the write failed. The entry is either not on disk or, after a disk failure, in an unknown state. */
+  /**
+   * Called if the write failed. Normally this means that the entry is not on disk. After a disk failure, though, the
+   * entry may or may not have been written.
+   */
   failed(error: unknown): void;
 }
 
@@ -22,9 +25,9 @@ export interface GroupCommitOptions<T extends Entry> {
 }
 
 /**
- * Gathers entries while the disk is busy, and then writes all of them at once. A disk takes some milliseconds for one
- * entry and hardly more for hundreds, so throughput is limited only by the CPU. Entries reach the disk in the order in
- * which they came.
+ * Collects entries while the disk is busy, and then writes them in one batch. Writing one entry takes a few
+ * milliseconds, and writing hundreds takes hardly longer. With batching, throughput is therefore limited only by the
+ * CPU. Entries reach the disk in the order in which they were added.
  */
 export class GroupCommit<T extends Entry> {
   readonly #options: GroupCommitOptions<T>;
@@ -63,15 +66,16 @@ export class GroupCommit<T extends Entry> {
 
   async #run(): Promise<void> {
     const { schedule, sync, coming } = this.#options;
-    // Requests that arrived together finish in the same iteration of the event loop, and share the first write.
+    // Yield before the first write. Requests that arrived together add their entries in the same iteration of the event
+    // loop, so yielding lets them share that write.
     await this.#gather(schedule);
     while (this.size > 0) {
-      // A commit costs as much CPU time as several requests, so a small batch waits once for entries that are about to
-      // arrive.
+      // If the batch is small and more entries are about to arrive, wait for them, but only once per batch. Waiting
+      // pays off because a commit costs as much CPU time as several requests.
       const near = this.#hasEnough ? undefined : coming?.();
       if (near !== undefined) await this.#gather((stop) => Promise.allSettled([near]).then(() => schedule(stop)));
       await this.#commit();
-      // Yield to the event loop between transactions. With `sync`, the commit has already yielded.
+      // Yield to the event loop between transactions. If `sync` is set, `#commit` has already yielded by awaiting it.
       if (sync === undefined && this.size > 0) await this.#gather(schedule);
     }
     this.#running = undefined;
@@ -90,7 +94,7 @@ export class GroupCommit<T extends Entry> {
     for (const entry of entries) entry.written();
   }
 
-  /** Resolves when `stop` is called, or when enough entries wait. */
+  /** Calls `begin` with a `stop` callback. Resolves when `stop` is called, or when `enough` entries are pending. */
   #gather(begin: (stop: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       this.#stopGathering = resolve;

@@ -1,8 +1,8 @@
 import type { Database, Migration } from './database.ts';
 
 /**
- * A single row records the database's latest commit. All its fields are on one page, so they stay consistent with each
- * other even if that page is stale.
+ * The `last_commit` table has a single row, which describes the database's latest commit. The whole row is on one
+ * SQLite page, so its fields are consistent with each other even if the disk returns an outdated version of that page.
  */
 export const lastCommitMigrations: readonly Migration[] = [
   {
@@ -35,11 +35,14 @@ export const hasTable = (database: Database, name: string): boolean =>
 
 export const migrateLastCommit = (database: Database): void => database.migrate('last commit', lastCommitMigrations);
 
-/** Returns undefined for a database that is new, or of an earlier version. */
+/** Returns the `last_commit` row. Returns undefined if the database is new or predates that table. */
 export const lastCommitOf = (database: Database): LastCommit | undefined =>
   hasTable(database, 'last_commit') ? database.get<LastCommit>('SELECT * FROM last_commit') : undefined;
 
-/** Clears the database's commit tracking. This is required for a database that leaves its data folder. */
+/**
+ * Clears the database's id and its `is_running` flag. This is required when a database moves to another data folder or
+ * to PostgreSQL, because the id ties the database to the `last-commit` file in its old folder.
+ */
 export function forgetLastCommit(database: Database): void {
   if (lastCommitOf(database)?.database_id) database.run('UPDATE last_commit SET database_id = NULL, is_running = 0');
 }

@@ -2,8 +2,8 @@ import type { Database } from './database.ts';
 import { damagedError, StorageError } from './errors.ts';
 
 /**
- * Describes one step of a component's schema. Its name and statements must never change, since they have run on real
- * data.
+ * One change to a component's schema. Never edit the name or SQL of an existing migration, since it has already been
+ * applied to real databases.
  */
 export interface Migration {
   readonly name: string;
@@ -11,8 +11,8 @@ export interface Migration {
 }
 
 /**
- * Runs a component's pending migrations in one transaction. Throws `StorageError` `storage_newer` if an applied
- * migration is not at the same position in the list.
+ * Runs a component's pending migrations in one transaction. The migrations already applied to the database must match
+ * the start of `migrations`. Otherwise, this function throws a `StorageError` with the code `storage_newer`.
  */
 export function applyMigrations(database: Database, component: string, migrations: readonly Migration[]): void {
   if (isUpToDate(database, component, migrations)) return;
@@ -22,7 +22,7 @@ export function applyMigrations(database: Database, component: string, migration
          component TEXT NOT NULL, sequence INTEGER NOT NULL, name TEXT NOT NULL, PRIMARY KEY (component, sequence)
        ) STRICT`,
     );
-    // Another process may have migrated since `isUpToDate` looked.
+    // Count the applied migrations again, since another process may have applied more after the `isUpToDate` check.
     const applied = appliedNames(database, component).length;
     for (const [sequence, migration] of migrations.entries()) {
       if (sequence < applied) continue;
@@ -38,8 +38,8 @@ export function applyMigrations(database: Database, component: string, migration
 }
 
 /**
- * Returns true if all migrations have been applied. This only reads, so that a read-only connection can open a database
- * that is up to date.
+ * Returns true if all migrations have been applied. This check writes nothing, so an up-to-date database can be opened
+ * with a read-only connection.
  */
 function isUpToDate(database: Database, component: string, migrations: readonly Migration[]): boolean {
   const applied = appliedNames(database, component);
@@ -58,8 +58,8 @@ function isUpToDate(database: Database, component: string, migrations: readonly 
 }
 
 /**
- * Tolerates one flipped bit in the name. Such damage is harmless, and rejecting the database would force all channels
- * to close.
+ * Returns true if the `stored` migration name equals `name`, or differs by a single bit. A flipped bit in a name is
+ * harmless, whereas rejecting the database would force all channels to close.
  */
 function isNameOf(stored: Uint8Array, name: string): boolean {
   const bytes = new TextEncoder().encode(name);

@@ -38,8 +38,8 @@ export abstract class RecordingDatabase implements Database {
       this.#statements.push({ sql, parameters: this.kept(parameters), outcome: result.changes });
       return result;
     } catch (error) {
-      // Record the failed statement too. The caller may continue, and a statement with `OR FAIL` keeps its partial
-      // changes.
+      // Record the failed statement too, because it may have changed data. A statement with `OR FAIL` keeps its partial
+      // changes, and the caller may catch the error and still commit.
       if (error instanceof StorageError && error.code === 'storage_constraint')
         this.#statements.push({ sql, parameters: this.kept(parameters), outcome: 'refused' });
       throw error;
@@ -69,8 +69,8 @@ export abstract class RecordingDatabase implements Database {
   protected abstract kept(parameters: readonly SqlParameter[]): readonly SqlParameter[];
 
   /**
-   * Runs `work` in a transaction, and passes its statements to `record` before the commit. If either throws, rolls
-   * back.
+   * Runs `work` in a transaction. Just before the commit, passes the executed statements to `record`. Rolls back if
+   * `work` or `record` throws.
    */
   protected recording<T>(work: () => T, record: (statements: readonly Statement[]) => void): T {
     return this.inner.transaction(() => {

@@ -9,14 +9,17 @@ export interface Statement {
   readonly sql: string;
   readonly parameters: readonly SqlParameter[];
   /**
-   * The number of rows that the statement changed, or `script` for a migration, or `refused` if it broke a constraint.
+   * The result of running the statement:
+   * - a number: how many rows it changed
+   * - `script`: it was a multi-statement script, such as a migration
+   * - `refused`: it violated a constraint
    */
   readonly outcome: number | 'script' | 'refused';
 }
 
 /** A bigint is encoded as `[decimal string]`, and a blob as `[length]`. */
 type JsonParameter = null | undefined | boolean | number | string | [string] | [number];
-/** A statement refers to its SQL text by index, since a turn repeats a few texts many times. */
+/** `text` is an index into a table of SQL strings. This saves space, since a turn runs the same SQL many times. */
 type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: JsonParameter[]];
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
@@ -39,7 +42,10 @@ export function encodeStatements(statements: readonly Statement[]): Uint8Array {
   return concat([Uint8Array.of(length >>> 24, length >>> 16, length >>> 8, length), json, ...blobs]);
 }
 
-/** `texts` is the table of SQL texts shared with earlier records. This record's new texts are appended to it. */
+/**
+ * Decodes one log record. `texts` holds the SQL strings from earlier records, which this record may refer to by index.
+ * Any new SQL strings in this record are appended to `texts`.
+ */
 export function decodeStatements(bytes: Uint8Array, texts: string[] = []): Statement[] {
   let at = 4 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const [newTexts, list] = JSON.parse(decoder.decode(bytes.subarray(4, at))) as [string[], JsonStatement[]];

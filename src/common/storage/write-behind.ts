@@ -24,8 +24,9 @@ export interface WriteBehindOptions {
 const FLUSH_AT = 1_000;
 
 /**
- * Gathers writes and runs them together a moment later, since a commit costs as much for one row as for hundreds. Use
- * this only for data that may be lost in a crash, such as estimates, or gossip that peers will send again.
+ * Buffers writes and commits them together after a short delay, since committing hundreds of rows costs no more than
+ * committing one. A crash loses the buffered writes. Use this class only for data that we can afford to lose, such as
+ * estimates, or gossip that peers will send again.
  */
 export class WriteBehind {
   readonly #options: WriteBehindOptions;
@@ -47,7 +48,7 @@ export class WriteBehind {
     return this.#writes.size === 0;
   }
 
-  /** Delays a write. Each row has one key; a later write for it replaces an earlier one. */
+  /** Queues a write. `key` identifies the row, and the write replaces any pending write with the same key. */
   put(key: string, message: Uint8Array | undefined, sql: string, ...parameters: SqlParameter[]): void {
     this.#writes.delete(key);
     this.#writes.set(key, { sql, parameters, message });
@@ -61,7 +62,7 @@ export class WriteBehind {
     return this.#writes.get(key);
   }
 
-  /** Runs all waiting writes, or none of them. A failure goes to `onError`, and the writes are tried again later. */
+  /** Runs all pending writes in one transaction. On failure, calls `onError` and schedules a retry. */
   flush(): void {
     this.#cancelTimer?.();
     this.#cancelTimer = undefined;

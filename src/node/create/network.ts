@@ -54,8 +54,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
-    // If we stay connected to a peer although we have no Lightning channel with it, we are paying that peer through a
-    // stream channel.
+    // We want to stay connected to this peer. If we have no Lightning channel with it, we have another financial
+    // reason: we are paying the peer through a stream channel, or buying a channel from it.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
@@ -69,7 +69,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store,
-    // This is a getter because the features depend on the chain backend's version, which is known only later.
+    // This is a getter because our feature bits depend on the chain backend's version, which we do not know yet.
     get features() {
       return asChosen(initFeatures, options);
     },
@@ -196,13 +196,13 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
 }
 
 /**
- * Having a channel does not prove that money is at stake. Anybody can open a channel for free by naming a funding
- * outpoint that does not exist.
+ * Returns true if real money is at stake in the channel. The channel's mere existence proves nothing, because anybody
+ * can open a channel for free by naming a funding outpoint that does not exist.
  */
 const hasStake = (data: ChannelData): boolean =>
   hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;
 
-/** Returns the unspent funding output of the node's own channel with this id. */
+/** Looks up one of our own channels by `scid`, and returns its funding output if that is confirmed and unspent. */
 function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {
   for (const { data } of channels.all()) {
     const { shortChannelId, funding, confirmation, fundingSpend } = data;
@@ -230,7 +230,7 @@ function createGossip(
     clock,
     knownFeatures: nodeFeatures,
     signatures,
-    // A stack trace helps only where the fault is ours.
+    // Log a stack trace only for internal errors. For other gossip problems, a trace would not help.
     onProblem: (error) =>
       logger.warn(error.code === 'gossip_internal' ? { err: error } : { code: error.code }, `gossip: ${error.message}`),
   });

@@ -39,7 +39,8 @@ export function createMessenger(
     network,
     gossip: gossip.store,
     hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isFunded }) => isFunded),
-    // Do not resolve the real SCID of an unannounced channel, or a sender could probe for the channel's owners.
+    // Match the real SCID only if the channel is public. Otherwise, the sender of an onion message could probe SCIDs to
+    // learn which nodes own an unannounced channel.
     peerOfChannel: (scid) =>
       [...channels.all()].find(
         ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),

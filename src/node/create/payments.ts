@@ -19,7 +19,7 @@ type Earlier = ChannelParts &
     readonly orders: () => Orders;
   };
 
-/** These migrations read the tables of both channels and payments, so they run after both have been migrated. */
+/** These migrations read both the channel tables and the payment tables, so those tables must be migrated first. */
 export const booksMigrations: readonly Migration[] = [
   {
     name: 'channels of the invoices that were paid before',
@@ -43,8 +43,8 @@ const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
 /**
- * Returns true if an open invoice was requested by an app or a third party. A warning that the invoice cannot be paid
- * goes only to the requester, so the owner would otherwise miss it.
+ * Returns true if the invoice is open and was requested by an app or a third party. If such an invoice cannot be paid,
+ * only the requester sees the warning, so the node's owner must be told through an alarm.
  */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);

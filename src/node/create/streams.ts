@@ -113,7 +113,7 @@ export function createPeerStreams(
   return { peerPayer, peerStreams };
 }
 
-/** The event for the API's listeners. */
+/** Builds the API event for a payment received over a stream channel. */
 const paymentEvent = ({ text, ...payment }: PeerPayment, timeMs: number) => ({
   type: 'streampayment' as const,
   timeMs,

@@ -4,8 +4,8 @@ import type { Network, NetworkHandlers } from '../../lightning/network/network.t
 import { overriding } from './overriding.ts';
 
 /**
- * We stop reading from a peer while the gate holds this many bytes for that peer. Our replies to its pings could
- * otherwise exhaust our memory.
+ * We stop reading from a peer once this many outgoing bytes for that peer are waiting at the gate. Without this limit,
+ * the peer could keep sending pings until the queued pongs exhausted our memory.
  */
 const MAX_HELD_BYTES = 1_024 * 1_024;
 
@@ -16,8 +16,8 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
   const links = new Map<NodeId, { heldBytes: number }>();
 
   /**
-   * Output queued for one connection must not be sent on the next, which must begin with `init` and
-   * `channel_reestablish`.
+   * Runs `output` when the gate releases it, but only if the same connection to the peer is still up. Leftover output
+   * must not be sent on a new connection, because a connection must begin with `init` and `channel_reestablish`.
    */
   const onLink = (nodeId: NodeId, bytes: number, output: () => void): void => {
     const link = links.get(nodeId);

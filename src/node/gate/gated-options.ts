@@ -1,4 +1,4 @@
-/** Routes all outputs of a node through the gate. `gatedApi` does this for API responses. */
+/** Routes all outputs of a node through the gate. `gatedApi` covers API responses, and `gatedOptions` the rest. */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { NodeOptions } from '../../api/core-parts.ts';
@@ -25,7 +25,10 @@ export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withh
   };
 }
 
-/** Wraps the API so that each response waits at the gate. Errors wait too, since they may also reveal a commit. */
+/**
+ * Wraps the API so that each response waits at the gate. Error responses wait too, since they can also reveal state
+ * that is not durable yet.
+ */
 export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
   const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
   const gated = methods.map(([name, method]) => [
@@ -43,9 +46,12 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
 }
 
 /**
- * Delays each turn briefly until the previous commit is acknowledged. If the acknowledgement arrived during the turn,
- * we would process it only after the turn. The previous turn's messages would wait at the gate meanwhile, and the peer
- * would be idle. The delay also lets the turn batch more events.
+ * Returns a scheduler that delays each turn until the previous turn's database commit is acknowledged, but by no more
+ * than `gate.patienceMs`.
+ *
+ * Turns are synchronous, so we cannot process an acknowledgement while a turn runs. Without the delay, the previous
+ * turn's messages would be stuck at the gate for the whole of the next turn, leaving the peer idle. The delay also lets
+ * the next turn batch more events.
  */
 function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
   return (run) => {
@@ -55,7 +61,10 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
   };
 }
 
-/** Reports a withheld or dropped broadcast as an unavailable backend, so that callers retry it later. */
+/**
+ * Routes broadcasts through the gate. If `isWithheld` blocks a broadcast or the gate drops it, the error tells the
+ * caller that the chain backend is unavailable. This makes the caller retry later.
+ */
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
     if (transactions.some(isWithheld))
@@ -77,8 +86,8 @@ function gatedTowers(transport: TowerTransport, gate: Gate): TowerTransport {
   const gated =
     (take: ConnectionTaker): ConnectionTaker =>
     (connection) => {
-      // Deliver no callbacks after the caller's `close`, even while the close is still queued behind messages at the
-      // gate.
+      // Once the caller has called `close`, stop calling its handlers. The underlying connection may stay open a little
+      // longer, because the close waits at the gate behind earlier messages.
       let isClosed = false;
       const handlers = take({
         send: (messages) => gate.after(() => connection.send(messages)),

@@ -6,8 +6,8 @@ export function overriding<T extends object>(target: T, methods: Partial<T>): T 
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? value.bind(target) : value;
     },
-    // Assigning to an overridden method replaces the override. Writing to the target instead could cause infinite
-    // recursion, since the override calls the target's method.
+    // If a caller assigns to an overridden method, store the new function in `methods`. Storing it on `target` could
+    // cause infinite recursion: the new function may wrap the override, and the override calls the method on `target`.
     set: (_, key, value) => Reflect.set(Object.hasOwn(methods, key) ? methods : target, key, value),
   });
 }
