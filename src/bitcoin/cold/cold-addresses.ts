@@ -13,13 +13,17 @@ export interface ColdWallet {
 }
 
 /**
- * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to them.
- * Addresses of earlier descriptors stay watched, for accounting and because a watchtower may still pay to them.
+ * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to them. If the
+ * descriptor changes, we keep watching the old addresses: accounting needs them, and a watchtower may still pay to
+ * them.
  */
 export class ColdAddresses {
   readonly #database: Database;
   readonly #wallet: ColdWallet | undefined;
-  /** Identifies the descriptor by its first script, which does not depend on how the descriptor is written. */
+  /**
+   * The descriptor's first script, in hex. It identifies the descriptor, whichever notation the descriptor is written
+   * in.
+   */
   readonly #id: string;
   readonly #hasAddresses: boolean;
 
@@ -36,9 +40,11 @@ export class ColdAddresses {
   }
 
   /**
-   * Returns the script for a purpose, such as a channel, or undefined without cold storage. The script changes only
-   * after a payment to it confirms, so retries and RBF attempts use up no addresses. At the gap limit, new purposes
-   * share the last address.
+   * Returns the cold storage script assigned to `purpose`, or undefined if no cold storage is configured. `purpose`
+   * names what the script is for, such as a channel.
+   *
+   * A purpose keeps its script until a payment to that script confirms, so retries and RBF attempts do not use up
+   * addresses. Once the gap limit is reached, all new purposes get the last address within the limit.
    */
   scriptFor(purpose: string): Uint8Array | undefined {
     const database = this.#database;
@@ -58,7 +64,7 @@ export class ColdAddresses {
     return script;
   }
 
-  /** Returns the address that a new purpose would get. */
+  /** Returns the address that `scriptFor` would assign next. */
   next(): { readonly index: number; readonly script: Uint8Array } | undefined {
     if (this.#wallet === undefined) return undefined;
     const lastPaid = this.#lastPaid();
@@ -86,7 +92,7 @@ export class ColdAddresses {
     return rows.map(({ script }) => script);
   }
 
-  /** Runs within the caller's database transaction. A block may be handled twice. */
+  /** Applies a chain event within the caller's database transaction. It is safe to apply the same block twice. */
   handle(event: ChainEvent): void {
     if (!this.#hasAddresses) return;
     if (event.type === 'blockDisconnected') {
@@ -94,7 +100,8 @@ export class ColdAddresses {
       return;
     }
     const { transactions, height } = event.block;
-    // A payment extends the watched range, and the same block may also pay to the newly watched addresses.
+    // Scan the block again whenever a payment extends the watched range, since the block may also pay to the newly
+    // watched addresses.
     do {
       const watched = new Set(this.watched().map(hexOf));
       for (const transaction of transactions) {
@@ -108,7 +115,7 @@ export class ColdAddresses {
     } while (this.#watchGap());
   }
 
-  /** Returns true if this extends the set of watched addresses. */
+  /** Watches all addresses up to the gap limit. Returns true if any of them is newly watched. */
   #watchGap(): boolean {
     if (this.#wallet === undefined) return false;
     const { descriptor, gapLimit, firstIndex } = this.#wallet;
@@ -132,7 +139,9 @@ export class ColdAddresses {
     return Math.max(this.#last('script IN (SELECT script FROM wallet_cold_outputs)'), firstIndex - 1);
   }
 
-  /** Returns the highest index of the descriptor's addresses that meet a condition in SQL, or -1. */
+  /**
+   * Returns the highest index among the descriptor's addresses that match the SQL `condition`, or -1 if none matches.
+   */
   #last(condition: string): number {
     const sql = `SELECT MAX(address_index) AS last FROM wallet_cold_addresses WHERE descriptor = ? AND ${condition}`;
     return this.#database.get<{ last: number | null }>(sql, this.#id)?.last ?? -1;

@@ -1,4 +1,4 @@
-/** Reads the watch-only output descriptor that names cold storage (BIP 380, 382, 383, 386 and 389). */
+/** Parses the watch-only output descriptor of the cold wallet (BIP 380, 382, 383, 386 and 389). */
 import { HDKey } from '@scure/bip32';
 import { crypto, opcodes, script } from 'bitcoinjs-lib';
 import { compare } from 'uint8arrays/compare';
@@ -30,10 +30,16 @@ const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: 
 const MAX_KEYS = 20;
 /** Matches an extended private key with any SLIP 132 prefix, or a private key in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
-/** An extended public key may be broken into lines, and one of those lines may look like a private key in WIF. */
+/**
+ * Matches an extended public key, even if it is split across lines. We remove these keys before searching for private
+ * keys, because one line of a split key can look like a private key in WIF.
+ */
 const PUBLIC_KEY = /[a-zA-Z]pub(?:\s*\w){107}/g;
 
-/** Throws `RunnelError` `invalid_descriptor`. Its message quotes nothing, since the text may hold a private key. */
+/**
+ * Parses a descriptor, or throws `RunnelError` `invalid_descriptor`. The error message does not quote `given`, which
+ * may contain a private key.
+ */
 export function parseDescriptor(given: string, chainName: string): Descriptor {
   if (PRIVATE_KEY.test(given.replace(PUBLIC_KEY, ' ')) || PRIVATE_KEY.test(pastedWord(given).replace(/\s+/g, '')))
     throw wrong(
@@ -120,7 +126,7 @@ function multisig(needed: number, publicKeys: readonly Uint8Array[]): Uint8Array
   return p2wsh(script.compile([encode(needed), ...publicKeys, encode(publicKeys.length), opcodes.OP_CHECKMULTISIG]));
 }
 
-/** BIP 86, "Address derivation": the key commits to having no script. */
+/** Returns the P2TR script for a key. BIP 86, "Address derivation": the output key commits to having no script path. */
 function taproot(publicKey: Uint8Array): Uint8Array {
   const internal = publicKey.subarray(1);
   const tweak = secp256k1.publicKey(crypto.taggedHash('TapTweak', internal));

@@ -1,9 +1,10 @@
 /**
- * Makes the funding transaction of channels from the PSBT of an external wallet (BIP 174 and BIP 370).
+ * Builds a funding transaction for one or more channels from an external wallet's PSBT (BIP 174 and BIP 370).
  *
- * The owner's *draft* pays each channel's capacity to an address of the node's wallet. The node replaces those outputs
- * with the funding outputs. So the owner sees no funding address before the peers have signed, and a draft that is
- * broadcast by mistake is only a deposit.
+ * The node's owner first creates a *draft*: a PSBT that pays each channel's capacity to an address in the node's
+ * wallet. The node then replaces those outputs with the funding outputs. This has two benefits:
+ * - The owner never sees a funding address before the peers have signed.
+ * - If the draft is broadcast by mistake, it merely deposits the funds in the node's wallet.
  */
 import { opcodes, payments, Psbt, script as bitcoinScript, Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -31,13 +32,15 @@ export interface UnsignedPsbt {
 }
 
 const FUNDING_SCRIPT_LENGTH = 34;
-/** These weights include the length prefixes. Fewer than 1 in 100 ECDSA signatures are shorter. */
+/**
+ * These weights include the length prefixes. Fewer than 1 in 100 ECDSA signatures weigh less than `SIGNATURE_WEIGHT`.
+ */
 const TAPROOT_WITNESS_WEIGHT = 66;
 const SIGNATURE_WEIGHT = 72;
 const KEY_WEIGHT = 34;
-/** Only these signatures cover all inputs and outputs (BIP 143 and BIP 341). */
+/** The only sighash types that cover all inputs and outputs (BIP 143 and BIP 341). */
 const COMPLETE_SIGHASHES = [Transaction.SIGHASH_DEFAULT, Transaction.SIGHASH_ALL];
-/** A sequence with this bit sets no relative lock (BIP 68). */
+/** If this bit is set in an input's sequence, the input has no relative lock time (BIP 68). */
 const NO_RELATIVE_LOCK = 0x8000_0000;
 const MALLEABLE = 'a sighash type other than ALL, so others could change the txid';
 
@@ -97,7 +100,10 @@ export function placesIn(
   });
 }
 
-/** Returns the minimum weight of the signed funding transaction, with funding outputs at the indexes `places`. */
+/**
+ * Returns the minimum weight that the funding transaction will have once signed. `places` holds the indexes of the
+ * outputs that will become funding outputs.
+ */
 export function minSignedWeight({ transaction, utxos }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
   const witnesses = utxos.map(({ minWitnessWeight }) => minWitnessWeight);
@@ -122,9 +128,11 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
 }
 
 /**
- * Returns the draft with the funding scripts substituted at the given output indexes. RBF signalling is turned off so
- * that wallets do not offer a replacement. A replacement would have another txid, so no signed commitment could spend
- * its funding outputs. An input keeps its relative lock time only if its script may need it.
+ * Returns a copy of `draft` that pays to the funding outputs. `scripts` maps each output index to its funding script.
+ *
+ * RBF signalling is turned off so that wallets do not offer to replace the transaction. A replacement would have a
+ * different txid, so the signed commitments could not spend its funding outputs. An input's relative lock time is kept
+ * only if the input's script may require one.
  */
 export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
@@ -145,8 +153,8 @@ export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<num
 }
 
 /**
- * Returns true if an input's script contains `OP_CHECKSEQUENCEVERIFY` (BIP 112), or is a P2WSH script that the PSBT
- * omits.
+ * Returns true if the input's script contains `OP_CHECKSEQUENCEVERIFY` (BIP 112). Also returns true if we cannot tell,
+ * because the input is P2WSH and the PSBT omits its script.
  */
 function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, utxo: ExternalUtxo | undefined): boolean {
   const { witnessScript, tapLeafScript = [] } = input ?? {};
@@ -159,7 +167,10 @@ function mayCheckSequence(input: Psbt['data']['inputs'][number] | undefined, utx
 export const transactionIn = (bytes: Uint8Array): Transaction =>
   transactionOf(isPsbt(bytes) ? parse(bytes).data.getTransaction() : bytes);
 
-/** Returns the complete transaction in `signed`. Its txid must equal the txid of the unsigned PSBT. */
+/**
+ * Extracts the fully signed transaction from `signed`, which is a PSBT or a raw transaction. Throws if the txid differs
+ * from the txid of `unsigned`.
+ */
 export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): Transaction {
   const transaction = isPsbt(signed) ? finalized(unsigned, signed) : transactionOf(signed);
   const lacking = transaction.ins.findIndex(({ witness }) => witness.length === 0);
@@ -172,10 +183,13 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
   return transaction;
 }
 
-/** The last byte of a signature is its sighash type. A taproot signature omits that 65th byte for the default type. */
+/**
+ * Returns the sighash types in a witness. The type is the last byte of each signature. A 64-byte taproot signature has
+ * no such byte and implies the default type, so it is skipped.
+ */
 function sighashesIn(witness: readonly Uint8Array[], utxo: ExternalUtxo | undefined): number[] {
-  // If a witness has several items, the last ones are not signatures. A segwit v0 witness ends with a key or a script.
-  // A taproot witness ends with a script and a control block.
+  // If the witness has several items, skip the trailing ones, which are not signatures. A segwit v0 witness ends with a
+  // key or a script. A taproot witness ends with a script and a control block.
   const signatures =
     utxo?.script[0] === 0
       ? witness.slice(0, -1).filter((item) => bitcoinScript.isCanonicalScriptSignature(item))
@@ -213,7 +227,9 @@ function notSigned({ utxos }: UnsignedPsbt, place: number): RunnelError {
   return psbtError(`input ${name} lacks a signature: sign the PSBT with each key that it needs, and finalize it`);
 }
 
-/** P2WPKH, P2WSH and P2TR have their signatures outside the txid (BIP 141, "Transaction ID"). */
+/**
+ * Returns true for P2WPKH, P2WSH and P2TR. Signing such an input does not change the txid (BIP 141, "Transaction ID").
+ */
 const isNativeSegwit = (script: Uint8Array): boolean =>
   script[1] === script.length - 2 &&
   ((script[0] === 0 && script.length === 22) || ((script[0] === 0 || script[0] === 0x51) && script.length === 34));

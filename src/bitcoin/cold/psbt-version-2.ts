@@ -1,6 +1,7 @@
 /**
- * Converts a PSBT of version 2 (BIP 370) into version 0, which is all that the library reads. Version 2 spreads the
- * unsigned transaction over the maps of the inputs and outputs. All other fields mean the same in both.
+ * Converts a version 2 PSBT (BIP 370) to version 0, the only version that bitcoinjs-lib reads. Version 0 stores the
+ * unsigned transaction in one field, while version 2 spreads it across the input and output maps. All other fields have
+ * the same meaning in both versions.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { blob, bytes, compactSize, rest, uint, uint64, type Field } from '../../../protocols/bitcoin/fields.ts';
@@ -49,7 +50,7 @@ class PsbtMap {
   }
 }
 
-/** An input needs a lock time of at least this time, or of at least this height. */
+/** The minimum lock time that an input requires, as a timestamp, a block height, or both. */
 interface Lock {
   readonly time: number | undefined;
   readonly height: number | undefined;
@@ -67,7 +68,7 @@ export function asVersion0(psbt: Uint8Array): Uint8Array {
 
   const transaction = new Transaction();
   transaction.version = global.require(0x02, uint32, 'PSBT_GLOBAL_TX_VERSION');
-  // Nobody may add inputs or outputs to the result, whatever PSBT_GLOBAL_TX_MODIFIABLE says.
+  // Discard PSBT_GLOBAL_TX_MODIFIABLE, since nobody may add inputs or outputs to the converted PSBT.
   global.take(0x06, uint(1));
   const inputs = readMaps(reader, global.require(0x04, compactSize, 'PSBT_GLOBAL_INPUT_COUNT'));
   const outputs = readMaps(reader, global.require(0x05, compactSize, 'PSBT_GLOBAL_OUTPUT_COUNT'));
@@ -100,8 +101,8 @@ function readMaps(reader: Reader, count: bigint): PsbtMap[] {
 }
 
 /**
- * BIP 370, "Determining Lock Time": use the kind of lock that all inputs support, preferring heights, and take its
- * maximum.
+ * BIP 370, "Determining Lock Time": choose the kind of lock time (height or timestamp) that all inputs support, and
+ * prefer height if both work. Returns the highest value that any input requires.
  */
 function lockTime(all: readonly Lock[], fallback: number): number {
   const locks = all.filter(({ time, height }) => time !== undefined || height !== undefined);

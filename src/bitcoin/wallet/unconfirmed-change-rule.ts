@@ -6,8 +6,9 @@ import type { WalletOptions } from './types.ts';
 import { MAX_UNCONFIRMED_CHAIN, without, type UtxoSet } from './utxo-set.ts';
 
 /**
- * Decides which unconfirmed change a new transaction may spend. HTLCs can depend on our zero-conf funding transactions
- * that are still unconfirmed. So each of these transactions must stay valid and must remain bumpable by CPFP.
+ * Decides which unconfirmed change a new transaction may spend. A zero-conf channel can carry HTLCs before its funding
+ * transaction confirms. To protect those HTLCs, each of our zero-conf funding transactions must stay valid, and we must
+ * remain able to fee-bump it by CPFP.
  */
 export class UnconfirmedChangeRule {
   readonly #utxoSet: UtxoSet;
@@ -25,9 +26,10 @@ export class UnconfirmedChangeRule {
   }
 
   /**
-   * Returns the unconfirmed change that may be spent. Each zero-conf funding transaction keeps one change output for
-   * CPFP. A more distant descendant cannot serve for CPFP: if the parent was evicted or has reached its descendant
-   * limit, Bitcoin Core needs a direct child.
+   * Returns the unconfirmed change that may be spent. We hold back one change output of each zero-conf funding
+   * transaction for CPFP. The output must belong to the funding transaction itself, rather than to a descendant. If the
+   * funding transaction was evicted or has reached its descendant limit, Bitcoin Core only accepts a fee bump from a
+   * direct child.
    */
   spendableChange(isForZeroConf: boolean): Utxo[] {
     const change = this.#utxoSet.ownChange();
@@ -38,10 +40,12 @@ export class UnconfirmedChangeRule {
   }
 
   /**
-   * Returns true if a zero-conf funding transaction may spend the change of `txid`. The unconfirmed chain needs room
-   * for the funding transaction and its CPFP transaction. The chain must also contain no fee bump. An RBF attempt is
-   * unsafe to build on, because the replaced version may still confirm. A CPFP transaction is unsafe because it has
-   * only one output: once that output is spent, none is left for a further fee bump.
+   * Returns true if a zero-conf funding transaction may spend the change of `txid`. The chain formed by `txid` and its
+   * unconfirmed ancestors must meet three conditions:
+   * - It is short enough to add the funding transaction and a CPFP transaction.
+   * - It contains no RBF attempt, because the replaced version may still confirm.
+   * - It contains no CPFP transaction. A CPFP transaction has only one output, and a further fee bump needs that
+   *   output.
    */
   #carriesZeroConf(txid: DisplayTxid): boolean {
     const chain = [txid, ...this.#bumps.unconfirmedAncestors(txid)];

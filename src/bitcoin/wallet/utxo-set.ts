@@ -33,8 +33,8 @@ export class UtxoSet {
   }
 
   /**
-   * Returns the unreserved, unconfirmed UTXOs whose transactions nobody else can double-spend. Excludes UTXOs whose
-   * unconfirmed chain has reached the mempool's ancestor limit.
+   * Returns the unreserved outputs of unconfirmed transactions that only we could double-spend. Excludes an output if
+   * its chain of unconfirmed transactions has reached the mempool's ancestor limit.
    */
   ownChange(): Utxo[] {
     const unconfirmed = this.free().filter((utxo) => utxo.blockHeight === undefined);

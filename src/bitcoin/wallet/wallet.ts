@@ -53,12 +53,16 @@ export type * from './types.ts';
 
 /**
  * The on-chain wallet (BIP84, P2WPKH). It is synchronous, and all its state is in the database. Each method writes
- * within the open database transaction, or opens its own.
+ * within the caller's database transaction, or opens a new one if the caller has none.
  *
- * `fundTransaction` or `buildSend` signs a transaction and reserves its UTXOs. Then either `release` frees them, or
- * `recordTransaction` records the transaction, right before it is broadcast. `abandonTransaction` removes the record if
- * the broadcast is rejected. The sweeper reserves nothing: it calls `addFunds`, `signInputs` and `recordTransaction` in
- * one database transaction.
+ * Sending takes these steps:
+ * 1. `fundTransaction` or `buildSend` signs a transaction and reserves its UTXOs.
+ * 2. `recordTransaction` records the transaction right before the broadcast. To cancel instead, call `release`, which
+ *    frees the UTXOs.
+ * 3. If the broadcast is rejected, `abandonTransaction` removes the record.
+ *
+ * The sweeper needs no reservation, because it calls `addFunds`, `signInputs` and `recordTransaction` within a single
+ * database transaction.
  */
 export class Wallet implements SweepWallet {
   readonly #database: Database;
@@ -114,12 +118,15 @@ export class Wallet implements SweepWallet {
     this.cold = new ColdAddresses(database, cold);
   }
 
-  /** Returns a receive address. It is a fresh address unless `isReused` is set. */
+  /** Returns a receive address. The address is fresh unless the result has `isReused` set. */
   newAddress(): WalletAddress {
     return this.#write(() => this.#addresses.next(0));
   }
 
-  /** Watches all addresses that a lost wallet of this seed may have given out. Call it before old blocks are read. */
+  /**
+   * Prepares a restore from the seed by watching all addresses that the original wallet may have given out. Call this
+   * before rescanning old blocks.
+   */
   watchForRestore(gap: number): void {
     atomically(this.#database, () => this.#addresses.watchForRestore(gap));
   }
@@ -142,16 +149,17 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns the scripts to match against block filters. Returns undefined while a third party's payment is unconfirmed.
-   * We do not know the input scripts of such a payment, so we need full blocks to detect a double spend.
+   * Returns the scripts to match against block filters, or undefined if the wallet needs full blocks. Full blocks are
+   * needed while an incoming payment from a third party is unconfirmed. We do not know which scripts that payment
+   * spends, so a filter cannot tell us about a double spend.
    */
   watchedScripts(): Uint8Array[] | undefined {
     return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());
   }
 
   /**
-   * Rewinds to a block so that the later blocks can be rescanned, as in a restore. The rescan finds known transactions
-   * again.
+   * Moves the wallet's tip back to the given block so that later blocks can be rescanned, as in a restore. The rescan
+   * also finds the transactions that the wallet already knows.
    */
   rewindTo({ height, hash }: BlockRef): void {
     this.#write(() => this.#store.setTip(height, hash));
@@ -171,14 +179,14 @@ export class Wallet implements SweepWallet {
     return known !== undefined && known.blockHeight === undefined && !known.conflicted;
   }
 
-  /** Returns the height at which a double spend of this transaction's inputs confirmed, if any. */
+  /** If a double spend of this transaction's inputs has confirmed, returns the height of its block. */
   conflictHeight(txid: DisplayTxid): number | undefined {
     return this.#store.conflictHeight(txid);
   }
 
   /**
-   * Returns the wallet's CPFP transaction for a closing transaction. The result is confirmed at `blockHeight`, or
-   * unconfirmed if `blockHeight` is undefined.
+   * Returns the wallet's CPFP transaction for the closing transaction `txid`. Looks for a CPFP transaction that
+   * confirmed at `blockHeight`, or for an unconfirmed one if `blockHeight` is undefined.
    */
   cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     return this.#bumps.cpfpTransaction(txid, blockHeight);
@@ -202,7 +210,10 @@ export class Wallet implements SweepWallet {
     return this.#utxoSet.balance();
   }
 
-  /** Returns the required fee reserve for channels, and the amount available. A shortfall calls for an alarm. */
+  /**
+   * Returns the fee reserve that the channels need, and the amount that is available for it. A shortfall is serious
+   * enough to raise an alarm.
+   */
   feeReserve(): FeeReserve {
     const { reserve } = this;
     return { neededSat: reserve.neededSat(), availableSat: reserve.worthSat(reserve.utxos(), reserve.singlesSat()) };
@@ -229,21 +240,26 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns a signed transaction to these outputs, with change unless that would be dust.
+   * Returns a signed transaction that pays the requested outputs. It has a change output unless the change would be
+   * dust.
    *
-   * The inputs stay reserved, even across restarts, until the transaction is recorded or released. Selection prefers
-   * confirmed UTXOs, and falls back to the unconfirmed change that `UnconfirmedChangeRule` allows. The fee reserve is
-   * preserved. Throws `WalletError`: `insufficient_funds` (details `neededSat`, `availableSat`), `fee_reserve` (details
-   * `reserveSat`, `sendableSat`), `dust_output`, `invalid_feerate`, `invalid_amount`, `transaction_too_large` (details
-   * `sendableSat`), `reservation_exists`.
+   * The inputs stay reserved, even across restarts, until the transaction is recorded or released. Coin selection
+   * prefers confirmed UTXOs, and falls back to the unconfirmed change that `UnconfirmedChangeRule` allows. The fee
+   * reserve is preserved.
+   *
+   * Throws `WalletError` with one of these codes:
+   * - `insufficient_funds`, with the details `neededSat` and `availableSat`
+   * - `fee_reserve`, with the details `reserveSat` and `sendableSat`
+   * - `transaction_too_large`, with the detail `sendableSat`
+   * - `dust_output`, `invalid_feerate`, `invalid_amount` or `reservation_exists`
    */
   fundTransaction(request: FundingRequest): FundedTransaction {
     return this.#write(() => this.#spender.fund(request));
   }
 
   /**
-   * Returns a signed transaction that pays an amount, or everything, to one address. Throws as `fundTransaction` does,
-   * and also `invalid_address`.
+   * Returns a signed transaction that sends a given amount, or all funds, to one address. Throws the same errors as
+   * `fundTransaction`, plus `invalid_address`.
    */
   buildSend({ address, amountSat, ...request }: SendRequest): FundedTransaction {
     const script = addressToScript(address, this.#network);
@@ -290,7 +306,7 @@ export class Wallet implements SweepWallet {
     signInputs(transaction, this.utxosSpentBy(transaction), this.#signer);
   }
 
-  /** Returns the wallet's UTXO for each input, or undefined where the input belongs to others. */
+  /** For each input, returns the wallet UTXO that it spends, or undefined if the input is not ours. */
   utxosSpentBy({ ins }: Transaction): (SigningUtxo | undefined)[] {
     return ins.map(({ hash, index }) => {
       const output = this.#store.output({ txid: displayTxid(hash), outputIndex: index });
@@ -307,7 +323,8 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Records a payment that may later be fee-bumped by RBF. `isBump` means that it already replaces another transaction.
+   * Records a withdrawal so that it can later be fee-bumped by RBF. `isBump` is true if the withdrawal is itself an RBF
+   * attempt.
    */
   recordWithdrawal({ transaction, txid, changeIndex, outputIndexes }: Withdrawal, sendsAll: boolean, isBump = false) {
     const replaceable: Replaceable = { feeOutput: sendsAll ? outputIndexes[0] : changeIndex, sendsAll, isBump };
@@ -322,24 +339,31 @@ export class Wallet implements SweepWallet {
     this.#write(() => this.#ledger.removeUnconfirmed(txid));
   }
 
-  /** Abandons an unconfirmed transaction unless it has a descendant, such as a funding transaction. */
+  /**
+   * Abandons an unconfirmed transaction, unless another transaction (for example a funding transaction) spends one of
+   * its outputs.
+   */
   abandonUnlessSpent(txid: DisplayTxid): void {
     if (this.expects(txid) && this.#store.descendants(txid).length === 0) this.abandonTransaction(txid);
   }
 
   /**
-   * Raises the fee of an unconfirmed transaction whose inputs are all the wallet's, so that it and its ancestors pay
-   * the feerate.
+   * Fee-bumps an unconfirmed transaction so that, together with its ancestors, it pays `feeratePerKw`. Except in a
+   * mutual close, all its inputs must belong to the wallet.
    *
-   * A withdrawal is bumped by RBF, paid from its change and from more confirmed UTXOs if needed. Any other transaction,
-   * such as a funding transaction, is bumped by CPFP on its change. A mutual close is bumped by CPFP on its output to
-   * this wallet. `ReserveRule.checkBump` limits the use of the fee reserve.
+   * - A withdrawal is bumped by RBF. The extra fee comes from its change, and from additional confirmed UTXOs if
+   *   needed.
+   * - A mutual close is bumped by CPFP on the output that pays this wallet.
+   * - Any other transaction, such as a funding transaction, is bumped by CPFP on its change.
    *
-   * The new transaction is recorded. The caller must broadcast it together with its unconfirmed parents, since the
-   * mempool may have dropped them.
+   * `ReserveRule.checkBump` limits how much of the fee reserve a bump may use.
    *
-   * Throws `WalletError` `unknown_transaction`, `not_bumpable`, `fee_too_low` (details `leastFeeratePerKw`),
-   * `invalid_feerate`, `insufficient_funds`, `fee_reserve`, `transaction_too_large`, and `BudgetExceededError`.
+   * This method records the new transaction. The caller must broadcast the new transaction together with its
+   * unconfirmed parents, since the mempool may have dropped the parents.
+   *
+   * Throws `BudgetExceededError`, or `WalletError` with the code `unknown_transaction`, `not_bumpable`, `fee_too_low`
+   * (with the detail `leastFeeratePerKw`), `invalid_feerate`, `insufficient_funds`, `fee_reserve` or
+   * `transaction_too_large`.
    */
   bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency?: Urgency): FeeBump {
     checkFeerate(feeratePerKw);
@@ -354,7 +378,7 @@ export class Wallet implements SweepWallet {
     });
   }
 
-  /** Undoes a fee bump whose broadcast was rejected, and restores the transaction that it replaced. */
+  /** Undoes a fee bump after its broadcast was rejected. For an RBF attempt, also restores the replaced transaction. */
   undoBump({ txid, bumpedTxid, replaced }: FeeBump): void {
     this.#write(() => {
       const isCpfpOfClose = replaced === undefined && this.#waitingClose(bumpedTxid) !== undefined;

@@ -4,8 +4,8 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
 
 /**
- * Returns the wallet's CPFP transaction for an anchor that the channel still considers unspent. The channel does not
- * wait for that transaction, so it may confirm after the channel is fully closed.
+ * If the channel still considers this anchor unspent, returns the wallet's CPFP transaction that spends the anchor. The
+ * channel does not wait for the CPFP transaction, which may therefore confirm after the channel is fully closed.
  */
 export function untrackedCpfpOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
   const { kind, spend, outpoint } = row;

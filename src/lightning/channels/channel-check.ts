@@ -1,4 +1,4 @@
-/** Checks the stored channels before a node loads them, and repairs a damaged one from its journal. */
+/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
@@ -24,7 +24,7 @@ export function checkChannels(store: ChannelStore, signer: Signer): number[] {
   for (const stored of rows) {
     const snapshot = isSound(store, stored, signer) ? undefined : fromJournal(store, stored.index);
     if (snapshot !== undefined) replayed.set(stored.index, snapshot);
-    // Rows of earlier versions have no checksum until they are written again.
+    // A row written by an earlier version of Runnel has no checksum until it is next saved.
     if (stored.checksum !== null) sum += checksumOf(hashState(snapshot ? rowText(snapshot) : stored.row));
   }
   if (sum !== checksumSum) throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
@@ -41,8 +41,8 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
     if (data.channelIndex !== index) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
-    // The checksum does not cover the HTLC rows, so verify them against the peer's signatures. The stored HTLC
-    // signatures also reveal the case where all HTLC rows are missing.
+    // The checksum does not cover the HTLC rows, so verify them against the peer's signatures. Also verify a channel
+    // that has HTLC signatures but no HTLC rows, since all of its HTLC rows may have been lost.
     const hasHtlcs = htlcs.length > 0 || (data.localSignatures?.htlcSignatures.length ?? 0) > 0;
     if (hasHtlcs && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
       const keys = signer.channel(index);
@@ -57,7 +57,10 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
   throw ofAnotherNode(store.path, hexOf(localNodeId));
 }
 
-/** The journal's last entry contains the hash of the channel row that was written in the same turn. */
+/**
+ * Returns true if `row` matches the journal's last entry. That entry records the hash of the channel row as of the same
+ * turn.
+ */
 function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
   const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
   return last?.entry.stateHash !== undefined && equals(last.entry.stateHash, hashState(row));
@@ -70,8 +73,8 @@ function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
   })();
   const replayed = replayChannel(entries);
   if (replayed.ok && replayed.snapshot.data.channelIndex === index) {
-    // The journal stores only digests of onions, so restore the onions from the HTLC tables. Skip packets that look
-    // like digest placeholders, since a peer could have crafted them.
+    // In the journal, each onion is replaced by a placeholder that holds its digest. Restore the real onions from the
+    // HTLC tables. Ignore any stored onion that itself looks like a placeholder, since a peer could have crafted it.
     const real = store.htlcs.packets().filter((packet) => !isPlaceholder(packet));
     const packets = new Map(real.map((packet) => [hexOf(placeholderFor(packet)), packet]));
     return snapshotWith(replayed.snapshot, (packet) => packets.get(hexOf(packet)) ?? packet);

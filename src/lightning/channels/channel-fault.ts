@@ -4,8 +4,8 @@ import { ActorFaultError } from '../../common/runtime/turn.ts';
 export const reasonOf = (cause: unknown): string => (cause instanceof Error ? cause.message : String(cause));
 
 /**
- * A channel's machine threw or broke an invariant, which is a bug in Runnel. The channel is frozen and reloaded from
- * disk.
+ * Thrown when a channel's statechart throws or breaks an invariant. Either case is a bug in Runnel. The node freezes
+ * the channel and reloads it from disk.
  */
 export class ChannelFaultError extends ActorFaultError {
   readonly channelIndex: number;

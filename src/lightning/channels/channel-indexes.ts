@@ -29,16 +29,17 @@ export class ChannelIndexes {
     return this.#next++;
   }
 
-  /** Counts all indexes below `next` as used. */
+  /** Marks all indexes below `next` as used. */
   skipTo(next: number): void {
     this.#next = Math.max(this.#next, next);
   }
 
   /**
-   * Releases the most recent index after a failed open in which the channel's keys signed nothing. The next channel
-   * reuses the index, so that an attacker cannot exhaust the indexes with failed opens.
+   * Releases `index` after a failed open, provided that it is the most recently allocated index. Call this only if the
+   * channel's keys have signed nothing. The next channel reuses the index, so an attacker cannot exhaust the indexes
+   * with failed opens.
    *
-   * The keys are cached too, since deriving them is the most expensive work that such an attempt causes.
+   * The keys are also cached for the next channel, because key derivation is the most expensive part of a failed open.
    */
   takeBack(index: number, keys: ChannelKeys): void {
     if (index !== this.#next - 1) return;
@@ -57,7 +58,7 @@ export class ChannelIndexes {
     if (this.#next !== this.#savedNext) this.#options.store.saveNextIndex(this.#next);
   }
 
-  /** Call this when the turn is on disk, before any index is released. */
+  /** Call this once the turn is committed, and before `takeBack` releases any index. */
   committed(): void {
     this.#savedNext = this.#next;
   }

@@ -1,13 +1,14 @@
 /**
  * Invariants of running and stored channels.
  *
- * 1. [checked in each turn] No step that breaks an invariant of the statechart or of a forward is written: see
- *    `checkedSend`.
- * 2. A channel's row, its HTLCs and its journal are written together, and a replay of the journal gives that row.
- * 3. [checked at each start] No channel is missing, damaged, or older than the last commit: see `checkChannels`.
- * 4. An index whose keys have signed anything is never given to another channel.
+ * 1. [checked in each turn] If an event breaks an invariant of the statechart or of a forward, its result is never
+ *    persisted. See `checkedSend`.
+ * 2. A channel's row, HTLCs and journal are written together, and replaying the journal reproduces the row.
+ * 3. [checked at each start] No channel is missing, damaged, or older than the last database commit. See
+ *    `checkChannels`.
+ * 4. Once a channel's keys have signed anything, its index is never given to another channel.
  * 5. A frozen channel accepts no update and revokes nothing. It still enforces its last stored state on chain.
- * 6. If a channel's state is unverified, our commitment is broadcast only as `machines/doubt` allows.
+ * 6. While a channel's state is unverified, we broadcast our commitment only if the rules in `machines/doubt` allow it.
  */
 import { equals } from 'uint8arrays';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
@@ -61,11 +62,14 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   #startedWith: ChannelOutbox | undefined;
   readonly #channels = new Map<number, LiveChannel>();
   readonly #touched = new Map<LiveChannel, Touched>();
-  /** The frozen channels, with the error that froze each. They act only on chain until the next restart. */
+  /**
+   * Maps each frozen channel's index to the error that froze it. Until the next restart, a frozen channel acts only on
+   * chain.
+   */
   readonly #frozen = new Map<number, string>();
   /**
-   * A frozen channel is halted if it causes another turn to fail, because its state cannot be written. A halted
-   * channel ignores all events.
+   * The indexes of halted channels, which ignore all events. We halt a channel if it causes a turn to fail while it is
+   * already frozen. Such a failure means that the channel's state cannot be written.
    */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
@@ -77,7 +81,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Call this once, before the first turn. `world` is not a constructor argument because it depends on this manager.
+   * Sets the effect handlers. Call this once, before the first turn. The handlers cannot be passed to the constructor,
+   * because they depend on this manager.
    */
   start(world: ChannelEffectHandlers): void {
     this.#startedWith = new ChannelOutbox(world);
@@ -100,7 +105,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return [...this.#channels.values()].filter((channel) => channel.nodeId === nodeId);
   }
 
-  /** Finds a peer's channel by the id in its messages: the channel id, or the temporary one during the opening. */
+  /**
+   * Finds one of the peer's channels by its `channel_id`. A channel that is still opening also matches its
+   * `temporary_channel_id`.
+   */
   find(nodeId: NodeId, channelId: Uint8Array): LiveChannel | undefined {
     return this.ofPeer(nodeId).find(({ data, lifecycle }) => {
       if (data.channelId !== undefined && equals(data.channelId, channelId)) return true;
@@ -108,14 +116,20 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     });
   }
 
-  /** Returns the resolved HTLCs that may have been in this remote commitment. A penalty transaction needs them. */
+  /**
+   * Returns the HTLCs that are now resolved, but may have had an output in the given remote commitment. We need them to
+   * build a penalty transaction.
+   */
   pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const standing = this.#channels.get(channelIndex)?.htlcs;
     const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
-  /** See `ChannelOutbox.connectionEnded`. Call the returned function in the turn that notifies the peer's channels. */
+  /**
+   * Drops outgoing messages to the peer until the returned function is called. Call that function in the same turn in
+   * which the peer's channels learn of the disconnect. See `ChannelOutbox.connectionEnded`.
+   */
   connectionEnded(nodeId: NodeId): () => void {
     return this.#outbox.connectionEnded(nodeId);
   }
@@ -128,7 +142,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return this.#frozen.has(channelIndex);
   }
 
-  /** Returns the fault of a frozen channel, and whether the channel still acts on chain. */
+  /** Returns why a channel is frozen, and whether it is also halted. A halted channel no longer acts even on chain. */
   faultOf(channelIndex: number): { readonly reason: string; readonly isHalted: boolean } | undefined {
     const reason = this.#frozen.get(channelIndex);
     return reason === undefined ? undefined : { reason, isHalted: this.#halted.has(channelIndex) };
@@ -169,11 +183,15 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     }
   }
 
-  /** Creates a channel that awaits its first event. It is not persisted until its funding transaction could exist. */
+  /**
+   * Creates a channel in memory, ready for its first event. The channel is only persisted once the opening has
+   * progressed far enough for the funding transaction to be broadcast.
+   */
   create(channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>): LiveChannel {
     const { signer, policy: usual, toSelfDelays } = this.#options;
     const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
-    // The journal begins with this policy, since an audit checks the channel's terms against it.
+    // Put the peer's override into the policy itself. The journal's first entry records the policy, and an audit checks
+    // the channel's terms against that record.
     const policy = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
     const channelIndex = this.#indexes.take();
     const keys = this.#indexes.keysOf(channelIndex);
@@ -212,12 +230,12 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     for (const [channel, before] of this.#touched) {
       if (channel.lifecycle === 'opening') continue;
       if (channel.lifecycle === 'abandoned' && isForgotten(channel.data)) {
-        // A peer can create and fail any number of channels, so delete such failed channels to keep the disk from
-        // filling up.
+        // Delete the abandoned channel. Otherwise a peer could fill our disk by repeatedly opening and failing
+        // channels.
         store.forget(channel.index);
         continue;
       }
-      // BOLT 2: forget an open that failed before its funding transaction could be broadcast.
+      // BOLT 2: do not persist a channel that failed before its funding transaction could be broadcast.
       if (channel.lifecycle !== 'abandoned' || before.lifecycle !== 'opening') before.htlcs = this.#write(channel);
     }
   }
@@ -238,7 +256,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Returns and clears the list of channels that were reloaded after a discarded turn. Each must be sent `restored`.
+   * Returns and clears the list of channels that were reloaded from disk after a turn was discarded. The caller must
+   * send the `restored` event to each of these channels.
    */
   takeReloaded(): number[] {
     const reloaded = [...this.#reloaded];
@@ -262,7 +281,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
         this.#frozen.delete(index);
         world.releaseFunding(index);
       } else if (staysConnected && !this.#frozen.has(index)) {
-        // Another channel caused the failure. This channel loses no message, so its peer can stay connected.
+        // Another channel caused the turn to fail, and the turn will be retried. This channel therefore misses no
+        // messages, and its peer can stay connected.
         channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
         continue;
       } else {
@@ -289,8 +309,9 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Any event may trigger the bug again, so each is first tried on a copy of the channel. An event or effect that
-   * throws is dropped. That way no further turn is discarded, and the channel keeps processing blocks.
+   * Delivers an event to a frozen channel. Any event could trigger the same bug that froze the channel, so we first try
+   * the event on a copy of the channel. If the event or one of its effects throws, we drop that event or effect. This
+   * avoids discarding another turn, and lets the channel keep processing blocks.
    */
   #stepFrozen(channel: LiveChannel, given: ExternalChannelEvent, turn: Turn): void {
     const { clock, onDropped } = this.#options;
@@ -320,7 +341,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return new ChannelFaultError(index, error);
   }
 
-  /** Returns whether this is the channel's first event in this turn. */
+  /** Records the channel's state before its first event of the turn. Returns false if the state is already recorded. */
   #touch(channel: LiveChannel): boolean {
     if (this.#touched.has(channel)) return false;
     this.#touched.set(channel, {
@@ -346,8 +367,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     try {
       return writeChannel(this.#options, channel);
     } catch (error) {
-      // A database failure is not specific to this channel. Any other error would recur in each turn, so freeze the
-      // channel.
+      // Rethrow a database failure, since this channel is not to blame. For any other error, freeze the channel,
+      // because the error would recur in every turn.
       if (error instanceof StorageError && error.endsTransaction) throw error;
       throw this.#freeze(channel, error);
     }
@@ -361,14 +382,12 @@ interface ChannelWriting {
 }
 
 /**
- * Caches the JSON of unchanged parts of channel data. This is safe because the data is never mutated in place. A replay
- * would detect a mutation, since it encodes without this cache.
+ * Caches the JSON for the parts of channel data that have not changed. This is safe because channel data is never
+ * mutated in place. If it were, a journal replay would detect the mismatch, because a replay does not use this cache.
  */
 const partsOfRows: KnownTexts = new WeakMap();
 
-/**
- * Writes the channel's row, the HTLCs that changed, and the turn's journal entries. Returns those HTLCs.
- */
+/** Writes the channel's row, its changed HTLCs, and the turn's journal entries. Returns the HTLC changes. */
 function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
   const { store } = options;
   const { data, value } = channel;
@@ -382,7 +401,10 @@ function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly H
   return changes;
 }
 
-/** Writes a checkpoint when enough entries have come since the last one, and drops old entries. */
+/**
+ * Writes a checkpoint and prunes old entries, if the journal has grown by `checkpointEntries` since the last
+ * checkpoint.
+ */
 function writeCheckpoint(
   { store, clock, journalLimits: { checkpointEntries, keepEntries } = defaultJournalLimits }: ChannelWriting,
   channel: LiveChannel,

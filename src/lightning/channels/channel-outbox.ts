@@ -12,13 +12,16 @@ import { signedClosing, signedCommitment, signedSimpleClose } from './channel-wi
 import type { LiveChannel } from './live-channel.ts';
 import { signedSplice } from './splicing/splice-wire.ts';
 
-/** Performs the effects of channels once the turn is written. These functions must not throw. */
+/**
+ * The handlers that perform channel effects. They run after the turn is committed, unless noted otherwise, and must not
+ * throw.
+ */
 export interface ChannelEffectHandlers {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
   disconnect(nodeId: NodeId, reason: string): void;
   /**
-   * Requests a reconnect for a channel. The channel is offline until then. The reconnect may be delayed so as not to
-   * interrupt the peer's other channels.
+   * Asks the node to disconnect from the channel's peer and reconnect. The channel stays offline until the reconnect.
+   * The node may delay the disconnect to avoid interrupting other channels with the same peer.
    */
   requestDisconnect(channel: LiveChannel, reason: string): void;
   /** Broadcasts a funding transaction that this node made. */
@@ -35,13 +38,22 @@ export interface ChannelEffectHandlers {
   announce(channel: LiveChannel, shortChannelId: bigint, remote: AnnouncementSignatures): void;
   /** Called within the turn, just before the channel receives a `revoke_and_ack`. */
   revoking(channel: LiveChannel): void;
-  /** Called at the end of a turn, for a channel that is ready to sign. See `SigningDelay`. */
+  /**
+   * Returns true to postpone the channel's `commitment_signed`. Called at the end of a turn if the channel is ready to
+   * sign. See `SigningDelay`.
+   */
   delaysSignature?(channel: LiveChannel): boolean;
-  /** Called within the turn, before a received HTLC is failed. See `forwardViolation`. */
+  /**
+   * Returns the reason why an incoming HTLC must not be failed, if there is one. Called within the turn, before the
+   * channel fails the HTLC. See `forwardViolation`.
+   */
   failureViolation?(htlc: HtlcLocation): string | undefined;
   /** Called within the turn when the node abandons a channel. */
   abandoning(channel: LiveChannel): void;
-  /** Called for each channel that a turn touched, with its state before the turn and the HTLCs that changed. */
+  /**
+   * Called for each channel that the turn touched. `before` is the channel's state before the turn, and `htlcs` lists
+   * the HTLCs that changed.
+   */
   changed(channel: LiveChannel, before: ChannelStateValue, htlcs: readonly HtlcChange[]): void;
 }
 
@@ -63,7 +75,7 @@ type Done = Extract<ChannelEffect, { readonly type: `send${string}` }> | Channel
 
 const isNotice = (effect: ChannelEffect): effect is HtlcNotice => notices.has(effect.type);
 
-/** Collects the effects of all channels in a turn, and performs them once the turn is written. */
+/** Collects the effects of all channels during a turn, and performs the effects once the turn is committed. */
 export class ChannelOutbox {
   readonly world: ChannelEffectHandlers;
   /** The messages to each peer, which are sent together at the end of the turn. */
@@ -111,7 +123,8 @@ export class ChannelOutbox {
         turn.afterCommit(() => world.broadcastFunding(effect.transaction));
         return;
       case 'broadcastClosing': {
-        // The statechart repeats this effect after each restart, even if the transaction has confirmed.
+        // Skip the broadcast if the funding output is already spent. The statechart repeats this effect after every
+        // restart, even once the closing transaction has confirmed.
         if (channel.data.fundingSpend !== undefined) return;
         const transaction = signedClosing(effect.closing, effect.remoteSignature, keys);
         turn.afterCommit(() => world.broadcastChannelTx(transaction));
@@ -136,8 +149,8 @@ export class ChannelOutbox {
         const transaction = signedSplice(effect.signing, keys);
         const { splice, spent } = effect.signing;
         turn.afterCommit(() => {
-          // A conflicting transaction may have confirmed later in this turn. If we still broadcast the splice, the
-          // wallet would treat it as pending forever.
+          // Skip the broadcast if a later event in this turn reported that a conflicting transaction has confirmed.
+          // Otherwise the wallet would treat the splice as pending forever.
           if (!isUndecided(channel.data, splice)) return;
           if (spent === undefined) world.broadcastDualFunding(transaction, splice);
           else world.broadcastSplice(transaction, splice);

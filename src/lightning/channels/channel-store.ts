@@ -32,7 +32,10 @@ interface JournalRecord extends PackedEntries {
 /** One call of `pruneJournal` moves the start of a journal forward by at most this many checkpoints. */
 const CHECKPOINTS_AT_ONCE = 8;
 
-/** Stores channels, their HTLCs and their journals. The caller opens the turn's transaction for the writes. */
+/**
+ * Stores channels, their HTLCs and their journals. Writes run inside the turn's database transaction, which the caller
+ * opens.
+ */
 export class ChannelStore implements Journals {
   readonly htlcs: HtlcStore;
   readonly #database: Database;
@@ -75,7 +78,7 @@ export class ChannelStore implements Journals {
     return { value, data, htlcs: this.htlcs.load(channelIndex) };
   }
 
-  /** `stateHash` is the hash of the row. */
+  /** Inserts or updates the channel's row. `stateHash` is the hash of `row`. */
   save(data: ChannelData, row: string, stateHash: Uint8Array, ended: boolean): void {
     const checksum = checksumOf(stateHash);
     this.#count(data.channelIndex, ended ? 0 : checksum);
@@ -97,7 +100,7 @@ export class ChannelStore implements Journals {
     return { rows: this.#database.all<StoredRow>(sql), checksumSum: lastCommitOf(this.#database)?.channels };
   }
 
-  /** Writes these channels over their damaged rows, in a transaction of its own. */
+  /** Overwrites damaged channel rows with `snapshots`. Opens its own database transaction. */
   repair(snapshots: readonly ChannelSnapshot[]): void {
     const database = this.#database;
     database.transaction(() => {
@@ -113,8 +116,8 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Returns our balance before any payment. For a channel opened by an earlier version of Runnel, only the journal has
-   * this balance.
+   * Returns our initial balance in the channel, before any payment. Returns undefined if an earlier version of Runnel
+   * opened the channel. In that case the initial balance is only in the journal.
    */
   firstLocalMsat(channelIndex: number): Msat | undefined {
     const sql = 'SELECT first_local_msat FROM channels WHERE channel_index = ?';
@@ -137,8 +140,8 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Writes the entries as one row. A checkpoint must get a row of its own, since pruning deletes whole rows and must
-   * leave the checkpoint as the first entry.
+   * Appends `entries` to the journal as one database row. Append a checkpoint in a separate call, so that it gets its
+   * own row: pruning deletes whole rows, and a pruned journal must start with a checkpoint.
    */
   append(channelIndex: number, entries: readonly NewEntry[]): void {
     const last = entries.at(-1);
@@ -188,27 +191,30 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Counts the entries ever written to all journals, including pruned entries. It reads only keys. */
+  /**
+   * Counts the entries ever written to all journals, including pruned entries. The query reads only the journal table's
+   * keys.
+   */
   journalEntries(): number {
     const sql = `SELECT total((SELECT max(sequence) + 1 FROM journal WHERE channel_index = c.channel_index)) AS entries
       FROM channels c`;
     return this.#database.get<{ entries: number }>(sql)?.entries ?? 0;
   }
 
-  /** Returns the sequence of the first entry that was not dropped. */
+  /** Returns the sequence number of the oldest entry that has not been pruned. */
   journalStart(channelIndex: number): number | undefined {
     const sql = 'SELECT sequence - entries + 1 AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
     return this.#database.get<{ start: number }>(sql, channelIndex)?.start;
   }
 
-  /** Returns the sequence of the last checkpoint at or before that entry. */
+  /** Returns the sequence number of the last checkpoint at or before `sequence`. */
   lastCheckpoint(channelIndex: number, sequence: number): number | undefined {
     const sql =
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence DESC LIMIT 1';
     return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
   }
 
-  /** Returns the sequence of the first checkpoint after that entry. */
+  /** Returns the sequence number of the first checkpoint after `sequence`. */
   nextCheckpoint(channelIndex: number, sequence: number): number | undefined {
     const sql =
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence > ? ORDER BY sequence LIMIT 1';
@@ -216,8 +222,8 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Returns the sequence numbers of entries that contain `bytes`. A turn is searched if the sequence number of its last
-   * entry is in [`from`, `end`).
+   * Returns the sequence numbers of the journal entries that contain `bytes`. The entries of one turn are stored and
+   * searched together. They are included if the turn's last sequence number is in the range [`from`, `end`).
    */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
     const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
@@ -228,8 +234,8 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Drops the entries before a checkpoint, so that at least `keep` entries remain. It advances by a few checkpoints at
-   * a time, so that pruning a very long journal does not stall a turn.
+   * Deletes old journal entries up to a checkpoint, leaving at least `keep` entries. Each call advances by at most
+   * `CHECKPOINTS_AT_ONCE` checkpoints, so that pruning a very long journal does not stall a turn.
    */
   pruneJournal(channelIndex: number, keep: number): void {
     const length = this.journalHead(channelIndex)?.length ?? 0;
@@ -264,7 +270,7 @@ export function mustLoad(store: Pick<ChannelStore, 'load'>, channelIndex: number
   throw new StorageError('storage_damaged', `expected a row for channel ${channelIndex}, got none`);
 }
 
-/** Returns the head of a channel's journal. Every stored channel has one, so this throws if it is missing. */
+/** Returns the head of a channel's journal. Throws if there is no journal, since every stored channel must have one. */
 export function mustHaveJournal(store: ChannelStore, channelIndex: number): JournalHead {
   const head = store.journalHead(channelIndex);
   if (head !== undefined) return head;

@@ -33,9 +33,9 @@ export interface WireKeys {
 }
 
 /**
- * Returns the wire message that an effect asks for, completed by the signer with signatures, revocation secrets and
- * points. Returns undefined for an effect that sends nothing. Signatures are deterministic, so the same effect gives
- * the same bytes after a restart.
+ * Returns the wire message for an effect, or undefined if the effect sends no message. The signer fills in signatures,
+ * revocation secrets and per-commitment points. Signatures are deterministic, so the same effect produces the same
+ * bytes after a restart.
  */
 export function wireMessage(effect: ChannelEffect, data: ChannelData, keys: WireKeys): Message | undefined {
   const channelId = channelIdOf(data);
@@ -123,8 +123,8 @@ function signedMessage(
     };
   }
   if (type === 'funding_signed') return { type, channelId: channelIdOf(data), signature };
-  // A `commitment_signed` names the funding transaction that the signed commitment spends (BOLT 2, "Committing Updates
-  // So Far: commitment_signed").
+  // `fundingTxid` tells the peer which funding transaction this commitment spends
+  // (BOLT 2, "Committing Updates So Far: commitment_signed").
   return { type, channelId: channelIdOf(data), signature, htlcSignatures, fundingTxid: parameters.fundingTxid };
 }
 
@@ -141,7 +141,7 @@ export function signedClosing(
   return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), remoteSignature);
 }
 
-/** Returns a close of `option_simple_close` with both signatures (BOLT 3, "Closing Transaction"). */
+/** Returns the fully signed closing transaction for `option_simple_close` (BOLT 3, "Closing Transaction"). */
 export function signedSimpleClose(data: ChannelData, close: SignedClose, keys: ChannelKeys): Transaction {
   const built = simpleClosing(data, close);
   return completeClosing(built, keys.channel.signMutualClose(closingSighash(built)), close.remoteSignature);
@@ -157,8 +157,9 @@ export function signedMutualClose(data: ChannelData, keys: ChannelKeys): Transac
 }
 
 /**
- * Returns our fully signed commitment, for a force close. The signer refuses commitment numbers below
- * `lowestUnrevoked`, so that value must come from the channel's current data and not from the request.
+ * Returns our fully signed commitment, for a force close. To guard against broadcasting a revoked commitment, the
+ * signer refuses commitment numbers below `lowestUnrevoked`. The guard only works if the caller takes `lowestUnrevoked`
+ * from the channel's current data, rather than from `request`.
  */
 export function signedCommitment(
   request: CommitmentRequest,

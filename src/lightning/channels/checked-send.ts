@@ -1,6 +1,6 @@
 /**
- * Sends events to a channel, and checks invariants before and after each event. Also filters the events of a frozen
- * channel, which is a channel that was taken offline because it hit a bug.
+ * Sends events to a channel, and checks invariants before and after each event. Also decides which events may reach a
+ * frozen channel. A channel is frozen, and taken offline, when it hits a bug.
  */
 import { provesDataLoss } from '../../../machines/channel/connection/rules.ts';
 import type { ExternalChannelEvent } from '../../../machines/channel/events.ts';
@@ -9,7 +9,10 @@ import { InvariantError } from './channel-fault.ts';
 import type { ChannelEffectHandlers } from './channel-outbox.ts';
 import type { LiveChannel, Outcome } from './live-channel.ts';
 
-/** Throws if the statechart throws or an invariant is broken. The channel in memory is unusable after that. */
+/**
+ * Sends `event` to the channel. Throws if the statechart throws or an invariant is broken, in which case the in-memory
+ * channel must not be used again.
+ */
 export function checkedSend(
   channel: LiveChannel,
   event: ExternalChannelEvent,
@@ -30,9 +33,9 @@ function mustHold(violation: string | undefined): void {
 }
 
 /**
- * A frozen channel stays offline, and so accepts no update and revokes nothing. It needs these events to enforce its
- * last stored state on chain: to force close at a deadline, claim and time out HTLCs, learn preimages, and punish a
- * breach.
+ * The events that a frozen channel still receives. A frozen channel stays offline, so it accepts no updates and revokes
+ * no commitments. However, it must still enforce its last stored state on chain. These events let it force close at a
+ * deadline, claim and time out HTLCs, learn preimages, and punish a breach.
  */
 const ENFORCING: ReadonlySet<ExternalChannelEvent['type']> = new Set([
   'restored',
@@ -56,14 +59,18 @@ const ENFORCING: ReadonlySet<ExternalChannelEvent['type']> = new Set([
   'outputRuledOut',
 ] as const);
 
-/** Returns the event to deliver to a frozen channel for `event`, or undefined to drop it. */
+/**
+ * Filters an event for a frozen channel. Returns `event` itself, a substitute event, or undefined if nothing should be
+ * delivered.
+ */
 export function eventWhileFrozen(
   { data, keys }: LiveChannel,
   event: ExternalChannelEvent,
 ): ExternalChannelEvent | undefined {
   if (ENFORCING.has(event.type)) return event;
   if (event.type !== 'message' || event.message.type !== 'channel_reestablish') return undefined;
-  // BOLT 2, "Message Retransmission": once the peer has proven data loss, our commitment must not be broadcast.
+  // BOLT 2, "Message Retransmission": if the peer proves that we have lost data, we must not broadcast our commitment.
+  // The `outdated` event tells the frozen channel about the data loss.
   const isBehind = provesDataLoss(data, event.message, (number) => keys.channel.perCommitmentPoint(number));
   return isBehind ? { type: 'outdated' } : undefined;
 }

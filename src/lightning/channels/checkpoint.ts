@@ -37,8 +37,8 @@ export function repeatedSignature(
 }
 
 /**
- * Throws unless each side's secret store has exactly the indexes of its revoked commitments. The secrets themselves are
- * verified by later journal entries.
+ * Checks that each side's store of revocation secrets has exactly the indexes expected for its number of revoked
+ * commitments, and throws otherwise. The secrets themselves are verified by later journal entries.
  */
 export function expectSecretsInPlace(
   { localCommitmentNumber, remoteRevocations, remoteSecrets }: ChannelData,

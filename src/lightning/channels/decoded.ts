@@ -32,7 +32,10 @@ export interface Decoded {
   readonly fields: DecodedField[];
 }
 
-/** Decodes a journal entry for display: the peer's message if it has one, and otherwise its event. */
+/**
+ * Decodes a journal entry for display. Shows the peer's message if the entry contains one, and otherwise the entry's
+ * event.
+ */
 export function decodeEntry({ event, wire }: Pick<JournalEntry, 'event' | 'wire'>): Decoded {
   if (wire !== undefined) return decodeWire(wire);
   const { type, ...fields } = event;
@@ -49,7 +52,7 @@ export function decodeWire(bytes: Uint8Array): Decoded {
   }
 }
 
-/** Returns a message with its fields in their order on the wire. */
+/** Formats a message for display, with its fields in wire order. */
 export function decodedMessage({ type, ...fields }: Message): Decoded {
   return {
     name: type,
@@ -63,7 +66,10 @@ const fieldsOf = (values: object, message?: string): DecodedField[] =>
     value === undefined ? [] : [digestField(name, value) ?? field(name, value as unknown, message)],
   );
 
-/** Displays the placeholder of a packet as the packet's SHA-256 digest. */
+/**
+ * If `value` is the placeholder that the journal stores instead of a packet, returns a field with the packet's SHA-256
+ * digest.
+ */
 function digestField(name: string, value: unknown): DecodedField | undefined {
   const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;
   if (!(bytes instanceof Uint8Array) || !isPlaceholder(bytes)) return undefined;
@@ -124,7 +130,8 @@ function addressesField(name: string, bytes: Uint8Array): DecodedField {
 }
 
 function listField(name: string, items: readonly unknown[]): DecodedField {
-  // Format each item by the singular of the list's name, such as `shortChannelId` for `shortChannelIds`.
+  // A field's name determines its formatting, so format each item under the singular of the list's name. For example,
+  // an item of `shortChannelIds` is formatted as a `shortChannelId`.
   const singular = name.replace(/s$/, '');
   const fields = items.map((item, index) => ({ ...field(singular, item), name: `${index}` }));
   return {

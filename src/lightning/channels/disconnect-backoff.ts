@@ -8,14 +8,20 @@ import { nameOf } from '../chain/onchain-resolver.ts';
 import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** Reconnecting fixes most errors, so a channel may trigger this many consecutive disconnects without delay. */
+/**
+ * The number of consecutive disconnects that a channel may trigger without any delay. We allow a few because
+ * reconnecting fixes most errors.
+ */
 export const IMMEDIATE_DISCONNECTS = 2;
 /**
- * Once the immediate disconnects are used up, a connection must last this long before the channel may end it. This time
- * doubles with each further disconnect.
+ * How long a connection must have lasted before a channel may trigger a disconnect, once the channel has used up its
+ * `IMMEDIATE_DISCONNECTS`. The time doubles with each further disconnect.
  */
 export const INITIAL_BACKOFF_MS = 60_000;
-/** Reconnect at least this often, since some errors, such as a rejected feerate, resolve themselves. */
+/**
+ * The upper limit of the backoff. We keep reconnecting because some errors, such as a rejected feerate, go away over
+ * time.
+ */
 export const MAX_BACKOFF_MS = 3_600_000;
 /** The backoff is reset once the channel has worked for this long. */
 export const RECOVERY_MS = 5 * 60_000;
@@ -27,7 +33,7 @@ export interface DisconnectBackoffOptions {
   /** Returns whether something other than a Lightning channel needs the connection to a peer. */
   readonly isNeeded: (nodeId: NodeId) => boolean;
   readonly disconnectPeer: (nodeId: NodeId, reason: string) => void;
-  /** Tells a channel that it has no connection, although its peer stays connected. */
+  /** Makes one channel behave as if disconnected, while the connection to its peer stays open. */
   readonly takeOffline: (channelIndex: number) => void;
 }
 
@@ -43,12 +49,13 @@ interface BackoffState {
 
 /**
  * Rate-limits the disconnects that one channel can cause. A channel requests a disconnect after a warning or a response
- * timeout (BOLT 1, "The error and warning Messages"). If the error recurred on every connection, all channels with that
- * peer would stay offline. We therefore delay the disconnect with a backoff, and take only the affected channel
- * offline.
+ * timeout (BOLT 1, "The error and warning Messages"). If the same error occurred on every connection, the constant
+ * disconnects would keep all channels with that peer offline. We therefore delay repeated disconnects with a backoff,
+ * and in the meantime take only the affected channel offline.
  *
- * The channel's statechart is `offline` from the moment of its request. It then ignores the peer's messages, but still
- * force closes when an HTLC reaches its deadline. The timers live here because the statechart has no clock.
+ * The channel's statechart is `offline` as soon as it requests the disconnect. While offline, the channel ignores the
+ * peer's messages, but still force closes if an HTLC reaches its deadline. The timers are in this class because the
+ * statechart has no clock.
  */
 export class DisconnectBackoff {
   readonly #options: DisconnectBackoffOptions;
@@ -58,14 +65,17 @@ export class DisconnectBackoff {
     this.#options = options;
   }
 
-  /** Disconnects the channel's peer, now or after a backoff. Call this once the requesting turn is on disk. */
+  /**
+   * Disconnects the channel's peer, either now or after a backoff. Call this after committing the turn in which the
+   * channel requested the disconnect.
+   */
   request(channel: LiveChannel, reason: string): void {
     const { clock, disconnectPeer, takeOffline } = this.#options;
     const { index, nodeId } = channel;
     const isShared = this.#isShared(channel);
     if (isOver(channel)) {
-      // This channel has failed or closed, so it should not interrupt a connection that is still needed. The exception
-      // is data loss, where we must reconnect to ask the peer to force close.
+      // This channel has failed or closed, so disconnect only if nothing else needs the connection. After data loss we
+      // disconnect regardless, because we need a new connection to ask the peer to force close.
       if (!isShared || channel.lifecycle === 'fallenBehind') disconnectPeer(nodeId, reason);
       return;
     }
@@ -127,7 +137,10 @@ export class DisconnectBackoff {
     return state;
   }
 
-  /** Resets the backoff after `RECOVERY_MS`, unless the channel is quiescent or still awaits the same response. */
+  /**
+   * Resets the backoff after `RECOVERY_MS`. The timer restarts instead if, when it fires, the channel is quiescent or
+   * has been waiting for the same response from the peer the whole time.
+   */
   #awaitRecovery(channel: LiveChannel, state: BackoffState): void {
     const before = awaitedBy(channel);
     state.cancelRecovery = this.#options.clock.setTimer(RECOVERY_MS, () => {

@@ -1,4 +1,4 @@
-/** Describes journal entries and channel failures for people. */
+/** Builds human-readable descriptions of journal entries and channel failures. */
 import type { ChannelFailure } from '../../../machines/channel/data.ts';
 import { shortened } from '../../../protocols/harmless-text.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
@@ -7,13 +7,20 @@ import type { JournalEntry } from './journal.ts';
 
 type Told = Pick<JournalEntry, 'event' | 'wire' | 'signed'>;
 
-/** Returns the types of the signed messages sent for an entry. A checkpoint has a signature but sends nothing. */
+/**
+ * Returns the types of the signed messages that we sent for this entry. Returns none for a checkpoint, because a
+ * checkpoint's signed message is only recorded and never sent.
+ */
 export const sentWith = ({ event, signed }: Told): string[] =>
   event.type === 'checkpoint' ? [] : signed.map((bytes) => decodeWire(bytes).name);
 
-/** Describes an entry's event, its short fields, and the messages that we sent in response. */
+/**
+ * Describes a journal entry in one line: the event, any fields that are short enough to print, and the messages that we
+ * sent in response.
+ */
 export function entryWords(entry: Told): string {
-  // Do not print a checkpoint's state, which is arbitrary, untrusted data in an audit file.
+  // Do not print a checkpoint's state. If the entry comes from an audit file, the state is untrusted and could contain
+  // anything.
   if (entry.event.type === 'checkpoint') return entry.event.type;
   const { name, fields } = decodeEntry(entry);
   const facts = fields.flatMap(fieldWords).join(', ');
@@ -34,16 +41,20 @@ function fieldWords({ name, type, value, unit }: DecodedField): string[] {
   return type === 'list' || name === 'reference' ? [] : [`${name} ${value.slice(0, MAX_TEXT)}`];
 }
 
-/** Quotes a peer's text. If it says "this node" or "we", a note clarifies that this means the peer. */
+/**
+ * Puts a peer's text in quotes. If the text contains words like "this node" or "we", appends a note that those words
+ * refer to the peer.
+ */
 export function peersWords(text: string): string {
   const self = /\b(?:this node|we|our|us)\b/i.exec(text)?.[0];
   return `“${text}”${self === undefined ? '' : ` (by “${self}” the peer means itself)`}`;
 }
 
 export function failureWords({ code, reason }: ChannelFailure): string {
-  // The stored reason is addressed to the peer ("you"), so the owner needs a different text.
+  // The stored reason addresses the peer as "you", so show the node's owner a different text.
   if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
-  // The stored reason must not change, since journals contain its hash. So we reword it here, for display only.
+  // Reword the reason for display only. The stored text must not change, because it is covered by the state hashes in
+  // existing journals.
   if (code !== 'peer_error')
     return reason.replace(
       /^this node has lost state: .* a (\w+) that it does not remember$/,

@@ -6,7 +6,10 @@ import type { JournalEntry } from './journal.ts';
 /** A transition that the statechart took. The ids match those in the statechart diagrams. */
 export interface Hop {
   readonly id: string;
-  /** The source state. For a transition from a parent state to its own descendant, this is the active leaf state. */
+  /**
+   * The source state. If the transition leads from a parent state to one of its descendants, `from` is instead the leaf
+   * state that was active before the transition.
+   */
   readonly from: string;
   readonly to: string;
   readonly sequence: number;
@@ -14,13 +17,16 @@ export interface Hop {
   readonly cause: string;
 }
 
-/** Returns the transitions of all regions in order, without those of the HTLC statecharts. */
+/**
+ * Returns the transitions taken in all regions of the channel's statechart, in order. Transitions of the HTLC
+ * statecharts are left out.
+ */
 export function hopsOf({ sequence, event }: JournalEntry, microsteps: readonly TakenTogether[]): Hop[] {
   const cause = event.type === 'message' ? event.name : event.type;
   return microsteps.flatMap(({ transitions, before, after }) =>
     transitions.flatMap((transition) => {
       const source = stateId(transition.source);
-      // Of two transitions that conflict, XState takes only one.
+      // Keep only the targets that were actually reached. When two transitions conflict, XState takes only one of them.
       const reached = (transition.target ?? []).filter((node) => node.machine.id === 'channel' && after.includes(node));
       return reached.map(stateId).map((to) => {
         const from = to.startsWith(`${source}.`) ? innermost(source, before.map(stateId)) : source;

@@ -20,15 +20,21 @@ interface HtlcRecord {
   readonly attribution: Uint8Array | null;
 }
 
-/** The states of HTLCs that nobody has signed, as SQL. */
+/** An SQL list of the states in which an HTLC is not yet in any signed commitment. */
 const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
 
 const IS_HTLC = 'channel_index = ? AND direction = ? AND id_u64 = ?';
 
-/** Parameters: the channel index, the direction, and the first and last id of a range. */
+/**
+ * An SQL condition that selects a range of HTLCs. Its parameters are the channel index, the direction, the first id and
+ * the last id.
+ */
 const IN_RUN = 'channel_index = ? AND direction = ? AND id_u64 BETWEEN ? AND ?';
 
-/** A group of HTLCs with the same direction and new state. `state` is undefined if they were removed. */
+/**
+ * A group of HTLCs that have the same direction and move to the same state. `state` is undefined if the HTLCs were
+ * removed.
+ */
 interface Move {
   readonly direction: HtlcDetails['direction'];
   readonly state: HtlcRow['state'] | undefined;
@@ -36,9 +42,10 @@ interface Move {
 }
 
 /**
- * Stores the HTLCs of channels. An HTLC changes state in at least five turns, so updates are kept cheap. The onion and
- * attribution data are written once, to separate tables. HTLCs with consecutive ids and the same new state are updated
- * by one statement.
+ * Stores the HTLCs of channels. Each HTLC is written at least five times as its state changes, so we keep those writes
+ * cheap:
+ * - The onion and the attribution data go into separate tables, and are written only once.
+ * - A single statement updates all HTLCs that have consecutive ids and the same new state.
  */
 export class HtlcStore {
   readonly #database: Database;
@@ -97,7 +104,10 @@ export class HtlcStore {
     return this.#database.all<{ packet: Uint8Array | null }>(sql).flatMap(({ packet }) => packet ?? []);
   }
 
-  /** Replaces a channel's stored HTLCs. To be safe, it assumes that any earlier remote commitment may contain them. */
+  /**
+   * Replaces a channel's stored HTLCs with `rows`. To be safe, each HTLC is recorded as possibly present in every
+   * earlier remote commitment.
+   */
   replace(channel: ChannelData, rows: readonly HtlcRow[]): void {
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
       this.#database.run(`DELETE FROM ${table} WHERE channel_index = ?`, channel.channelIndex);
@@ -108,8 +118,9 @@ export class HtlcStore {
   }
 
   /**
-   * Returns the HTLCs that may have had an output in this remote commitment. It includes HTLCs that were still pending
-   * at the start of the turn, since one `revoke_and_ack` can both revoke the commitment and remove an HTLC.
+   * Returns the HTLCs that may have had an output in the given remote commitment. Besides resolved HTLCs, the result
+   * includes HTLCs that were still pending at the start of the turn. They are needed because a single `revoke_and_ack`
+   * can both revoke the commitment and remove an HTLC, and the removal is only stored at the end of the turn.
    */
   past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
@@ -126,7 +137,10 @@ export class HtlcStore {
     }));
   }
 
-  /** Inserts an HTLC. It may overwrite an unsigned HTLC with the same id that was dropped in this turn. */
+  /**
+   * Inserts an HTLC. If an unsigned HTLC with the same id was dropped earlier in this turn, the new HTLC overwrites its
+   * row.
+   */
   #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state }: HtlcRow): void {
     const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
     const key = [channelIndex, direction, u64(id)];
@@ -153,8 +167,8 @@ export class HtlcStore {
   }
 
   /**
-   * Writes an HTLC's fulfillment or failure. `earlier` is set if the peer had already sent a fulfillment or failure
-   * without signing it. That earlier removal is now undone or replaced.
+   * Writes an HTLC's removal, meaning its fulfillment or failure. `earlier` is a previous removal that the peer sent
+   * but never committed to. If `earlier` is set, this call undoes or replaces it.
    */
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
     const key = [channelIndex, details.direction, u64(details.id)];
@@ -166,12 +180,14 @@ export class HtlcStore {
   }
 
   /**
-   * Moves resolved HTLCs to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": as long as the
-   * channel lives, the node must know every HTLC that was in a commitment of the peer, to claim its output if the peer
-   * broadcasts that commitment.
+   * Moves resolved HTLCs to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": if the peer
+   * broadcasts a revoked commitment, we must be able to claim its HTLC outputs. We therefore keep the HTLCs of all
+   * remote commitments for the lifetime of the channel.
    *
-   * Two kinds are not kept. HTLCs below the dust limit have no output. HTLCs that were removed before anyone signed
-   * them were in no commitment, and a peer could make any number of them.
+   * Two kinds of HTLC are simply deleted:
+   * - HTLCs below the dust limit, since they have no output.
+   * - HTLCs that were dropped before anyone signed them. They were never in a commitment, and a peer could create any
+   *   number of them.
    */
   #end({ remoteCommitmentNumber, remote }: ChannelData, run: readonly SqlParameter[]): void {
     this.#database.run(

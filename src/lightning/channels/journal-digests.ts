@@ -1,4 +1,7 @@
-/** Replaces the onions, error packets and attribution data in journal entries by placeholders with their digests. */
+/**
+ * Replaces each packet in a journal entry with a placeholder that holds the packet's digest. "Packet" here means an
+ * onion, an error packet or attribution data.
+ */
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import { ATTRIBUTION_LENGTH } from '../../../protocols/onion/attribution.ts';
@@ -12,8 +15,9 @@ type Replace = (packet: Uint8Array) => Uint8Array;
 export const placeholderFor: Replace = (packet) => toPlaceholder(new Uint8Array(packet));
 
 /**
- * Returns the packets of a message as views of its bytes (BOLT 2: `update_add_htlc`, `update_fulfill_htlc` and
- * `update_fail_htlc`). Attribution data is the only TLV record of the last two messages.
+ * Returns the onion, error packet and attribution data in an encoded message, as views into `wire`. Three BOLT 2
+ * messages carry such packets: `update_add_htlc`, `update_fulfill_htlc` and `update_fail_htlc`. In a fulfill or a fail,
+ * attribution data is the only TLV record, so we read it from the end of the message.
  */
 function packetsIn(wire: Uint8Array): Uint8Array[] {
   const u16At = (at: number): number => 256 * (wire[at] ?? 0) + (wire[at + 1] ?? 0);
@@ -32,8 +36,8 @@ function packetsIn(wire: Uint8Array): Uint8Array[] {
 }
 
 /**
- * Returns the bytes that a journal keeps of a peer's message. We re-encode the message to drop unknown TLV records
- * (BOLT 1, "Type-Length-Value Format"). A peer could otherwise fill the disk with such records.
+ * Encodes a peer's message for storage in the journal. Re-encoding the message drops unknown TLV records
+ * (BOLT 1, "Type-Length-Value Format"), which a peer could otherwise use to fill our disk.
  */
 export function journalWire(message: Message): Uint8Array {
   const wire = encodeMessage(message);
@@ -54,7 +58,10 @@ export function eventWith(event: JournalEvent, replace: Replace = placeholderFor
   }
 }
 
-/** Replaces packets only in the HTLCs. The channel data must not change, since the journal records its hash. */
+/**
+ * Applies `replace` to the packets in the snapshot's HTLCs. The channel data is left untouched, because it must still
+ * match the hash recorded in the journal.
+ */
 export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = placeholderFor): ChannelSnapshot => ({
   ...snapshot,
   htlcs: snapshot.htlcs.map(({ details, state, removal }) => ({

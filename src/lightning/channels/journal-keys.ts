@@ -27,13 +27,17 @@ export class ReplayError extends RunnelError {
 }
 
 /**
- * Replaces the signer during a replay. It returns the signatures, secrets and points from the journal's messages, after
- * verifying each against the public keys. A forged or altered message therefore fails the replay.
+ * Stands in for the signer during a replay. Instead of producing signatures, secrets and points, this class reads them
+ * from the messages recorded in the journal, and verifies them against our public keys. A forged or altered message
+ * therefore makes the replay fail.
  */
 export class JournalKeys {
-  /** Returns the channel's data at the time when the message is made. */
+  /** Returns the channel's data as of the message that is being replayed. */
   readonly #data: () => ChannelData;
-  /** The per-commitment points of our unrevoked commitments. Revoked points are derived from their secrets. */
+  /**
+   * The per-commitment points of our unrevoked commitments. The point of a revoked commitment is derived from its
+   * secret instead.
+   */
   readonly #points = new Map<number, Uint8Array>();
   #revoked: SecretStore;
   #message: Message | undefined;
@@ -51,12 +55,15 @@ export class JournalKeys {
     return copy;
   }
 
-  /** Returns the secrets with which our commitments were revoked. All come from one seed (BOLT 3). */
+  /** Returns the per-commitment secrets of our revoked commitments. They all derive from one seed (BOLT 3). */
   get revokedSecrets(): SecretStore {
     return this.#revoked;
   }
 
-  /** Records one of our per-commitment points. Throws `ReplayError` if an earlier entry had a different point. */
+  /**
+   * Records one of our per-commitment points. Throws `ReplayError` if an earlier entry had a different point for the
+   * same commitment.
+   */
   notePoint(commitmentNumber: number, point: Uint8Array): void {
     const known = this.pointOf(commitmentNumber);
     if (known === undefined) this.#points.set(commitmentNumber, point);
@@ -72,7 +79,10 @@ export class JournalKeys {
     return secret && secp256k1.publicKey(secret);
   }
 
-  /** Returns a signer that takes its results from the recorded message `bytes`, and throws if they do not verify. */
+  /**
+   * Returns a stand-in signer that reads its results from `bytes`, a message recorded in the journal. The signer throws
+   * if a result fails verification.
+   */
   forMessage(bytes: Uint8Array): WireKeys {
     this.#message = decodeMessage(bytes);
     this.#inputsSigned = 0;
@@ -105,7 +115,7 @@ export class JournalKeys {
   #secretSent(number: number): Uint8Array {
     const secret = this.#sent('revoke_and_ack').perCommitmentSecret;
     this.notePoint(number, secp256k1.publicKey(secret));
-    // A secret that is retransmitted after a reconnect is already stored.
+    // Skip a secret that is already stored, as happens when `revoke_and_ack` is retransmitted after a reconnect.
     if (secretIndex(number) <= nextSecretIndex(this.#revoked))
       this.#revoked = insertSecret(this.#revoked, secretIndex(number), secret);
     this.#points.delete(number);
@@ -126,7 +136,10 @@ export class JournalKeys {
     };
   }
 
-  /** Finds the matching signature, since `closing_complete` may have several. The replay later checks their order. */
+  /**
+   * Returns the recorded closing signature for `hash`. A `closing_complete` may carry several signatures, so we pick
+   * the one that verifies. The replay later checks that each signature is in the right field.
+   */
   #closeSigned(hash: Uint8Array): Uint8Array {
     const sent = this.#sent('closing_signed', 'closing_complete', 'closing_sig');
     const signature =

@@ -12,17 +12,21 @@ const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];
 /** A row's first byte identifies its format. Format 1 contains a single entry, without its wire bytes. */
 const SINGLE = 1;
 /**
- * Format 2: a 4-byte length, the deflated text, and raw bytes. The text has one line per entry, with each hex string
- * replaced by its byte length. The raw bytes contain, for each entry, those strings in binary and then the entry's
- * hash.
+ * Format 2 has three parts:
+ * 1. The length of the deflated text, in 4 bytes.
+ * 2. The deflated text. It has one line per entry, and each hex string is replaced by its length in bytes.
+ * 3. Raw bytes. For each entry, they contain the replaced hex strings in binary, followed by the entry's hash.
  */
 const SEVERAL = 2;
 /**
- * Format 3 (current): a 4-byte length, the deflated data and, if there are several entries, the hash of the first. The
- * other hashes are recomputed.
+ * Format 3, the current format, has three parts:
+ * 1. The length of the deflated data, in 4 bytes.
+ * 2. The deflated data: one line of text per entry, a zero byte, and then all long hex strings in binary.
+ * 3. The first entry's hash, if the row has several entries. The last entry's hash has its own column, and the hashes
+ *    in between are recomputed.
  *
- * The deflated data has one line per entry, a zero byte, and then all long hex strings in binary. In the lines, each
- * long hex string and each long run of zeros is replaced by its length between two marker characters.
+ * In the text, each long hex string and each long run of zeros is replaced by its length, enclosed in a pair of marker
+ * characters.
  */
 const CHAINED = 3;
 const HASH_BYTES = 32;
@@ -31,8 +35,8 @@ const [HEX_MARK, ZEROS_MARK] = ['\u0001', '\u0002'];
 const MARKED_RUN = new RegExp(`([${HEX_MARK}${ZEROS_MARK}])(\\d{1,8})\\1`, 'g');
 
 /**
- * The deflate dictionary. The most frequent strings come last, since closer matches compress better (RFC 1951). It must
- * never change, or stored entries become unreadable.
+ * The deflate dictionary. The most frequent strings come last, since closer matches compress better (RFC 1951). Never
+ * change the dictionary, or stored entries will become unreadable.
  */
 const DICTIONARY = encoder.encode(
   [
@@ -61,10 +65,16 @@ const DICTIONARY = encoder.encode(
   ].join(''),
 );
 
-/** Entries are short, so a small window compresses as well as a large one and is set up faster. */
+/**
+ * We use a small deflate window because it is faster to set up. Entries are short, so a larger window would not
+ * compress them any better.
+ */
 const OPTIONS = { level: 6, windowBits: 13, memLevel: 4, chunkSize: 2_048, dictionary: DICTIONARY } as const;
 
-/** The columns of a journal row. Only rows of earlier versions have a string in `entry` or a value in `wire`. */
+/**
+ * The columns of a journal row. `entry` is binary and `wire` is null, except in rows written by earlier versions of
+ * Runnel.
+ */
 export interface PackedEntries {
   readonly hash: Uint8Array;
   readonly entry: Uint8Array | string;
@@ -131,7 +141,10 @@ export function unpackEntries(row: PackedEntries): ChainedEntry[] {
   );
 }
 
-/** Returns the positions of a row's entries that contain `hex`, counted backwards from the last entry. */
+/**
+ * Finds the entries in `row` that contain `hex`. Returns their positions counted from the end of the row, so 0 is the
+ * last entry.
+ */
 export const placesWith = (row: PackedEntries, hex: string): number[] =>
   reading(() => textsOf(row)).flatMap(({ text }, place, all) =>
     text.includes(hex) || (row.wire !== null && hexOf(row.wire).includes(hex)) ? [all.length - 1 - place] : [],
@@ -177,7 +190,10 @@ function chainedTexts(deflated: Uint8Array, rest: Reader, lastHash: Uint8Array):
   }));
 }
 
-/** Decodes format 2. The marker `{"$x":"` cannot occur inside a JSON string, where quotes are escaped. */
+/**
+ * Decodes format 2. Searching for the marker `{"$x":"` is safe: it cannot occur inside a JSON string, because its
+ * quotes would be escaped there.
+ */
 const severalTexts = (deflated: Uint8Array, raw: Reader): EntryText[] =>
   inflateText(deflated, OPTIONS)
     .split('\n')

@@ -8,7 +8,10 @@ import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
 
-/** Effects whose messages need the signer. The journal stores their bytes, since a replay has no private keys. */
+/**
+ * The effects that need the signer to build their messages. The journal stores these messages in full, because a replay
+ * has no private keys to rebuild them.
+ */
 export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendSigned',
   'sendRevocation',
@@ -22,27 +25,34 @@ export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
 /** The event of a journal entry: a statechart event, or a journal-only event such as a checkpoint. */
 export type JournalEvent =
   | Exclude<ExternalChannelEvent, { readonly type: 'message' | 'restored' }>
-  /** A peer's message, by its type. The entry's `wire` holds its bytes. */
+  /** A message from the peer. `name` is the message type, and the entry's `wire` field holds the encoded message. */
   | { readonly type: 'message'; readonly name: string }
-  /** The first entry holds everything that the machine starts from. */
+  /** The first entry of a journal. It holds everything needed to start the statechart. */
   | { readonly type: 'created'; readonly data: ChannelData; readonly policy: ChannelPolicy }
-  /** The node started again and rebuilt the channel from its row. This policy applies from then on. */
+  /** The node restarted and rebuilt the channel from its stored row. `policy` applies to the entries that follow. */
   | { readonly type: 'restored'; readonly policy: ChannelPolicy }
   | Checkpoint;
 
 /**
  * A snapshot of the channel between two turns. It allows later entries to be verified after earlier entries are pruned.
- * The entry's `signed` has our signatures for the latest remote commitment, and its `points` has the per-commitment
- * points of our unrevoked commitments.
+ * In a checkpoint's journal entry:
+ * - `signed` holds our signatures for the latest remote commitment.
+ * - `points` holds the per-commitment points of our unrevoked commitments.
  */
 export interface Checkpoint {
   readonly type: 'checkpoint';
-  /** The hash of the entry before it. */
+  /** The hash of the entry that precedes this checkpoint. */
   readonly previous: Uint8Array;
-  /** The HTLCs are in the order of the channel's table, since the machine goes through them in that order. */
+  /**
+   * The channel's state. The HTLCs keep their order from the channel's HTLC table, because the statechart processes
+   * them in that order.
+   */
   readonly snapshot: ChannelSnapshot;
   readonly policy: ChannelPolicy;
-  /** Our revealed per-commitment secrets, from which the earlier points are derived. The peer already knows them. */
+  /**
+   * The per-commitment secrets that we have already revealed to the peer. The points of our revoked commitments are
+   * derived from these secrets.
+   */
   readonly revokedSecrets: SecretStore;
 }
 
@@ -56,13 +66,19 @@ export interface JournalEntry {
   readonly time: number;
   readonly event: JournalEvent;
   readonly wire: Uint8Array | undefined;
-  /** The encoded messages that we sent with signatures, revocation secrets or points from the signer. */
+  /**
+   * Our outgoing messages in encoded form. Includes only the messages that contain a signature, revocation secret or
+   * point from the signer.
+   */
   readonly signed: readonly Uint8Array[];
   /** Our per-commitment points that the statechart requested from the signer, by commitment number. */
   readonly points: Readonly<Record<string, Uint8Array>>;
   /** The regions of the statechart that changed, with their new states. */
   readonly transitions: Readonly<Record<string, unknown>>;
-  /** The new states of the HTLCs that changed in the turn, or `ended` if removed. Set only on the turn's last entry. */
+  /**
+   * The new state of each HTLC that changed during the turn, or `ended` if the HTLC was removed. Set only on the turn's
+   * last entry.
+   */
   readonly htlcs: Readonly<Record<string, string>>;
   /** SHA256 of the channel's row as it was written. Only the last entry of a turn has it. */
   readonly stateHash: Uint8Array | undefined;
@@ -92,18 +108,18 @@ export function changedRegions(before: ChannelStateValue, after: ChannelStateVal
 
 /** Converts HTLC changes to their journal format. */
 export function htlcChanges(changes: readonly HtlcChange[]): JournalEntry['htlcs'] {
-  // V8 keeps an object without a prototype as a hash table. An ordinary object would get a new hidden class for each
-  // key.
+  // Use an object without a prototype for speed, since V8 stores it as a hash table. With an ordinary object, V8 would
+  // create a new hidden class for each key.
   const states: Record<string, string> = Object.create(null);
   for (const { key, after } of changes) states[key] = after?.state ?? 'ended';
   return states;
 }
 
-/** The end of a journal, which the next entry follows. */
+/** The current end of a journal, where the next entry will be appended. */
 export interface JournalHead {
   readonly length: number;
   readonly hash: Uint8Array;
-  /** The sequence of the last checkpoint. */
+  /** The sequence number of the last checkpoint. */
   readonly checkpoint: number | undefined;
 }
 
@@ -112,7 +128,7 @@ export interface Journals {
   journal(channelIndex: number, from: number, limit: number): ChainedEntry[];
   journalHead(channelIndex: number): Pick<JournalHead, 'length'> | undefined;
   journalStart(channelIndex: number): number | undefined;
-  /** Returns the last checkpoint at or before an entry. */
+  /** Returns the sequence number of the last checkpoint at or before `sequence`. */
   lastCheckpoint(channelIndex: number, sequence: number): number | undefined;
 }
 
@@ -125,19 +141,23 @@ export interface JournalLimits {
 
 export const defaultJournalLimits: JournalLimits = { checkpointEntries: 1_000, keepEntries: 100_000 };
 
-/** The first entry's hash covers these zeros in place of an earlier hash. */
+/** The all-zero value that serves as the previous hash for a journal's first entry. */
 export const GENESIS = new Uint8Array(32);
 
 /** Returns the entry's text exactly as it is hashed. */
 export const entryText = (entry: JournalEntry): string => encodeJson(entry);
 
-/** Hashes an entry by its text, which the caller may already have. */
+/**
+ * Returns an entry's hash, chained to the `previous` hash. Takes the encoded text rather than the entry, since the
+ * caller may have encoded the entry already.
+ */
 export function hashEntry(previous: Uint8Array, text: string): Uint8Array {
   return sha256OfText(previous, text);
 }
 
 /**
- * Returns the text of a channel's row: its statechart's state and its data. The journal holds the hash of this text.
+ * Encodes a channel's statechart state and data as the text of its database row. The journal records the hash of this
+ * text.
  */
 export const rowText = (snapshot: Pick<ChannelSnapshot, 'value' | 'data'>, known?: KnownTexts): string =>
   encodeJson({ value: storedValue(snapshot.value), data: snapshot.data }, known);

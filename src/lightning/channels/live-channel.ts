@@ -52,17 +52,19 @@ import {
   type NewEntry,
 } from './journal.ts';
 
-/** The effects of one event in order, each with its encoded wire message, if any. */
+/**
+ * The result of one event. The effects are in order, and an effect that sends a message comes with the encoded message.
+ */
 export interface Outcome {
   /**
-   * True if the event changed nothing and had no effect, as happens with some warnings. The event is then not
-   * journaled, since a peer could fill the disk with such events.
+   * True if the event changed no state and produced no effects, like some `warning` messages. Such events are left out
+   * of the journal, since a peer could otherwise fill our disk with them.
    */
   readonly isInert: boolean;
   readonly effects: readonly { readonly effect: ChannelEffect; readonly bytes: Uint8Array | undefined }[];
 }
 
-/** The optional entry fields that are recorded while an event is processed. */
+/** The optional fields of a journal entry. They are collected while the event is processed. */
 type Noted = Partial<Pick<JournalEntry, 'wire' | 'signed' | 'points' | 'transitions'>>;
 
 /** Returns whether a splice is being negotiated, signed or aborted. */
@@ -74,11 +76,20 @@ export class LiveChannel {
   /** The peer's node id. */
   readonly nodeId: NodeId;
   readonly keys: ChannelKeys;
-  /** Whether payments wait for a reconnect if the peer disconnects. `ResumptionWatch` sets this around a splice. */
+  /**
+   * If true, payments wait for the peer to reconnect rather than treating the channel as offline. `ResumptionWatch`
+   * sets this flag around the time of a splice.
+   */
   isAwaited = false;
-  /** Whether payments wait for the peer to reconnect after system sleep. `Waking` sets this. */
+  /**
+   * If true, payments wait for the peer to reconnect, because our computer has just woken from sleep. `Waking` sets
+   * this flag.
+   */
   isAwaitedAfterSleep = false;
-  /** When the channel became unusable, or when it was loaded if it has not been usable since. */
+  /**
+   * The time at which the channel became unusable. For a channel that has not been usable since it was loaded, this is
+   * the load time.
+   */
   unusableSinceMs: number | undefined;
   /** Whether the channel has been online at any time since it was loaded. */
   hasBeenOnline = false;
@@ -117,7 +128,7 @@ export class LiveChannel {
     return new LiveChannel(snapshot.data, keys, policy, head, (environment) => restoreChannel(snapshot, environment));
   }
 
-  /** Returns a channel in the same state, on which an event can be tried. It must never be written. */
+  /** Returns a copy of the channel for a dry run of an event. The copy must never be persisted. */
   copy(): LiveChannel {
     const snapshot = snapshotOf(this.#actor);
     return new LiveChannel(this.data, this.keys, this.#policy, this.#head, (environment) =>
@@ -125,14 +136,19 @@ export class LiveChannel {
     );
   }
 
-  /** Goes back to the state before a discarded turn. Unlike `restore`, this keeps the connection. */
+  /**
+   * Rolls the channel back to its state before a discarded turn. Unlike `restore`, this keeps the channel connected to
+   * its peer.
+   */
   rollBack(snapshot: ChannelSnapshot, head: JournalHead): void {
     this.#actor = this.#start((environment) => channelAt(snapshot, environment));
     this.#head = head;
     this.#entries = [];
   }
 
-  /** The channel was just loaded from disk, and its next event must be `restored`. */
+  /**
+   * Whether the channel has received no event since it was loaded from disk. If so, its next event must be `restored`.
+   */
   get isFromDisk(): boolean {
     return this.#isFromDisk;
   }
@@ -149,13 +165,14 @@ export class LiveChannel {
     return this.#actor.getSnapshot().value as ChannelStateValue;
   }
 
-  /** Returns the top state of the lifecycle, such as `opening` or `normal`. */
+  /** Returns the top-level state of the lifecycle region, such as `opening` or `normal`. */
   get lifecycle(): Lifecycle {
     return lifecycleOf(this.value);
   }
 
   /**
-   * Whether the funding transaction is confirmed. If a reorg unconfirms it, commitments cannot be enforced meanwhile.
+   * Whether the funding transaction is currently confirmed. If a reorg removes it from the chain, commitments cannot be
+   * enforced until it confirms again.
    */
   get isConfirmed(): boolean {
     return this.data.confirmation !== undefined;
@@ -165,7 +182,10 @@ export class LiveChannel {
     return isFunded(this);
   }
 
-  /** The channel accepts HTLCs: it is connected, reestablished, in its normal state and not quiescent. */
+  /**
+   * Whether the channel accepts HTLCs now. It must be connected, reestablished, in the `normal` state and not
+   * quiescent.
+   */
   get isUsable(): boolean {
     const isOnline = this.lifecycle === 'normal' && this.value.connection === 'online';
     return isOnline && !this.isPaused && this.isFunded && !hasDeferredLock(this.data);
@@ -177,8 +197,11 @@ export class LiveChannel {
   }
 
   /**
-   * Whether payments should wait for the channel: it is quiescent for a probable splice, or its peer is about to
-   * reconnect. Payments do not wait if the owner requested quiescence without a splice.
+   * Whether the channel is expected to be usable again soon, so that payments should wait for it. This is true in two
+   * cases:
+   * - The channel is quiescent, probably for a splice. Quiescence that our node's owner requested without a splice does
+   *   not count.
+   * - The peer is offline, but is about to reconnect.
    */
   get isBrieflyUnavailable(): boolean {
     const { value } = this;
@@ -190,22 +213,25 @@ export class LiveChannel {
     return (isByPeer || isSplicing(value)) && knowsSplicing(this.data);
   }
 
-  /** Payments may choose the channel: it accepts HTLCs now, or will in a moment. */
+  /** Whether payments may be routed over this channel, because it accepts HTLCs now or will do so shortly. */
   get takesPayments(): boolean {
     return this.isUsable || (this.isBrieflyUnavailable && this.isFunded);
   }
 
-  /** The channel has updates to sign, which it does at the end of the turn. */
+  /** Whether the channel has updates to sign. The channel signs them at the end of the turn. */
   get isReadyToSign(): boolean {
     return this.value.remoteCommitment === 'readyToSign' && this.value.connection === 'online';
   }
 
-  /** Returns the outputs of the channel's close that we can claim now, ignoring the deadlines of upstream HTLCs. */
+  /**
+   * Returns the on-chain outputs that we can claim now from this channel's close. The claims do not take the expiries
+   * of upstream HTLCs into account.
+   */
   get claims(): Claim[] {
     return this.claimsBeside(() => undefined);
   }
 
-  /** Like `claims`, but with the deadlines set by upstream HTLCs. */
+  /** Like `claims`, but each claim's deadline takes the expiry of the upstream HTLC into account. */
   claimsBeside(upstreamExpiryOf: UpstreamExpiryOf): Claim[] {
     return claimsOf(this.#actor.getSnapshot().context, upstreamExpiryOf);
   }
@@ -225,8 +251,9 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the commitment to fee-bump by CPFP (see `bumpOf`). `inMempool` is the mempool's spend of the funding
-   * output, if any. With `splice`, the funding output is that of the pending splice.
+   * Returns the commitment to fee-bump by CPFP (see `bumpOf`). `inMempool` is the mempool transaction that spends the
+   * funding output, if there is one. If `splice` is given, we use that pending splice's funding output instead of the
+   * current one.
    */
   bumpBeside(
     inMempool: Transaction | undefined,
@@ -242,8 +269,8 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the fully signed mutual close while it is unconfirmed. The funding transaction must be confirmed, since
-   * until then the peer could have named an arbitrary outpoint as the funding output.
+   * Returns the fully signed mutual close while it is unconfirmed. Returns undefined until the funding transaction has
+   * confirmed, because the peer could have given us an arbitrary outpoint as the funding output.
    */
   get waitingClose(): PaidTransaction | undefined {
     const { data } = this;
@@ -261,21 +288,22 @@ export class LiveChannel {
     return this.#actor.getSnapshot().can({ type: 'placeNeeded' });
   }
 
-  /** The channel waits for its peer's `funding_signed`. */
+  /** Whether the channel is waiting for the peer's `funding_signed`. */
   get awaitsFundingSigned(): boolean {
     const { lifecycle } = this.value;
     return typeof lifecycle === 'object' && 'opening' in lifecycle && lifecycle.opening === 'awaitingSignature';
   }
 
-  /** Returns whether the `funding_signed` that the channel waits for is valid. */
+  /** Returns whether `message` is a valid `funding_signed` for this channel, without delivering it. */
   isFundedBy(message: MessageOf<'funding_signed'>): boolean {
-    // Replace `#points`, since the last journal entry shares that object and this check must not add to it. Copy the
-    // message, since `violationOf` caches its result per message object.
+    // Keep this check free of side effects. Use a new `#points` object, because the check may add points and the last
+    // journal entry still refers to the old object. Pass a copy of the message, because `violationOf` caches its result
+    // per message object.
     this.#points = {};
     return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
   }
 
-  /** Gives the event to the statechart and adds an entry to the journal. Throws what the machine threw. */
+  /** Sends the event to the statechart and adds an entry to the journal. Rethrows any error from the statechart. */
   send(event: ExternalChannelEvent, wire: Uint8Array | undefined, time: number): Outcome {
     const before = this.#actor.getSnapshot();
     this.#effects = [];
@@ -292,8 +320,9 @@ export class LiveChannel {
     this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    // If the channel deferred the fulfillment or failure of an HTLC, that removal is now in the channel's row. Journal
-    // the event with its full packets instead of their digests, so that a replay gets the same row hash.
+    // The journal normally stores only digests of an event's packets. However, when the channel defers an HTLC's
+    // fulfillment or failure, the full packets become part of the channel's row. In that case we journal the full
+    // packets too, so that a replay arrives at the same row hash.
     const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
     this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
       wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,
@@ -326,7 +355,10 @@ export class LiveChannel {
     return this.#head.length - (this.#head.checkpoint ?? 0);
   }
 
-  /** Returns a checkpoint that follows the turn's entries. The entries before it may then be dropped. */
+  /**
+   * Returns a checkpoint entry to append after the turn's entries. Once the checkpoint is stored, earlier entries may
+   * be pruned.
+   */
   takeCheckpoint(stateHash: Uint8Array, time: number): NewEntry {
     const { data, htlcs } = this;
     const { channel } = this.keys;
@@ -345,7 +377,7 @@ export class LiveChannel {
     return this.#chain({ ...this.#entryOf(time, event, { signed, points }), stateHash });
   }
 
-  /** Whether the channel is fully closed or abandoned, so that the manager drops it from memory. */
+  /** Whether the channel is fully closed or abandoned. `ChannelManager` drops such a channel from memory. */
   get isEnded(): boolean {
     return hasEnded(this.lifecycle);
   }

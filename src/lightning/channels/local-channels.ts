@@ -5,8 +5,8 @@ import type { LocalChannel } from '../routing/route-request.ts';
 import type { ChannelManager } from './channel-manager.ts';
 
 /**
- * The node's own channels as the router sees them, with the amount that each can send. A channel that is full or
- * being spliced counts too, since payments wait for it.
+ * Describes our own channels for the router, including how much each can send. A channel that is temporarily full or
+ * being spliced is still included, because a payment can wait for it.
  */
 export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): LocalChannel[] {
   return [...channels.all()].flatMap((channel) => {

@@ -7,31 +7,36 @@ import type { JournalEvent, Journals } from './journal.ts';
 import { ChannelReplay, type ReplayStep } from './replay.ts';
 import type { Waypoints } from './waypoints.ts';
 
-/** A channel as it was after one entry of its journal, and what that entry did. */
+/** A channel's state after a given journal entry, together with the changes that the entry caused. */
 export interface Moment extends ReplayStep {
   readonly hash: Uint8Array;
   /**
-   * The height of the last block in the journal up to this entry. Blocks that did not affect the channel are not
-   * journaled.
+   * The most recent block height recorded in the journal as of this entry. The real chain tip may have been higher,
+   * since the journal omits blocks that did not affect the channel.
    */
   readonly blockHeight: number;
-  /** The channel before the entry. Undefined for the first entry, and for a checkpoint, which changes nothing. */
+  /**
+   * The channel's state before the entry. Undefined if the entry is the first in the journal. Also undefined for a
+   * checkpoint, since a checkpoint changes nothing.
+   */
   readonly previous: ChannelSnapshot | undefined;
   /** The statechart transitions that the entry caused. */
   readonly hops: readonly Hop[];
-  /** The channel at that moment, with its HTLCs and points. */
+  /** The replayed channel after this entry, including its HTLCs and per-commitment points. */
   readonly channel: ChannelReplay;
 }
 
 /** A replay yields to the event loop after this many entries. */
 const ENTRIES_AT_ONCE = 20;
-/** The search for the last block goes back at most this many entries before a checkpoint. */
+/** The maximum number of entries before a checkpoint that `heightBefore` searches for a block height. */
 const MAX_SEARCHED = 500;
 
 /**
- * Reconstructs a channel's state after an entry of our own journal, by replaying from the preceding checkpoint. Returns
- * undefined if the entry does not exist or was pruned. Throws `ReplayError` for an inconsistent journal. With
- * `waypoints`, the replay resumes from the nearest cached state and caches new states.
+ * Reconstructs a channel's state after entry `sequence` of our own journal, by replaying from the preceding checkpoint.
+ * Returns undefined if the entry does not exist or was pruned. Throws `ReplayError` if the journal is inconsistent.
+ *
+ * `waypoints` is an optional cache of intermediate states. The replay resumes from the nearest cached state, and adds
+ * new states to the cache.
  */
 export async function replayTo(
   store: Journals,
@@ -67,7 +72,7 @@ export async function replayTo(
   return undefined;
 }
 
-/** Returns the chain's height, if the event names one. */
+/** Returns the height of the chain tip, if the event reveals it. */
 function heightIn(event: JournalEvent): number | undefined {
   switch (event.type) {
     case 'blockConnected':
@@ -84,7 +89,10 @@ function heightIn(event: JournalEvent): number | undefined {
   }
 }
 
-/** Returns the last block height mentioned before a checkpoint, unless those entries were pruned. */
+/**
+ * Returns the last block height found in the entries shortly before `checkpoint`. Returns undefined if those entries
+ * have no height or were pruned.
+ */
 function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
   const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MAX_SEARCHED);
   const heights = store

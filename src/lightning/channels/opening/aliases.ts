@@ -7,8 +7,8 @@ import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
 /**
- * Our scid aliases start at a block height that is 300 years away, so they cannot collide with real short channel ids.
- * lnd's range of aliases ends at this height.
+ * The start of our range of scid aliases. Its block height will not be reached for about 300 years, so our aliases
+ * cannot collide with real short channel ids. Our range begins where lnd's alias range ends.
  */
 const FIRST_ALIAS = scidFromParts({ blockHeight: 16_250_000, transactionIndex: 0, outputIndex: 0 });
 const NUM_ALIASES = 2n ** 64n - FIRST_ALIAS;
@@ -25,8 +25,8 @@ export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: Ran
 }
 
 /**
- * Returns whether the channel still lacks an scid alias and can send one to its peer now. This applies to channels
- * opened by an earlier version of Runnel.
+ * Returns true if the channel has no scid alias yet and could send one to its peer now. Only channels opened by an
+ * earlier version of Runnel lack an alias.
  */
 export const lacksAlias = ({ data, lifecycle, value }: LiveChannel): boolean =>
   data.localAlias === undefined &&

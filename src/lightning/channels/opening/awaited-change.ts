@@ -1,7 +1,7 @@
 /**
- * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet sees such a funding
- * transaction only once it confirms. Until then, the wallet shows our inputs as reserved and does not know the change
- * output.
+ * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet only learns of a
+ * dual-funded channel's funding transaction when that transaction confirms. Until then, the wallet shows our inputs as
+ * reserved and is unaware of the change output.
  */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptWithTxid, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
@@ -21,7 +21,10 @@ export function unconfirmedPart(data: ChannelData): Contribution | undefined {
   return attemptWithTxid(data, data.funding.txid)?.contribution;
 }
 
-/** Returns our unconfirmed contribution, if the channel is still opening and all its inputs are still reserved. */
+/**
+ * Returns our contribution to a dual-funded open, provided that the channel is still awaiting confirmation and all the
+ * UTXOs that we contributed are still reserved.
+ */
 export function awaitedPart({ data, lifecycle }: LiveChannel, wallet: Coins): Contribution | undefined {
   const part = lifecycle === 'confirming' ? unconfirmedPart(data) : undefined;
   if (part === undefined) return undefined;

@@ -25,25 +25,33 @@ export interface ChannelAccepterOptions {
   readonly featuresWith: (nodeId: NodeId) => ChannelData['features'];
   readonly fundsTogether: (nodeId: NodeId) => boolean;
   readonly send: (nodeId: NodeId, messages: readonly Uint8Array[]) => void;
-  /** Returns a new wallet script, to which a mutual close pays our balance. */
+  /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
   /** The peers from which we accept zero-conf channels. */
   readonly zeroConfPeers: readonly NodeId[];
-  /** Returns whether a just-in-time invoice expects this channel. If so, it is accepted as zero-conf. */
+  /**
+   * Returns whether one of our invoices is waiting for this channel to be opened just in time (JIT). We accept a JIT
+   * channel as zero-conf.
+   */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
-  /** Returns why this peer may not open a channel with zero-fee commitments now, or undefined if it may. */
+  /**
+   * Returns the reason to refuse a channel with zero-fee commitments from this peer, or undefined if such a channel is
+   * acceptable now.
+   */
   readonly zeroFeeRefusal: (nodeId: NodeId) => string | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
   readonly blockHeight: () => number;
-  /** Returns the feerate estimate that bounds commitment feerates, in sat/kw. */
+  /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
   readonly feeEstimate: () => number;
 }
 
 /**
- * Limits on unconfirmed inbound channels, per peer and in total. Peers that already have a confirmed channel with us
- * are exempt from the total. An unconfirmed channel costs the peer nothing, since its funding transaction need not
- * exist, but we must remember the channel for two weeks.
+ * Limits on the number of unconfirmed inbound channels, per peer and in total. The total limit does not apply to a peer
+ * that already has a confirmed channel with us.
+ *
+ * We need limits because we must remember each unconfirmed channel for two weeks. The peer, by contrast, can open one
+ * for free, since the funding transaction does not have to exist.
  */
 const MAX_UNFUNDED_PER_PEER = 4;
 const MAX_UNFUNDED = 100;
@@ -51,10 +59,10 @@ const MAX_UNFUNDED = 100;
 const OVER_RISK =
   'the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel';
 
-/** Accepts the channels that peers open, or refuses them. */
+/** Accepts or refuses requests from peers to open a channel. */
 export class ChannelAccepter {
   readonly #options: ChannelAccepterOptions;
-  /** The cancel function of each opening timeout, by channel index. */
+  /** Maps the index of each opening channel to a function that cancels its timeout. */
   readonly #timers = new Map<number, () => void>();
 
   constructor(options: ChannelAccepterOptions) {
@@ -70,14 +78,15 @@ export class ChannelAccepter {
     const { temporaryChannelId } = message;
     const namesake = channels.find(nodeId, temporaryChannelId);
     if (namesake !== undefined) {
-      // BOLT 2, "The `open_channel` Message": the temporary id must differ from that of every other channel with this
-      // peer. Let the existing channel handle the duplicate.
+      // BOLT 2, "The `open_channel` Message": `temporary_channel_id` must be unique among the channels with this peer.
+      // This id is already in use, so let the existing channel handle the message.
       turn.dispatch({ to: 'channel', channelIndex: namesake.index, event, bytes });
       return;
     }
     const isJit = !isDualFunded && this.#options.isJit(nodeId, message);
     const isAllowed = isJit || (!isDualFunded && this.#options.zeroConfPeers.includes(nodeId));
-    // If a risk limit is reached, require confirmations, or reject the channel if it must be zero-conf.
+    // Even a peer that is allowed zero-conf channels is subject to our risk limits. Once a limit is reached, we require
+    // confirmations. If the channel only works as zero-conf, we reject it instead.
     const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
     const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
     const refusal = isOverRisk
@@ -104,7 +113,8 @@ export class ChannelAccepter {
       announce: false,
       ...withEstimate(this.#options.feeEstimate()),
       feeratePerKw: message.feeratePerKw,
-      // The initial feerate for a mutual close. A zero-fee channel has a feerate of 0, so use our estimate.
+      // The initial feerate for a mutual close. With zero-fee commitments the message's feerate is 0, so fall back to
+      // our estimate.
       openingFeeratePerKw: message.feeratePerKw || this.#options.feeEstimate(),
       shutdownScript: newScript(),
     });
@@ -120,12 +130,15 @@ export class ChannelAccepter {
     if (lifecycle !== 'opening') this.#forget(index);
   }
 
-  /** Cancels the timeouts of opening channels that were dropped by a discarded turn. */
+  /**
+   * Cancels the timeouts of channels that no longer exist. A channel that is still opening is lost if its turn is
+   * discarded.
+   */
   forgetLost(): void {
     for (const index of this.#timers.keys()) if (this.#options.channels.get(index) === undefined) this.#forget(index);
   }
 
-  /** Stops all timers, since the node stops. */
+  /** Cancels all timers. Called when the node shuts down. */
   stop(): void {
     for (const index of this.#timers.keys()) this.#forget(index);
   }
@@ -135,7 +148,10 @@ export class ChannelAccepter {
     this.#timers.delete(channelIndex);
   }
 
-  /** BOLT 2 lets us accept an `open_channel` even if `option_dual_fund` is negotiated. */
+  /**
+   * Returns the reason to refuse an `open_channel2`, if any. An `open_channel` always passes this check, since BOLT 2
+   * lets us accept it even if `option_dual_fund` is negotiated.
+   */
   #protocolRefusal(nodeId: NodeId, message: MessageOf<'open_channel' | 'open_channel2'>): string | undefined {
     if (message.type === 'open_channel') return undefined;
     if (!this.#options.fundsTogether(nodeId)) return 'expected open_channel, since option_dual_fund is not negotiated';
@@ -144,9 +160,12 @@ export class ChannelAccepter {
       : undefined;
   }
 
-  /** The reason why a peer may not open another channel now, found before any work is spent on the channel. */
+  /**
+   * Returns the reason why the peer may not open another channel now, if any. These checks run before we spend any work
+   * on creating the channel.
+   */
   #refusal(nodeId: NodeId, temporaryChannelId: Uint8Array, turn: Turn): string | undefined {
-    // An error message with this id would mean all channels (BOLT 1).
+    // Reject the all-zero id, because an `error` with that id would refer to all channels (BOLT 1).
     if (equals(temporaryChannelId, ALL_CHANNELS)) return 'expected a temporary_channel_id other than zero';
     const theirs = this.#options.channels.ofPeer(nodeId);
     if (!hasRoom(theirs, MAX_UNFUNDED_PER_PEER, turn))
@@ -158,8 +177,9 @@ export class ChannelAccepter {
 }
 
 /**
- * Returns whether there is room for another unconfirmed channel. At the limit, it evicts the oldest failed channel,
- * whose opener has probably never broadcast the funding transaction.
+ * Returns whether there is room for another unconfirmed channel. If the limit is reached, tries to make room by
+ * evicting the oldest failed channel. The opener of a failed channel has probably never broadcast the funding
+ * transaction.
  */
 function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): boolean {
   const unfunded = channels.filter(isUnfunded);
