@@ -1,6 +1,6 @@
 import type { Msat } from '../../protocols/units.ts';
 
-/** The range within which a channel's proportional fee follows its balance, in millionths of the forwarded amount. */
+/** The bounds of a proportional fee that varies with the channel's balance, in millionths of the forwarded amount. */
 export interface PpmRange {
   readonly minPpm: number;
   readonly maxPpm: number;
@@ -13,8 +13,8 @@ export interface UpdateRate {
 }
 
 /**
- * Our share of a channel's capacity. Pending HTLCs still count for their offerer, so that a failed HTLC does not change
- * the fee.
+ * Our share of a channel's capacity. A pending HTLC still counts towards the balance of the side that offered it. This
+ * way, an HTLC that later fails never affects the fee.
  */
 export interface ChannelShare {
   readonly localMsat: Msat;
@@ -37,8 +37,8 @@ export type FeeDecision =
   | { readonly type: 'change'; readonly to: BalanceStep };
 
 /**
- * The number of evenly spaced fee tiers. It is small for privacy, since the public fee reveals which tier our balance
- * is in.
+ * The number of evenly spaced fee tiers. Having few tiers protects our privacy, since anybody can infer from our public
+ * fee which range our balance is in.
  */
 export const STEPS = 5;
 /** The fee changes only once the balance is this far outside its tier, in millionths of the capacity. */
@@ -46,8 +46,9 @@ const HYSTERESIS_PPM = 50_000;
 const ALL_PPM = 1_000_000;
 
 /**
- * One change a day, with a burst of two. Other nodes relay only a short burst of channel_update messages and then one a
- * day. Our smaller burst leaves room for one update with other changes.
+ * One fee change a day, with a burst of two. Other nodes rate-limit `channel_update` messages: they relay a short
+ * burst, and then one update a day. We stay below their burst limit, so that we can still send one update for another
+ * reason.
  */
 export const DEFAULT_UPDATE_RATE: UpdateRate = { intervalMs: 24 * 60 * 60_000, burst: 2 };
 
@@ -75,7 +76,8 @@ export function followBalance(
   const step = wantedStep(last.step, share);
   if (step === last.step) return { type: 'stay' };
   const { intervalMs, burst } = rate;
-  // A time this far in the future means that the clock was wrong or the rate limit was changed, so it is ignored.
+  // Ignore `rateFreeAtMs` if it is implausibly far in the future. This can happen if the clock was wrong, or if the
+  // rate limit was reconfigured.
   const isOdd = last.rateFreeAtMs > nowMs + burst * intervalMs;
   const rateFreeAtMs = isOdd ? nowMs : Math.max(last.rateFreeAtMs, nowMs);
   const allowedAtMs = rateFreeAtMs - (burst - 1) * intervalMs;
@@ -83,7 +85,10 @@ export function followBalance(
   return { type: 'change', to: { step, rateFreeAtMs: rateFreeAtMs + intervalMs } };
 }
 
-/** Returns the fee tier for the balance, keeping the `last` tier within `HYSTERESIS_PPM`. */
+/**
+ * Returns the fee tier for the balance. Stays at tier `last` while the balance is within `HYSTERESIS_PPM` of that
+ * tier's range.
+ */
 function wantedStep(last: number | undefined, { localMsat, capacityMsat }: ChannelShare): number {
   const gonePpm = capacityMsat > 0n ? Number(((capacityMsat - localMsat) * BigInt(ALL_PPM)) / capacityMsat) : 0;
   if (last !== undefined) {

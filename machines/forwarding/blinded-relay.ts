@@ -1,5 +1,5 @@
 /**
- * Computes the amounts and expiries that the hops of a blinded path forward, and the path's aggregate fees
+ * Computes the outgoing amount and expiry at each hop of a blinded path, and the aggregate fees of the whole path
  * (BOLT 4, "`payload` format").
  */
 import type { PaymentRelay, RecipientData } from '../../protocols/onion/recipient-data.ts';
@@ -24,8 +24,8 @@ export const relayed = (incoming: HtlcTerms, relay: PaymentRelay): HtlcTerms => 
 });
 
 /**
- * Returns whether an HTLC meets the constraints that the path's creator set for this hop. Any bit in `allowed_features`
- * is rejected, since none is defined yet.
+ * Returns true if an HTLC meets the constraints that the path's creator set for this hop. We reject the HTLC if
+ * `allowed_features` has any bit set, since no such features are defined yet.
  */
 export function isAllowed({ amountMsat, cltvExpiry }: HtlcTerms, data: RecipientData): boolean {
   const { paymentConstraints: limits, allowedFeatures, shortChannelId, nextNodeId } = data;

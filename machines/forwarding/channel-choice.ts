@@ -1,6 +1,7 @@
 /**
- * BOLT 4, "Non-strict Forwarding": an HTLC may be forwarded over any channel to the next peer, not only the channel in
- * its onion. lnd relies on this, since after one failure it avoids all channels between the two nodes.
+ * BOLT 4, "Non-strict Forwarding": an HTLC may be forwarded over any channel to the next peer, not only the channel
+ * named in its onion. An lnd payer expects us to try those other channels. After one failure, it avoids all channels
+ * between us and that peer.
  */
 import type { Admission } from './peer-share.ts';
 import { forwardingFailure, type HtlcTerms, type OutgoingChannel } from './rules.ts';
@@ -20,8 +21,7 @@ export interface ChoiceFacts {
   /** The channel that the onion names. Undefined if a blinded path names only the next node. */
   readonly named: Candidate | undefined;
   /**
-   * Returns all channels to the next node, best first. It is called only if the onion's channel cannot be used right
-   * away.
+   * Returns all channels to the next node, best first. Called only if the channel `named` cannot be used right away.
    */
   readonly toPeer: () => readonly Candidate[];
   /** The indexes of the channels that have refused this HTLC. */
@@ -33,9 +33,10 @@ export interface ChoiceFacts {
 const NO_UPDATE = new Uint8Array();
 
 /**
- * Chooses the next outgoing channel to try, if any. The HTLC must satisfy that channel's policy, so that we never
- * undercharge. It must also satisfy the policy of the channel that the onion names. Otherwise a payer could discover a
- * private channel by probing with other fees.
+ * Chooses the next outgoing channel to try, if any. The HTLC must satisfy two policies:
+ * - The policy of the chosen channel, so that we never undercharge.
+ * - The policy of the channel named in the onion. Otherwise a payer could offer too low a fee for the named channel,
+ *   and learn from a successful forward that we also have a private channel to that peer.
  */
 export function chooseChannel(facts: ChoiceFacts): Choice | undefined {
   const { incoming, outgoing, blockHeight, isBlinded, named, toPeer, refusedBy, admissionTo } = facts;

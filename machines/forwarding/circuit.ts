@@ -9,7 +9,7 @@ import { forwardingMachine, type CircuitState } from './forwarding.machine.ts';
 import type { Admission, ShareLimit } from './peer-share.ts';
 import type { HtlcTerms, OutgoingChannel } from './rules.ts';
 
-/** A channel's index and the HTLC's id in it identify an HTLC of this node. */
+/** Identifies an HTLC within this node, by the index of its channel and its id in that channel. */
 export interface HtlcLocation {
   readonly channelIndex: number;
   readonly id: bigint;
@@ -17,32 +17,34 @@ export interface HtlcLocation {
 
 export interface OutgoingHtlc extends HtlcTerms {
   /**
-   * The short channel id from the onion. It is 0 if a blinded path specifies a next node with which we have no channel.
+   * The short channel id from the onion. It is 0 if a blinded path names only the next node, and we have no channel
+   * with that node.
    */
   readonly shortChannelId: bigint;
   /**
-   * The outgoing channel: the one in the onion, or another to the same peer. Undefined if the onion's channel is
-   * unknown.
+   * The index of the outgoing channel. This is either the channel named in the onion or another channel to the same
+   * peer. Undefined if the onion names an unknown channel.
    */
   readonly channelIndex: number | undefined;
   /**
-   * Undefined until the channel has offered the HTLC. Cleared if the HTLC is withdrawn unsigned, since its id is then
-   * reused.
+   * Undefined until the channel has offered the HTLC. Reset to undefined if the HTLC is withdrawn before we have signed
+   * it into a commitment, because the channel then reuses the id.
    */
   readonly id: bigint | undefined;
 }
 
 /**
- * Why the incoming HTLC fails: either our own failure, or an error packet from downstream that we relay
- * (BOLT 4, "Returning Errors"). `limit` is set if the incoming peer exceeded its share of the outgoing channel.
+ * Why the incoming HTLC fails. Either we create the failure ourselves, or we relay an error packet from downstream
+ * (BOLT 4, "Returning Errors"). `limit` is set if the incoming peer exceeded one of its jamming limits on the outgoing
+ * channel.
  */
 export type CircuitFailure =
   | { readonly by: 'us'; readonly failure: FailureMessage; readonly limit?: ShareLimit }
   | { readonly by: 'downstream'; readonly reason: Uint8Array };
 
 /**
- * A circuit pairs the incoming and the outgoing HTLC of a forward. This is its plain data, stored with its chart's
- * state in one database row.
+ * The data of a circuit, which pairs the incoming and outgoing HTLCs of a forward. This data and the statechart's
+ * current state are stored in one database row.
  */
 export interface CircuitData {
   readonly incoming: HtlcLocation & HtlcTerms;
@@ -54,22 +56,22 @@ export interface CircuitData {
 
 export type CircuitEvent =
   /**
-   * The incoming HTLC is irrevocably committed, and its onion names the next channel. The event is repeated to retry a
-   * waiting forward, and right after `channelRefused`.
+   * The incoming HTLC is irrevocably committed, and its onion names the next channel. The event is sent again to retry
+   * a waiting forward, or to try another channel right after `channelRefused`.
    */
   | {
       readonly type: 'forward';
       /** The onion is already peeled: this is the packet for the next node. */
       readonly onionRoutingPacket: Uint8Array;
-      /** The next node needs this key if it is inside a blinded path. */
+      /** The path key for the next node. Set if that node is inside a blinded path. */
       readonly pathKey?: Uint8Array | undefined;
       readonly channel: OutgoingChannel | undefined;
       readonly blockHeight: number;
-      /** Whether the incoming peer's jamming limits let the forward pass, make it wait, or reject it. */
-      readonly admission: Admission;
       /**
-       * This HTLC's share of the fee for a just-in-time channel, which is deducted from the forwarded amount (bLIP 25).
+       * The result of checking the incoming peer's jamming limits: the forward may proceed, must wait, or is rejected.
        */
+      readonly admission: Admission;
+      /** This HTLC's share of the fee for a just-in-time channel. We deduct it from the forwarded amount (bLIP 25). */
       readonly extraFeeMsat?: Msat;
     }
   /** The onion names a just-in-time channel that we have promised to open for this payment (bLIP 52). */
@@ -90,8 +92,9 @@ export type CircuitEvent =
     }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
   /**
-   * The outgoing HTLC was withdrawn unsigned or timed out on chain, so there is no failure from the peer. `mayWait` is
-   * true if our restart caused the withdrawal and the peer is expected to reconnect.
+   * The outgoing HTLC ended without a failure message from the peer. It either timed out on chain, or was withdrawn
+   * before we signed it into a commitment. `mayWait` is true if the HTLC was withdrawn because we restarted, and we
+   * expect the peer to reconnect.
    */
   | {
       readonly type: 'htlcReturned';
@@ -100,16 +103,19 @@ export type CircuitEvent =
       readonly mayWait?: boolean;
     }
   /**
-   * The incoming HTLC is about to expire while the outgoing HTLC is still unresolved on chain. Unless we fail it, the
-   * healthy incoming channel will be force closed too.
+   * The incoming HTLC is about to expire while the outgoing HTLC is still unresolved on chain. We must fail the
+   * incoming HTLC now, or its otherwise healthy channel will be force closed too.
    */
   | { readonly type: 'incomingExpires' }
   /** The incoming HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly isPaid: boolean };
 
 /**
- * The effects of a circuit. The code that performs them supplies request references, and the shared secrets for error
- * packets. `attribution` comes from the next node. The circuit does not store it, since the incoming channel does.
+ * The effects of a circuit. The effect handler adds the reference that identifies a request, and the shared secret that
+ * encrypts an error packet.
+ *
+ * `attribution` is the attribution data from the next node. The incoming channel stores this data, so the circuit only
+ * passes it on.
  */
 export type CircuitEffect =
   | {

@@ -1,14 +1,16 @@
 /**
- * Invariants of forwards, payments and invoices. A running node checks the first in each turn: see `invariants.ts`.
+ * Invariants of forwards, payments and invoices. A running node checks invariant 1 in each turn: see `invariants.ts`.
  *
- * 1. [checked] An incoming HTLC fails only after its outgoing one is gone without a preimage: irrevocably failed,
- *    withdrawn unsigned, or resolved deep enough on chain. The one exception is an outgoing channel that is closing,
- *    within `GIVE_UP_BLOCKS` of the incoming expiry.
- * 2. An outgoing HTLC is offered only for an irrevocably committed incoming one that covers its amount, the fee and
- *    the `cltv_expiry_delta`.
- * 3. A preimage reaches the incoming channel in the turn that learns it, and both are written together.
- * 4. A payment counts as failed only when none of its HTLCs is in flight, and as succeeded only with the preimage.
- * 5. An invoice's parts are fulfilled only when they add up to its amount, and then all of them are.
+ * 1. [checked] We fail an incoming HTLC only after its outgoing HTLC has ended without a preimage. The outgoing HTLC
+ *    must be irrevocably failed, withdrawn before it was signed, or resolved on chain with enough confirmations. There
+ *    is one exception: the outgoing channel is closing, and the incoming HTLC expires within `GIVE_UP_BLOCKS`.
+ * 2. We offer an outgoing HTLC only after the incoming HTLC is irrevocably committed. The incoming HTLC must cover the
+ *    outgoing amount, our fee and our `cltv_expiry_delta`.
+ * 3. When we learn a preimage, we pass it to the incoming channel in the same turn. Both changes are written in one
+ *    database transaction.
+ * 4. A payment counts as failed only when none of its HTLCs is in flight. It counts as succeeded only when we have the
+ *    preimage.
+ * 5. We fulfill an invoice's parts only when they add up to the invoice amount, and we then fulfill every part.
  */
 import { not, setup, type StateValueFrom } from 'xstate';
 import { failureFromMalformed } from '../../protocols/onion/failures.ts';
@@ -21,8 +23,8 @@ const { step, always, reportUnexpected } = stepsOf<CircuitData, CircuitEffect, C
 type EventOf<T extends CircuitEvent['type']> = Extract<CircuitEvent, { type: T }>;
 
 /**
- * Returns why we reject a forward, or undefined. If the incoming peer has used up its share, the payer sees the same
- * failure as for a full channel.
+ * Returns why we reject a forward, or undefined. If the incoming peer has reached a jamming limit, we return the same
+ * failure as if the outgoing channel were full.
  */
 function refusal({ incoming, outgoing }: CircuitData, event: EventOf<'forward'>): CircuitFailure | undefined {
   const { channel, blockHeight, pathKey, admission } = event;
@@ -50,9 +52,10 @@ function failAsDownstream({ removal }: EventOf<'htlcFailed'>) {
 }
 
 /**
- * Returns our own failure for an outgoing HTLC that has no error from downstream. Either it timed out on chain
- * (BOLT 5, "HTLC Output Handling"), or it was withdrawn because the peer disconnected before we signed it
- * (BOLT 2, "Message Retransmission").
+ * Creates our own failure when the outgoing HTLC ended without an error from downstream. There are two cases:
+ * - The HTLC timed out on chain (BOLT 5, "HTLC Output Handling").
+ * - The HTLC was withdrawn, because the peer disconnected before we sent `commitment_signed`
+ *   (BOLT 2, "Message Retransmission").
  */
 function ownFailure({ code, channelUpdate }: EventOf<'htlcReturned'>): CircuitFailure {
   return { by: 'us', failure: code === 'permanent_channel_failure' ? { type: code } : channelFailure(channelUpdate) };

@@ -1,4 +1,7 @@
-/** Before we fail an incoming HTLC, checks the outgoing channel's own state, independently of the circuit. */
+/**
+ * A safety check that runs before we fail an incoming HTLC. It reads the state of the outgoing HTLC directly from the
+ * channel, instead of trusting the forwarding statechart.
+ */
 import type { ChannelData } from '../channel/data.ts';
 import type { Lifecycle } from '../channel/lifecycle.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -13,8 +16,8 @@ interface Channel {
 }
 
 /**
- * Returns why the incoming HTLC of a forward must not be failed now, or undefined if it may (BOLT 2, "Forwarding
- * HTLCs"). `channel` is the outgoing channel, or undefined if it is fully closed.
+ * Returns the reason why it is unsafe to fail a forward's incoming HTLC now, or undefined if it is safe
+ * (BOLT 2, "Forwarding HTLCs"). `channel` is the outgoing channel, and is undefined once that channel is fully closed.
  */
 export function forwardViolation(
   { incoming, outgoing: { id }, paymentPreimage }: CircuitData,
@@ -28,7 +31,10 @@ export function forwardViolation(
   return `HTLC ${incoming.id} was to be failed while its outgoing HTLC is pending`;
 }
 
-/** An HTLC stays in the table after a force close, so the state of its output determines whether it is resolved. */
+/**
+ * Returns true if the offered HTLC `id` is unresolved. After a force close, even resolved HTLCs stay in `htlcs`, so we
+ * also check the state of the HTLC's on-chain output.
+ */
 function isPending({ data, htlcs, lifecycle }: Channel, id: bigint): boolean {
   if (htlcs.get('offered', id) === undefined || lifecycle === 'abandoned') return false;
   return !data.outputs.some((row) => row.htlc?.direction === 'offered' && row.htlc.id === id && isFinal(row));

@@ -2,9 +2,12 @@
  * Mitigates channel jamming by limiting each incoming peer to a share of each outgoing channel
  * (docs/operating/jamming.md).
  *
- * We cannot know in advance which HTLCs will be held for long. So a forward over the limit waits briefly, since honest
- * payments resolve quickly and make room. A peer's share is a percentage of the capacity that other peers leave unused.
- * So by default, a second attacker gets only half of the slots that the first has left.
+ * We cannot tell in advance whether an HTLC is honest or will stay pending for a long time. A forward over the limit
+ * therefore waits briefly before we reject it. If the peer's earlier forwards are honest, they resolve quickly and make
+ * room.
+ *
+ * A peer's share is a percentage of the capacity that other peers leave unused. By default, one attacker can fill half
+ * of the slots, and a second attacker only half of the rest.
  */
 import type { Msat } from '../../protocols/units.ts';
 
@@ -12,8 +15,8 @@ export interface PeerShares {
   /** The percentage of HTLC slots that one peer's forwards may use. 100 disables the limit. */
   readonly slotsPercent: number;
   /**
-   * The percentage of liquidity that one peer's forwards may use while any of them counts as held. 100 disables the
-   * limit.
+   * The percentage of liquidity that one peer's forwards may use. The limit applies only while a forward from that peer
+   * has been pending for `heldSeconds` or more. 100 disables the limit.
    */
   readonly liquidityPercent: number;
   /** A forward counts as held once it has been pending for this long. */
@@ -29,13 +32,14 @@ export const DEFAULT_PEER_SHARES: PeerShares = { slotsPercent: 50, liquidityPerc
  */
 export const MAX_WAIT_MS = 30_000;
 
-/** The resource of which the incoming peer has used up its share. */
+/** Which of its limits the incoming peer has reached. */
 export type ShareLimit = 'slots' | 'liquidity';
 export type Admission = 'pass' | 'wait' | ShareLimit;
 
 /**
- * The part of one outgoing channel that is taken up by forwards from one incoming peer. `count` and `amountMsat`
- * include the held forwards.
+ * How much of one outgoing channel is used by the forwards from one incoming peer. `count` and `amountMsat` cover all
+ * of these forwards. `heldCount` and `heldMsat` cover only the forwards that have been pending for `heldSeconds` or
+ * more.
  */
 export interface PeerUse {
   readonly count: number;
@@ -50,15 +54,15 @@ export interface ChannelRoom {
   /** The slots used by the forwards of all other incoming peers. */
   readonly othersCount: number;
   /**
-   * Returns the amount that the channel can still send. It is costly to compute, so it is called only if forwards are
-   * held.
+   * Returns the amount that the channel can still send. This is expensive to compute, so `admission` calls it only if
+   * the peer's `heldCount` is above 0.
    */
   readonly freeMsat: () => Msat;
 }
 
 /**
- * Decides whether a peer's next forward passes, waits or is rejected, after it has waited for `waitedMs`. The forward's
- * own amount is not counted, so a single payment can use the whole channel.
+ * Decides whether a peer's next forward proceeds, waits or is rejected. `waitedMs` is how long the forward has already
+ * waited. Only the peer's earlier forwards count against the limit, so a single payment can use the whole channel.
  */
 export function admission(shares: PeerShares, use: PeerUse, room: ChannelRoom, waitedMs: number): Admission {
   const bySlots = slotsAdmission(shares, use, room);
@@ -78,8 +82,9 @@ function slotsAdmission({ slotsPercent }: PeerShares, use: PeerUse, room: Channe
 }
 
 /**
- * Liquidity is limited only while one of the peer's forwards counts as held. Otherwise a large MPP payment could
- * deadlock: we would delay its later parts, while the payee holds the earlier parts until the rest arrive.
+ * The liquidity limit applies only while a forward from the peer has been pending for `heldSeconds` or more. If the
+ * limit always applied, a large MPP payment could deadlock. We would delay the later parts until the earlier parts
+ * resolve, while the payee would hold the earlier parts until the later parts arrive.
  */
 function liquidityAdmission({ liquidityPercent }: PeerShares, use: PeerUse, room: ChannelRoom): Verdict {
   if (liquidityPercent === 100 || use.heldCount === 0) return 'pass';

@@ -26,8 +26,8 @@ export interface OutgoingChannel {
   /** The peer is connected, and the channel is in normal operation. */
   readonly isUsable: boolean;
   /**
-   * Our `channel_update` for failure messages, with the short channel id that the onion used. Empty if no update may be
-   * revealed.
+   * The `channel_update` to include in failure messages. It has the same short channel id as the onion. Empty if we
+   * must not reveal an update.
    */
   readonly channelUpdate: Uint8Array;
 }
@@ -42,24 +42,27 @@ export interface HtlcTerms {
 export const MAX_HTLC_CLTV = 2016;
 
 /**
- * The minimum number of blocks until an outgoing HTLC expires. If the peer goes offline until after the expiry, we must
- * force close, although we do not lose the amount (BOLT 2, "`cltv_expiry_delta` Selection"). The minimum is low because
- * invoices may ask for only 9 blocks, and we may be 3 blocks ahead of the payer. The next node enforces its own
- * minimum.
+ * The minimum number of blocks until an outgoing HTLC expires. A short expiry does not put the amount at risk, but we
+ * must force close if the peer stays offline past the expiry (BOLT 2, "`cltv_expiry_delta` Selection").
+ *
+ * The minimum is low because an invoice may ask for a final CLTV delta of only 9 blocks, and our chain tip may be 3
+ * blocks ahead of the payer's. The next node enforces its own minimum.
  */
 export const MIN_OUTGOING_BLOCKS = 6;
 
 /**
- * This is `3R+2G+2S` of BOLT 2, "`cltv_expiry_delta` Selection". With fewer blocks between the two HTLCs of a forward,
- * this node can lose the amount in the worst case. R = 6 is the depth at which we fail the upstream HTLC after an
- * on-chain timeout; G = 2 blocks are the peer's grace period; S = 12 blocks may pass until a transaction confirms.
+ * The smallest safe CLTV delta: `3R+2G+2S` from BOLT 2, "`cltv_expiry_delta` Selection". With a smaller delta, we can
+ * lose the forwarded amount in the worst case.
+ * - R = 6: the confirmations of an on-chain timeout that we wait for before we fail the upstream HTLC.
+ * - G = 2: the peer's grace period, in blocks.
+ * - S = 12: the number of blocks that a transaction may take to confirm.
  */
 export const SAFE_CLTV_EXPIRY_DELTA = 3 * 6 + 2 * 2 + 2 * 12;
 
 /**
- * We fail an incoming HTLC this number of blocks before it expires, even if the outgoing HTLC is still unresolved on
- * chain. That leaves time to remove the incoming HTLC, and keeps its channel open. Waiting longer may not help: if the
- * outgoing HTLC is worth less than the fee to claim it, its output may never be spent.
+ * We fail an incoming HTLC this many blocks before it expires, even if the outgoing HTLC is still unresolved on chain.
+ * There is then enough time to remove the incoming HTLC without a force close. Waiting for the outgoing HTLC may be
+ * futile, because an output that is not worth sweeping may never be spent.
  */
 export const GIVE_UP_BLOCKS = 3;
 
@@ -69,8 +72,9 @@ export function forwardingFeeMsat(amountToForwardMsat: Msat, fees: Fees): Msat {
 }
 
 /**
- * Returns whether the HTLC pays the current fee or a recently replaced one (BOLT 7, "HTLC Fees"). Blinded forwards use
- * their own formula, which rounds the outgoing amount up and can leave the fee 1 msat short.
+ * Returns true if the HTLC pays our current fee, or a fee that we advertised until recently (BOLT 7, "HTLC Fees").
+ * Blinded forwards need a separate check. Their outgoing amount is rounded up, so their fee can be 1 msat lower than
+ * the usual formula requires.
  */
 const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChannel, isBlinded: boolean): boolean =>
   [channel.policy, ...channel.olderFees].some((fees) =>
@@ -80,9 +84,9 @@ const paysFee = (incoming: HtlcTerms, outgoing: HtlcTerms, channel: OutgoingChan
   );
 
 /**
- * Returns why an HTLC cannot be forwarded, or undefined. It checks what BOLT 4, "Failure Messages", asks of a
- * forwarding node, in the order of that list. The outgoing channel checks its own limits later, when it offers the
- * HTLC. Those include its balance and its HTLCs in flight.
+ * Returns why an HTLC cannot be forwarded, or undefined. Runs the checks for a forwarding node from
+ * BOLT 4, "Failure Messages", in the order listed there. The outgoing channel checks its balance, in-flight limits and
+ * other limits later, when it offers the HTLC.
  */
 export function forwardingFailure(
   incoming: HtlcTerms,
@@ -99,7 +103,7 @@ export function forwardingFailure(
   if (!paysFee(incoming, outgoing, channel, isBlinded)) {
     return { type: 'fee_insufficient', htlcMsat: incoming.amountMsat, channelUpdate };
   }
-  // The outgoing channel sets the delta (BOLT 2, "Forwarding HTLCs").
+  // The `cltv_expiry_delta` of the outgoing channel applies (BOLT 2, "Forwarding HTLCs").
   if (incoming.cltvExpiry < outgoing.cltvExpiry + policy.cltvExpiryDelta) {
     return { type: 'incorrect_cltv_expiry', cltvExpiry: outgoing.cltvExpiry, channelUpdate };
   }
@@ -113,12 +117,14 @@ export function forwardingFailure(
 /**
  * Returns the failure for an outgoing channel that cannot accept an HTLC now (BOLT 4, "Failure Messages").
  *
- * If our `channel_update` marks the channel as disabled, we use `channel_disabled`, which affects only this payment.
- * Core Lightning would treat `temporary_channel_failure` as a lack of balance for an hour, even if the peer is only
- * briefly offline.
+ * If our `channel_update` marks the channel as disabled, we return `channel_disabled`. That failure affects only the
+ * current payment. After `temporary_channel_failure`, a Core Lightning payer would assume for an hour that the channel
+ * lacks balance, even if our peer is only briefly offline.
  *
- * Otherwise we must use `temporary_channel_failure`. If `channel_disabled` comes with an enabled update, LDK before
- * 0.0.124 permanently avoids the channel that leads to us. And lnd cannot parse any other failure with an empty update.
+ * In the other two cases we must return `temporary_channel_failure`:
+ * - The update marks the channel as enabled. Combined with `channel_disabled`, such an update makes LDK before 0.0.124
+ *   permanently avoid the incoming channel.
+ * - The update is empty. lnd can parse an empty update only in `temporary_channel_failure`.
  */
 export function channelFailure(channelUpdate: Uint8Array): FailureMessage {
   const gossip = channelUpdate.length === 0 ? undefined : decodeGossip(channelUpdate);

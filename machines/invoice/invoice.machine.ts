@@ -32,7 +32,8 @@ const fulfillPart = ({ channelIndex, id }: HtlcLocation): InvoiceEffect => ({
 type Ended = Extract<InvoiceEvent, { type: 'htlcEnded' }>;
 
 /**
- * Returns the received amount after a part is resolved. A part that we fulfilled is subtracted if it was lost on chain.
+ * Returns the invoice's received amount after a part is resolved. If we fulfilled the part but then lost it on chain,
+ * its amount is subtracted.
  */
 function receivedAfter({ parts, receivedMsat = 0n }: InvoiceData, { htlc, isPaid }: Ended): Msat {
   const amountMsat = parts.find((part) => isSame(part, htlc))?.amountMsat ?? 0n;
@@ -49,8 +50,8 @@ const contradicts = ({ totalMsat }: InvoiceData, event: PartArrived): boolean =>
   totalMsat !== undefined && totalMsat !== totalMsatOf(event);
 
 /**
- * Collects the parts of an invoice or keysend payment until the full amount has arrived, and then fulfills either all
- * of them or none (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the user makes that decision.
+ * Collects the parts of an invoice or keysend payment until the full amount has arrived. The parts are then either all
+ * fulfilled or all failed (BOLT 4, "Basic Multi-Part Payments"). For a hold invoice, the user chooses the outcome.
  */
 export const invoiceMachine = setup({
   types: {

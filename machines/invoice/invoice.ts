@@ -8,8 +8,8 @@ import { cachedLogic } from '../stepping/cached-logic.ts';
 import { invoiceMachine, type InvoiceState } from './invoice.machine.ts';
 
 /**
- * An HTLC that pays all or part of an invoice. It is held until the full amount has arrived, or for a hold invoice
- * until the user settles or cancels.
+ * An HTLC that pays all or part of an invoice. We hold the HTLC until the full amount has arrived. For a hold invoice,
+ * we keep holding it until the user settles or cancels.
  */
 export interface InvoicePart extends HtlcLocation {
   readonly amountMsat: Msat;
@@ -18,7 +18,9 @@ export interface InvoicePart extends HtlcLocation {
   readonly amtToForwardMsat: Msat;
 }
 
-/** The plain data of an invoice, apart from its chart's state. The preimage is kept outside the state machine. */
+/**
+ * The data of an invoice, excluding the current state of its statechart. The preimage is stored outside the statechart.
+ */
 export interface InvoiceData {
   readonly paymentHash: Uint8Array;
   /**
@@ -37,7 +39,7 @@ export interface InvoiceData {
   readonly isHold: boolean;
   /** Undefined for a payment without an invoice, which cannot expire. */
   readonly expiresAtMs: number | undefined;
-  /** The HTLCs that are held for the invoice, or are fulfilled but not yet irrevocably removed. */
+  /** The HTLCs that we hold for the invoice. A fulfilled HTLC stays in the list until it is irrevocably removed. */
   readonly parts: readonly InvoicePart[];
   /** The sender's `total_msat`. Undefined while there are no parts. */
   readonly totalMsat: Msat | undefined;
@@ -48,7 +50,10 @@ export interface InvoiceData {
   readonly paidAtMs: number | undefined;
 }
 
-/** Says whether the held parts can still be claimed. An event carries this field if it could settle the invoice. */
+/**
+ * Tells the invoice whether its held parts can still be claimed. Every event that could settle the invoice includes
+ * this information.
+ */
 export interface HeldParts {
   /** See `isSetLost`. */
   readonly isLost?: boolean;
@@ -61,8 +66,8 @@ export interface PartArrived extends HeldParts {
   readonly outgoingCltvValue: number;
   readonly payment: PaymentData | undefined;
   /**
-   * `extraFeeMsat` is the fee that the LSP says it deducted from this part. `allowedMsat` is the most that it may
-   * deduct from all parts together.
+   * `extraFeeMsat` is the fee deducted from this part, as declared by the LSP. `allowedMsat` is the maximum that the
+   * LSP may deduct from all parts together.
    */
   readonly deduction?: { readonly extraFeeMsat: Msat; readonly allowedMsat: Msat } | undefined;
   readonly blockHeight: number;
@@ -84,8 +89,8 @@ export type InvoiceEvent =
   | (HeldParts & { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number });
 
 /**
- * The effects of an invoice. The code that performs them supplies the preimage, and the shared secrets for error
- * packets.
+ * The effects of an invoice. They contain no secrets: the effect handler supplies the preimage, and the shared secret
+ * that encrypts an error packet.
  */
 export type InvoiceEffect =
   | { readonly type: 'fulfillPart'; readonly part: HtlcLocation }

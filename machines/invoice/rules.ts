@@ -10,7 +10,8 @@ import type { InvoiceData, InvoicePart, PartArrived } from './invoice.ts';
 export const MPP_TIMEOUT_MS = 60_000;
 
 /**
- * Returns the sender's `total_msat`. Without that field, this part is the whole payment (BOLT 4, "`payload` format").
+ * Returns the sender's `total_msat`. If the payload has no `total_msat`, the arriving part is the whole payment
+ * (BOLT 4, "`payload` format").
  */
 export const totalMsatOf = ({ payment, amtToForwardMsat }: PartArrived): Msat => payment?.totalMsat ?? amtToForwardMsat;
 
@@ -25,9 +26,11 @@ export const unknownDetails = (part: Pick<InvoicePart, 'amountMsat'>, height: nu
 });
 
 /**
- * Returns why a part cannot be accepted, or undefined (BOLT 4, "Failure Messages"). The payment secret is checked
- * first: a sender who does not know it must not learn that this invoice exists. The HTLC's expiry and amount are
- * checked next. The previous hop may have changed them, and the payer should not blame us for that.
+ * Returns why a part cannot be accepted, or undefined (BOLT 4, "Failure Messages"). The order of the checks matters:
+ * 1. The payment secret. A sender without the secret must not learn that this invoice exists.
+ * 2. The HTLC's expiry and amount, compared with the onion. A mismatch may be the previous hop's fault, so we return a
+ *    specific failure that keeps the payer from blaming us.
+ * 3. The terms of the invoice.
  */
 export function partFailure(invoice: InvoiceData, event: PartArrived): FailureMessage | undefined {
   const { part, blockHeight } = event;
@@ -59,8 +62,8 @@ const isAgreedDeduction = ({ parts }: InvoiceData, { part, deduction }: PartArri
   deductedMsat([...parts, part]) <= deduction.allowedMsat;
 
 /**
- * Returns whether the `amt_to_forward` of the held parts and the new part add up to `total_msat` (BOLT 4, "Basic
- * Multi-Part Payments").
+ * Returns true if the new part completes the payment: the sum of `amt_to_forward` over all parts reaches `total_msat`
+ * (BOLT 4, "Basic Multi-Part Payments").
  */
 export function completesSet({ parts }: InvoiceData, event: PartArrived): boolean {
   const held = parts.reduce((sum, part) => sum + part.amtToForwardMsat, 0n);
@@ -76,11 +79,12 @@ export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_FULFILL;
 
 /**
- * Returns whether the held parts must be failed, because settling would count funds that we cannot claim.
+ * Returns true if the held parts must all be failed, because the payment includes funds that we can no longer claim.
+ * Normally, one lost part is enough.
  *
- * For a fully paid hold invoice, the user may already have delivered the goods. We then fail the set only if all parts
- * are lost, or if a loss is confirmed on chain. Otherwise the payer could cancel at any moment by failing the channel
- * of one tiny part.
+ * The exception is a fully paid hold invoice (`isComplete`), since the user may already have delivered the goods. We
+ * fail such a payment only if all parts are lost, or if a loss is confirmed on chain. Without this exception, the payer
+ * could cancel at any moment by failing the channel that carries one tiny part.
  */
 export const isSetLost = (losses: readonly (HtlcLoss | undefined)[], isComplete: boolean): boolean =>
   losses.includes('confirmed') || (losses.includes('unconfirmed') && !(isComplete && losses.includes(undefined)));
@@ -92,9 +96,9 @@ export const lateHeightOf = (parts: readonly InvoicePart[]): number =>
 export const heldMsatOf = (parts: readonly InvoicePart[]): Msat =>
   parts.reduce((sum, { amountMsat }) => sum + amountMsat, 0n);
 
-/** The blocks that we allow the peer for removing an HTLC that we have fulfilled. */
+/** After we fulfill an HTLC, the peer has at least this many blocks to remove it before we force close. */
 const REMOVAL_BLOCKS = 3;
-/** A part with fewer blocks until its expiry is failed instead of fulfilled. */
+/** We fulfill a part only if at least this many blocks remain until its expiry. Otherwise we fail the part. */
 export const MIN_BLOCKS_TO_FULFILL = FULFILMENT_BLOCKS + REMOVAL_BLOCKS;
 
 /**
@@ -105,12 +109,12 @@ export function knowsSecret({ paymentSecret }: InvoiceData, payment: PaymentData
   return payment !== undefined && equals(payment.paymentSecret, paymentSecret);
 }
 
-/** The payment must be at least the amount, and at most twice as much (BOLT 4, "Failure Messages"). */
+/** The payment must be at least the invoice amount, and at most twice that amount (BOLT 4, "Failure Messages"). */
 function paysEnough({ amountMsat }: InvoiceData, totalMsat: Msat): boolean {
   return amountMsat === undefined ? totalMsat > 0n : totalMsat >= amountMsat && totalMsat <= 2n * amountMsat;
 }
 
-/** An invoice is not paid after its expiry (BOLT 11, "Payer / Payee Requirements"). */
+/** We accept no payment for an expired invoice (BOLT 11, "Payer / Payee Requirements"). */
 function isExpired({ expiresAtMs }: InvoiceData, nowMs: number): boolean {
   return expiresAtMs !== undefined && nowMs >= expiresAtMs;
 }

@@ -1,12 +1,12 @@
 import { assertEvent, assign, createActor, type AnyStateMachine, type EventObject } from 'xstate';
 
-/** The context of a payment, invoice or forwarding actor. `emit` puts an effect into the turn's outbox. */
+/** The context of a payment, invoice or forwarding actor. `emit` queues an effect for the node to carry out. */
 export interface ActorContext<Data, Effect> {
   readonly data: Data;
   readonly emit: (effect: Effect) => void;
 }
 
-/** The result of an action: changes to the actor's data, and an ordered list of effects for the outbox. */
+/** The result of an action: changes to the actor's data, and the effects to emit, in order. */
 export interface Step<Data, Effect> {
   readonly data?: Partial<Data>;
   readonly effects?: readonly Effect[];
@@ -19,7 +19,8 @@ export interface Unexpected {
 }
 
 /**
- * Makes the actions of one chart from pure functions. An action changes the data and sends the effects to the outbox.
+ * Returns helpers that turn pure functions into statechart actions. Each pure function returns a `Step`. The action
+ * applies the step's data changes and emits its effects.
  */
 export function stepsOf<Data, Effect, Event extends EventObject>() {
   type Context = ActorContext<Data, Effect | Unexpected>;
@@ -30,7 +31,10 @@ export function stepsOf<Data, Effect, Event extends EventObject>() {
   };
 
   return {
-    /** Makes an action that depends on the data and on an event of these types. */
+    /**
+     * Creates an action that calls `decide` with the actor's data and the event. The event must have one of the
+     * `types`.
+     */
     step<T extends Event['type']>(
       types: T | readonly T[],
       decide: (data: Data, event: Extract<Event, { type: T }>) => Step<Data, Effect>,
@@ -69,7 +73,8 @@ export function stepOnce<State extends string, Data, Effect>(
 ): Stepped<State, Data, Effect> {
   const effects: Effect[] = [];
   const context: ActorContext<Data, Effect> = { data, emit: (effect) => void effects.push(effect) };
-  // Skip XState's `restoreSnapshot`, which scans every byte of the data for actors. The data contains none.
+  // Skip XState's `restoreSnapshot`, which walks every byte of `data` in search of child actors. Our data never
+  // contains actors.
   const logic: AnyStateMachine = Object.assign(Object.create(machine), { restoreSnapshot: undefined });
   const actor = createActor(logic, { snapshot: machine.resolveState({ value: state, context }), input: context });
   actor.start();

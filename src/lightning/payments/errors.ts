@@ -1,32 +1,32 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
 /**
- * A request about payments is refused for one of these reasons. A refused request changes nothing.
+ * The reasons for refusing a payment or invoice request. A refused request changes nothing.
  *
- * - `invoice_wrong_network`, `invoice_expired`: the invoice is for another network, or too old
- * - `amount_missing`: the invoice leaves the amount to the payer, who gave none
- * - `amount_not_asked`: the invoice asks for another amount than the one given
- * - `amount_invalid`: the amount is not between 1 msat and all the bitcoin there can be
+ * - `invoice_wrong_network`, `invoice_expired`: the invoice is for another network, or has expired
+ * - `amount_missing`: neither the invoice nor the payer specifies an amount
+ * - `amount_not_asked`: the given amount differs from the invoice amount
+ * - `amount_invalid`: the amount is not between 1 msat and the total bitcoin supply
  * - `payee_is_self`: the blinded paths of the invoice end at this node
  * - `paths_unusable`: no blinded path of the invoice can be used
- * - `parts_required`: the invoice must be paid in several parts, and only one is allowed
+ * - `parts_required`: the invoice must be paid in several parts, but only one part is allowed
  * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
  * - `circle_invalid`: no circular rebalance is possible between these channels
- * - `payment_in_flight`: a payment of the same hash is in flight, and the payee would be paid twice
- * - `payment_archived`: a payment of the same hash has succeeded, and its record is in the archive
+ * - `payment_in_flight`: a payment with the same hash is in flight, and the payee would be paid twice
+ * - `payment_archived`: a payment with the same hash has succeeded, and its record is in the archive
  * - `budget_exceeded`: the payment may cost more than its token may spend now
- * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: nothing is known of that hash
+ * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: there is no record with this payment hash
  * - `payment_hash_taken`: another invoice has the payment hash
  * - `payment_hash_used`: a freshly requested invoice reuses the hash of an earlier payment
- * - `no_blinded_path`: an invoice must hide this node, and no peer can begin a blinded path
+ * - `no_blinded_path`: an invoice must hide this node, but no peer can serve as an introduction node
  * - `idempotency_key_taken`: the key was used for a payment with different parameters
  * - `label_taken`: another invoice has the label
- * - `preimage_wrong`, `preimage_missing`: the preimage is not that of the hold invoice, or nobody gave it
- * - `preimage_used`: a keysend has the preimage of a payment that has succeeded
+ * - `preimage_wrong`, `preimage_missing`: the preimage for a hold invoice is wrong or was not provided
+ * - `preimage_used`: a keysend reuses the preimage of a successful payment
  * - `chain_old`: the node lacks the latest blocks, so an HTLC may have expired
  * - `invoice_not_accepted`: the invoice has no accepted payment to settle
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
- * - `invoice_of_another`: a restricted token may not settle a hold invoice that it has not made
+ * - `invoice_of_another`: a restricted token may settle only the hold invoices that it created
  * - `invoice_not_paid`: the invoice received nothing that could be refunded
  * - `invoice_settling`: the invoice's HTLCs are not irrevocably settled yet
  * - `refund_exceeds`: the refund exceeds the amount received minus earlier refunds

@@ -7,7 +7,8 @@ import type { PaymentPlan, PayRequest } from './sending/payment-request.ts';
 import type { PaymentSender } from './sending/payment-sender.ts';
 
 /**
- * Notified within the turn that makes a change, so that the listener's own rows are written in the same transaction.
+ * A listener for changes to invoices and payments. It is called within the turn that makes the change, so its own
+ * writes are part of the same database transaction.
  */
 export interface PaymentsListener {
   /**
@@ -15,7 +16,7 @@ export interface PaymentsListener {
    * on chain.
    */
   received(paymentHash: Uint8Array, beforeMsat: Msat, nowMsat: Msat): void;
-  /** The payment of a BOLT 12 invoice has ended. `problem` says why, if it failed. */
+  /** Called when our payment of a BOLT 12 invoice has ended. If the payment failed, `problem` is the reason. */
   ended(paymentHash: Uint8Array, problem: string | undefined): void;
 }
 
@@ -37,5 +38,8 @@ export interface InTurnPayments {
   readonly payments: Pick<PaymentSender, 'pay' | 'stateOf' | 'budgets'>;
 }
 
-/** The listener needs only BOLT 12 invoices. This check avoids database queries for all other invoices. */
+/**
+ * Returns true for a BOLT 12 invoice. `PaymentsListener` handles only those invoices, so callers use this check to skip
+ * its database queries for other invoices.
+ */
 export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

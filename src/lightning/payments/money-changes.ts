@@ -1,6 +1,6 @@
 /**
- * Detects the financial changes that a turn made to an invoice or payment. It compares the new state with the stored
- * state. A change is therefore reported only once, even if a channel replays its notice after a restart.
+ * Detects the financial changes that a turn made to an invoice or payment, by comparing the new state with the stored
+ * state. This way, each change is reported only once, even if a channel reports the same HTLC again after a restart.
  */
 import type { Msat } from '../../../protocols/units.ts';
 import type { LiveInvoice } from './receiving/live-invoice.ts';

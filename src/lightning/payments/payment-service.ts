@@ -46,7 +46,10 @@ interface Label {
 
 interface PayOnce {
   readonly key?: IdempotencyKey;
-  /** The invoice was freshly requested. If we have paid it before, reject it instead of reporting success. */
+  /**
+   * True if we have just requested this invoice from the payee. If we have already paid such an invoice, `pay` throws
+   * instead of returning the earlier payment.
+   */
   readonly isNew?: boolean;
 }
 
@@ -116,8 +119,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Creates an invoice, with route hints for channels that gossip does not announce. Rejects with `PaymentError` or
-   * `InvoiceError`. `onMade` runs in the turn that creates the invoice.
+   * Creates an invoice, with route hints for unannounced channels. Rejects with `PaymentError` or `InvoiceError`.
+   * `onMade` runs in the turn that creates the invoice.
    */
   createInvoice(
     { label, ...request }: InvoiceRequest & Label,
@@ -132,7 +135,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     });
   }
 
-  /** Refreshes the route hints of an unblinded invoice if it is open, and then calls `onDone` in the same turn. */
+  /**
+   * Refreshes the route hints of an invoice without blinded paths, and then calls `onDone` in the same turn. Does
+   * neither if the invoice is no longer open.
+   */
   async rewriteInvoice(
     paymentHash: Uint8Array,
     jit: JitHint | undefined,
@@ -160,10 +166,12 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Starts paying an invoice, and resolves with the payment, usually still in flight. If the invoice was already paid,
-   * resolves with the earlier payment, even if the invoice has expired since. The same applies if the idempotency `key`
-   * was already paid. The budget of `tokenId` is charged. Rejects with `InvoiceError`, `OfferError`, `PaymentError` or
-   * `TokenError`, in which case nothing is sent.
+   * Starts paying an invoice, and charges the budget of `tokenId`. Resolves with the payment, which is usually still in
+   * flight. Resolves with an earlier payment instead in two cases:
+   * - The invoice was already paid, even if it has expired since.
+   * - A payment with the same idempotency `key` is in flight or has succeeded.
+   *
+   * Rejects with `InvoiceError`, `OfferError`, `PaymentError` or `TokenError`, in which case nothing is sent.
    */
   async pay(
     { label, purchase, key, isNew = false, ...request }: PayRequest & Label & Pick<PaymentPlan, 'purchase'> & PayOnce,
@@ -188,7 +196,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.getPayment(await this.#actors.begin(once));
   }
 
-  /** Returns the payment of an idempotency key, unless there is none or it has failed. Throws `PaymentError`. */
+  /** Returns the pending or successful payment with this idempotency key, if any. Throws `PaymentError`. */
   paymentOfKey(key: IdempotencyKey): PaymentRecord | undefined {
     const paymentHash = this.#standingOf(key);
     return paymentHash && this.getPayment(paymentHash);
@@ -212,7 +220,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.getPayment(await this.#actors.begin(once));
   }
 
-  /** Queues a tip, whose payees get their shares at the end of the minute. Rejects with `PaymentError`. */
+  /** Queues a tip. Its payees receive their shares at the end of the minute. Rejects with `PaymentError`. */
   tip(request: TipRequest): Promise<void> {
     return this.#actors.command(() => this.#actors.tips.add(request));
   }
@@ -222,7 +230,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.#actors.command(() => this.#actors.tips.cancel(nodeId));
   }
 
-  /** Lists the tips that wait or are in flight. */
+  /** Lists the tips that are queued or in flight. */
   listTips(): Tip[] {
     return this.#actors.tips.list();
   }
@@ -243,8 +251,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Sets or removes a label. It applies to both the invoice and the payment with this hash, although usually only one
-   * of the two exists. Rejects with `PaymentError` if there is neither, or if another invoice has the label.
+   * Sets or removes the label of the invoice or payment with this hash. In the rare case that both exist, both are
+   * changed. Rejects with `PaymentError` if the hash is unknown, or if another invoice already has the label.
    */
   setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
     const { payments, invoices } = this.stores;
@@ -296,17 +304,19 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return { ...invoice, isExpired: this.#options.clock.now() >= expiryMs(invoice) };
   }
 
-  /** Returns what counts against the budget of a token now. */
+  /** Returns the amount that currently counts against a token's budget. */
   spentMsat(token: Spender): Msat {
     return this.#actors.payments.budgets.spentMsat(token);
   }
 
-  /** Throws `PaymentError` or `TokenError` if a token may not lock `neededMsat` in a stream channel now. */
+  /** Throws `PaymentError` or `TokenError` unless the token is allowed to lock `neededMsat` in a stream channel now. */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#actors.payments.budgets.checkLock(tokenId, neededMsat);
   }
 
-  /** Sets an allowance within a payer's daily limits, and returns its amount. Throws `PaymentError`. */
+  /**
+   * Reserves part of a payer's daily limits for stream channels. Returns the reserved amount. Throws `PaymentError`.
+   */
   allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
     return this.#actors.payments.budgets.allow(wanted, minMsat, limits);
   }
@@ -321,13 +331,17 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Returns the expiry of the incoming HTLC that belongs to this outgoing HTLC, or undefined if it is not a forward.
+   * Given the outgoing HTLC of a forward, returns the expiry of the incoming HTLC. Returns undefined if the outgoing
+   * HTLC is not part of a forward.
    */
   upstreamExpiry(channelIndex: number, id: bigint): number | undefined {
     return this.#actors.upstreamExpiry(channelIndex, id);
   }
 
-  /** Counts the forwards that are queued, held downstream, or were rejected because the peer exceeded its share. */
+  /**
+   * Jamming metrics: how many forwards are queued, how many are stuck downstream, and how many we have rejected because
+   * the incoming peer exceeded its limits.
+   */
   get laneCounts(): LaneCounts {
     return this.#actors.laneCounts;
   }
@@ -353,7 +367,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.#actors.payments.justWritten(paymentHash) ?? super.findPayment(paymentHash);
   }
 
-  /** Begins the payment in a turn, and resolves with its payment hash once that is on disk. */
+  /** Starts the payment in a turn. Resolves with the payment hash once the payment is on disk. */
   #begin(plan: () => PaymentPlan, tokenId: number | undefined, label?: string): Promise<Uint8Array> {
     return this.#actors.begin(() => this.#pay(plan(), tokenId, label));
   }
@@ -371,8 +385,11 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Handles an invoice that is not payable now. Returns its hash if we paid it earlier. If a payment succeeded or is in
-   * flight, we must not throw `refusal`, since that error could lead the caller to pay again.
+   * Handles an invoice that cannot be paid now because of the error `refusal`. Returns the payment hash if we have
+   * already paid the invoice, and throws `payment_in_flight` if a payment is still pending. Throwing `refusal` in these
+   * two cases could mislead the caller into paying a second time.
+   *
+   * Throws `refusal` if there is no such payment, or if the invoice is for another network.
    */
   #paidBefore(invoice: string, refusal: unknown): Uint8Array {
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;

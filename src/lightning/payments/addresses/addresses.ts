@@ -4,7 +4,10 @@ import { AddressError } from './errors.ts';
 
 /** The payer's choices for a payment to a Lightning address. */
 export interface AddressRequest {
-  /** If omitted, the lookup fails and reports the accepted amounts, so that nobody pays a price without seeing it. */
+  /**
+   * If the amount is omitted, the lookup fails with an error that states which amounts the payee accepts. This ensures
+   * that the user sees the price before paying.
+   */
   readonly amountMsat?: Msat | undefined;
   readonly payerNote?: string | undefined;
 }

@@ -10,9 +10,7 @@ export type AddressErrorCode =
   | 'address_unreachable'
   /** The DNS record failed DNSSEC validation. */
   | 'address_unproven'
-  /**
-   * The payee's server is in a forbidden network. Outsiders must not be able to reach that network through us (SSRF).
-   */
+  /** The payee's server is in a network that we refuse to contact, to prevent server-side request forgery (SSRF). */
   | 'address_forbidden'
   | 'address_bad_answer'
   /** The payee rejected the amount or the note, or returned an error. */

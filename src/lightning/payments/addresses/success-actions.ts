@@ -11,17 +11,20 @@ export interface SuccessAction {
   readonly secret?: string;
 }
 
-/** If we never tried to pay an invoice, its success action is deleted once this many newer actions are stored. */
+/** We delete the success action of an invoice that we never tried to pay, once this many newer actions exist. */
 export const UNPAID_KEPT = 1_000;
 
-/** LUD-09 has `message` and `url`, and LUD-10 has `aes`. */
+/** LUD-09 defines the tags `message` and `url`. LUD-10 defines the tag `aes`. */
 const knownAction = z.discriminatedUnion('tag', [
   z.object({ tag: z.literal('message'), message: z.string() }),
   z.object({ tag: z.literal('url'), description: z.string().catch(''), url: z.string().regex(/^https?:\/\//i) }),
   z.object({ tag: z.literal('aes'), description: z.string().catch(''), ciphertext: z.string(), iv: z.string() }),
 ]);
 
-/** An action that cannot be parsed is shown as raw JSON, since the payer has paid for its content. */
+/**
+ * Parses a success action. If parsing fails, returns the raw JSON as the message, so that the payer still gets the
+ * content that they paid for.
+ */
 function readAction(json: string, preimage: Uint8Array): SuccessAction {
   const bytesOf = (text: string): Uint8Array => base64.decode(text.replace(/\s/g, ''));
   try {
@@ -37,12 +40,12 @@ function readAction(json: string, preimage: Uint8Array): SuccessAction {
 
 /**
  * Stores the `successAction` of each invoice fetched from an LNURL server. The action is stored as soon as the invoice
- * arrives, because a later call may pay that invoice. This happens, for example, after a fee estimate or a failed
- * attempt.
+ * arrives, because the invoice may be paid in a separate, later request. For example, the user may first ask for a fee
+ * estimate, or may retry a failed payment.
  */
 export class SuccessActions {
   readonly #database: Database;
-  /** Most nodes have no success actions. This flag saves them several queries per payment. */
+  /** False while no success action is stored, as on most nodes. We can then skip several queries per payment. */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -51,8 +54,8 @@ export class SuccessActions {
   }
 
   /**
-   * Stores an action, unless the payment hash already has an action or a pending or successful payment. A malicious
-   * server could otherwise attach its text to somebody else's invoice.
+   * Stores an action. Does nothing if the payment hash already has an action, or belongs to a pending or successful
+   * payment. Without this check, a malicious server could attach its own text to somebody else's invoice.
    */
   add(paymentHash: Uint8Array, json: string): void {
     this.#hasAny = true;

@@ -22,7 +22,10 @@ export interface PathReader {
   readonly router: Pick<Router, 'nodeAt'>;
 }
 
-/** We use only this many paths, to bound the work for a malicious invoice. Payees list their best paths first. */
+/**
+ * We use only this many of an invoice's paths, to limit the work that a malicious invoice can cause. Payees list their
+ * best paths first.
+ */
 export const MAX_BLINDED_PATHS = 20;
 
 /** The reasons why a path is unusable. Each is printed after "path N". */
@@ -62,7 +65,7 @@ function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePa
   const introduction = firstNode instanceof Uint8Array ? hexOf(firstNode) : reader.router.nodeAt(firstNode);
   if (introduction === undefined) return 'channel';
   let entry: Entry | Fault = { introduction, pathKey: firstPathKey, hops, isEntered: false, policy: policyOf(payInfo) };
-  // A path may name a node several times in a row, to hide its length.
+  // Our node may appear several times in a row, as dummy hops that hide the path's length.
   while (typeof entry !== 'string' && entry.introduction === reader.nodeId) entry = behindOwnHop(entry, reader);
   return entry;
 }
@@ -82,7 +85,8 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
     introduction: next,
     pathKey: unblinding.nextPathKey(data),
     hops: rest,
-    // A peer without route blinding would disconnect each time that we (re)send an HTLC with a `path_key`.
+    // Send a `path_key` in `update_add_htlc` only if the peer supports route blinding. Any other peer would disconnect
+    // each time we send or retransmit the HTLC.
     isEntered: directory.hasRouteBlinding(next),
     policy: withoutRelay(policy, paymentRelay),
   };
@@ -91,8 +95,9 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
 const MILLION = 1_000_000n;
 
 /**
- * Removes our own fee and CLTV delta from a path's aggregated policy. The payee scaled the fees of the later hops by
- * our fee rate and rounded up (BOLT 4, "`payload` format"), so dividing and rounding down recovers them exactly.
+ * Removes our own fee and CLTV delta from a path's aggregated policy. To aggregate the fees, the payee multiplied the
+ * later hops' fees by (1 + our fee rate) and rounded up (BOLT 4, "`payload` format"). We divide by the same factor and
+ * round down, which recovers the later hops' fees exactly.
  */
 function withoutRelay(policy: EdgePolicy, relay: PaymentRelay): EdgePolicy {
   const rate = BigInt(relay.feeProportionalMillionths);
@@ -111,7 +116,7 @@ const policyOf = (payInfo: BlindedPayInfo): EdgePolicy => ({
   disabled: false,
   cltvExpiryDelta: payInfo.cltvExpiryDelta,
   htlcMinimumMsat: payInfo.htlcMinimumMsat,
-  // lnd uses 0 for "no limit" in a path that contains only the payee (`collectRelayInfo`).
+  // Treat 0 as "no limit". lnd's `collectRelayInfo` sets 0 for a path that contains only the payee.
   htlcMaximumMsat: payInfo.htlcMaximumMsat === 0n ? MAX_MSAT : payInfo.htlcMaximumMsat,
   feeBaseMsat: Number(payInfo.feeBaseMsat),
   feeProportionalMillionths: payInfo.feeProportionalMillionths,

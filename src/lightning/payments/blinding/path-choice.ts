@@ -1,4 +1,7 @@
-/** Selects the channels for blinded paths to this node. See docs/payments/blinded-paths.md for their privacy. */
+/**
+ * Selects the channels for blinded paths to this node. docs/payments/blinded-paths.md explains how much privacy the
+ * paths provide.
+ */
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/directory.ts';
 
@@ -6,7 +9,9 @@ import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/dir
 export interface InboundRoute {
   /** Empty for the path that begins at this node. */
   readonly channels: readonly InboundChannel[];
-  /** The current inbound liquidity of the last channel. Undefined if it should not limit the path. */
+  /**
+   * The current inbound liquidity of the last channel, used to cap the path's HTLC maximum. Undefined for no such cap.
+   */
   readonly receivableMsat: Msat | undefined;
 }
 
@@ -33,14 +38,20 @@ interface LastHop {
   readonly own: OwnChannel;
 }
 
-/** This many paths give the payer a choice and still fit a QR code. We add more if the amount needs more channels. */
+/**
+ * The usual number of paths. It gives the payer a choice, and keeps the invoice small enough for a QR code. We add more
+ * paths if the amount needs more channels.
+ */
 const USUAL_PATHS = 3;
 const MAX_PATHS = 6;
-/** We skip peers whose policy exceeds these limits. Payments would fail, and the aggregated policy could overflow. */
+/**
+ * We skip peers whose policy exceeds these limits. Payments through such a peer would fail, and the path's aggregated
+ * policy could overflow.
+ */
 const PEER_LIMITS = { feeBaseMsat: 1e9, feeProportionalMillionths: 1e9, cltvExpiryDelta: 1_008 };
 /**
- * We add a third party's channel to a path only if the channel's policy is within these limits, since the payer cannot
- * route around that channel.
+ * The policy limits for a channel between two other nodes in one of our paths. We skip more expensive channels, because
+ * the payer cannot route around a channel inside a blinded path.
  */
 const THIRD_PARTY_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
 
@@ -52,10 +63,10 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
   const open = isDirect ? [] : firstOf(all, MAX_PATHS, ({ own }) => isReachable(directory, own.peer, [self]));
   if (open.length > 0) return routesOver(directory, open, request);
   if (hiding === 'required') return routesOver(directory, all.slice(0, MAX_PATHS), request);
-  // Payers cannot find unannounced channels in gossip, so these channels get paths, which act as route hints.
+  // Payers cannot find unannounced channels in gossip. Add blinded paths over those channels, to serve as route hints.
   const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
-  // If we offer a path that starts at this node, lnd ignores all others. If we also have no announced channel, only our
-  // direct peers can reach that path and pay.
+  // Avoid a path that starts at this node if we have no announced channel. Only our direct peers could reach that path.
+  // Other lnd payers could not pay at all, because lnd ignores the remaining paths when one path starts at the payee.
   const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return routesOver(directory, all.slice(0, MAX_PATHS), request);
@@ -66,17 +77,20 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
 const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
 /**
- * Returns the inbound liquidity of our announced channels. A path that starts at this node can carry no more than that.
- * Such a path must be able to carry the whole payment, because lnd ignores all other paths, and Core Lightning's `pay`
- * uses only the first.
+ * Returns the inbound liquidity of our announced channels. This is the most that we can receive over a blinded path
+ * that starts at this node.
+ *
+ * Such a path must be able to carry the whole payment. lnd ignores all other paths when this path is present, and Core
+ * Lightning's `pay` uses only the first path.
  */
 const announcedRoomMsat = (lastHops: readonly LastHop[]): Msat =>
   sumOf(lastHops.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
 
 /**
- * Builds the routes in two steps. The first routes start at our peers, and are added until they can carry the amount.
- * They use only our own channels, since we know the liquidity of no others. Any further routes start one hop before a
- * peer where possible.
+ * Builds the routes in two steps:
+ * 1. Add routes that start at our peers, until together they can carry the amount. These routes use only our own
+ *    channels, because we do not know the liquidity of other channels.
+ * 2. Add more routes, up to `USUAL_PATHS`. Where possible, these start at a neighbour of one of our peers.
  */
 function routesOver(directory: Directory, lastHops: readonly LastHop[], request: PathRequest): InboundRoute[] {
   let missingMsat = request.amountMsat ?? 1n;
@@ -85,8 +99,8 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
     missingMsat -= roundedDown(minOf(own.receivableMsat, channel.htlcMaximumMsat));
     return isNeeded;
   });
-  // If our inbound liquidity is below the amount, it does not cap the paths. We may gain liquidity before the payment
-  // arrives.
+  // If we lack the inbound liquidity for the whole amount, do not cap the paths at our current liquidity. We may gain
+  // more before the payment arrives.
   const over = ({ own }: LastHop, channels: readonly InboundChannel[]): InboundRoute => ({
     channels,
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
@@ -116,9 +130,9 @@ function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[]
 }
 
 /**
- * Among the channels into a peer, finds the largest channel that can be the first hop of a path. The choice is
- * deterministic. If it varied, a payer would see more introduction nodes, and each of them would help to locate this
- * node.
+ * Returns the largest channel into `peer` that is suitable as the first hop of a path. The choice is deterministic for
+ * privacy. With a varying choice, a payer could collect many introduction nodes from our invoices, and use them to
+ * locate this node.
  */
 function channelBefore(
   directory: Directory,
@@ -133,7 +147,7 @@ function channelBefore(
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));
 }
 
-/** Returns whether a node has an inbound channel from any node that is not in `behind`. */
+/** Returns true if some node outside the list `behind` has a channel into `nodeId`. */
 const isReachable = (directory: Directory, nodeId: NodeId, behind: readonly NodeId[]): boolean =>
   directory.channelsInto(nodeId).some(({ from }) => !behind.includes(from));
 

@@ -24,7 +24,10 @@ interface PlannedPath {
   readonly payInfo: BlindedPayInfo;
 }
 
-/** A CLTV margin for blocks mined while the HTLC is in flight. The path includes it, since some payers add none. */
+/**
+ * A CLTV margin for blocks that are mined while the HTLC is in flight. We add the margin to the path's CLTV delta,
+ * since some payers add no margin of their own.
+ */
 const TRAVEL_BLOCKS = 3;
 /** A payer may add up to this many blocks to an expiry, to hide how far away the payee is. */
 const SHADOW_BLOCKS = 1_008;
@@ -42,7 +45,10 @@ export function paymentPaths(routes: readonly InboundRoute[], terms: PathTerms, 
   });
 }
 
-/** If a path starts at a peer, we add a dummy hop at this node. The path then seems to cross two channels. */
+/**
+ * Computes the hop data and the aggregated policy of a path. If the path starts at one of our peers, we add our own
+ * node as a dummy hop, so that the path appears to cross two channels.
+ */
 function planPath(route: InboundRoute, terms: PathTerms): PlannedPath {
   const { self, pathId, blockHeight, expirySeconds } = terms;
   const { channels } = route;
@@ -82,8 +88,9 @@ function planPath(route: InboundRoute, terms: PathTerms): PlannedPath {
 }
 
 /**
- * Returns a channel's fees and CLTV delta plus 10 %. The path then survives small policy changes, so a payer cannot
- * easily identify the channel by watching which update breaks the path (BOLT 4, "Route Blinding").
+ * Returns a channel's fees and CLTV delta, each increased by 10 %. With this margin, the path keeps working after small
+ * policy changes. Without the margin, a payer could identify the channel by watching which `channel_update` breaks the
+ * path (BOLT 4, "Route Blinding").
  */
 function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: InboundChannel): PaymentRelay {
   const raised = (value: number): number => value + Math.ceil(value / 10);
@@ -94,7 +101,10 @@ function relayOf({ cltvExpiryDelta, feeProportionalMillionths, feeBaseMsat }: In
   };
 }
 
-/** Returns the largest HTLC that the path can deliver. An invoice accepts at most twice its amount. */
+/**
+ * Returns the largest HTLC that the path can deliver. The result is capped at twice the invoice amount, since we reject
+ * larger payments.
+ */
 function maximumMsat({ channels, receivableMsat }: InboundRoute, amountMsat: Msat | undefined): Msat {
   // Each node deducts its fee from the amount that it receives.
   const carriedMsat = channels.reduce(

@@ -1,8 +1,9 @@
 import type { Msat } from '../../../../protocols/units.ts';
 
 /**
- * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts. The window
- * slides, since a calendar day would allow spending the budget twice around midnight.
+ * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts. Each period
+ * is a sliding window. With calendar days, a token could spend its whole budget just before midnight and again just
+ * after.
  */
 export const periodsMs = {
   hour: 3_600_000,
@@ -19,7 +20,7 @@ export interface Budget {
   readonly per: Period;
 }
 
-/** The fields of a restricted token that are needed to enforce its budget. */
+/** The information that we need to enforce the budget of a restricted API token. */
 export interface Spender {
   readonly id: number;
   readonly name: string;

@@ -10,8 +10,8 @@ import type { PaymentStore, StoredPayment } from '../storage/payment-store.ts';
 import { periodsMs, type Spenders, type Spender } from './budget.ts';
 
 /**
- * Returns the amount that a payment charges to its token's budget. A refund charges nothing, since it is already
- * limited to the amount that the refunded invoice received.
+ * Returns the amount that a payment counts against the budget of its API token. Refunds do not count, since a refund
+ * can never exceed what we received for the original invoice.
  */
 export const chargeOf = (payment: Pick<StoredPayment, 'state' | 'data' | 'search' | 'refundOf'>): Msat =>
   payment.refundOf === undefined ? costOf(payment) : 0n;
@@ -69,7 +69,7 @@ export class Budgets {
     this.#require(tokenId, neededMsat, 'the stream channel');
   }
 
-  /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when its payment starts. */
+  /** Like `check`, for a payout (BOLT 12 refund). The budget is checked again when we start to send the payout. */
   checkPayout(tokenId: number, neededMsat: Msat): void {
     this.#require(tokenId, neededMsat, 'the payout');
   }
@@ -84,9 +84,9 @@ export class Budgets {
   }
 
   /**
-   * Sets an allowance, which reserves part of the payer's daily limits for stream channels. Returns the granted amount:
-   * the requested amount, capped by what remains of those limits. Throws `PaymentError` `budget_exceeded` if less than
-   * `minMsat` is available.
+   * Sets an allowance: a part of the payer's daily limits that is reserved for stream channels. Grants as much of
+   * `wanted.amountMsat` as the limits still permit, and returns the granted amount. Throws `PaymentError`
+   * `budget_exceeded` if less than `minMsat` is available.
    */
   allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
     const { purchases, clock } = this.#options;

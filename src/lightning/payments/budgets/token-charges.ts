@@ -9,8 +9,8 @@ interface Window {
 }
 
 /**
- * If a window has to slide further than this, its sum is recomputed. Sliding subtracts the payments that have left the
- * window, and these may have been archived by then.
+ * If the window has moved by more than this, we recompute its sum from scratch. An incremental update must read the
+ * payments that have left the window. After a long gap, those payments may already have been archived.
  */
 const LONGEST_SLIDE_MS = 3_600_000;
 
@@ -37,13 +37,16 @@ export class TokenCharges {
     return chargedMsat;
   }
 
-  /** Adds a completed payment. Nothing is counted twice: only a failed payment, which cost 0, can complete again. */
+  /**
+   * Adds the cost of a completed payment to the cached sum. A payment can complete a second time only after it has
+   * failed. A failed payment costs 0, so no cost is counted twice.
+   */
   add(tokenId: number, finishedAtMs: number, chargedMsat: Msat): void {
     const window = this.#windows.get(tokenId);
     if (window !== undefined && finishedAtMs > window.sinceMs) window.chargedMsat += chargedMsat;
   }
 
-  /** Forgets the sums, since they may count payments of a turn that was discarded. */
+  /** Clears the cached sums. After a turn is discarded, they may include payments that were rolled back. */
   reset(): void {
     this.#windows.clear();
   }

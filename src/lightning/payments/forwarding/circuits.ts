@@ -50,7 +50,10 @@ export class Circuits {
   readonly #byIncoming = new Map<string, LiveCircuit>();
   readonly #byOutgoing = new Map<string, LiveCircuit>();
   readonly #touched = new Set<LiveCircuit>();
-  /** The circuits that requested an outgoing HTLC. The channel responds within the same turn. */
+  /**
+   * The circuits that have requested an outgoing HTLC and await the channel's response. The response is due within the
+   * same turn.
+   */
   readonly #asking = new Set<LiveCircuit>();
 
   constructor(options: CircuitsOptions) {
@@ -68,7 +71,7 @@ export class Circuits {
     return this.queue.lanes.counts;
   }
 
-  /** Returns the expiry of the incoming HTLC that belongs to an outgoing HTLC, even if the circuit has failed. */
+  /** Given the outgoing HTLC of a forward, returns the expiry of the incoming HTLC. Works for failed forwards too. */
   upstreamExpiry(outgoing: HtlcLocation): number | undefined {
     const live = this.#byOutgoing.get(htlcKey(outgoing))?.actor;
     return (live ?? this.#options.store.failedByOutgoingHtlc(outgoing.channelIndex, outgoing.id))?.data.incoming
@@ -133,9 +136,9 @@ export class Circuits {
   }
 
   /**
-   * Fails back incoming HTLCs that are about to expire while their outgoing HTLC is unresolved on chain. This happens
-   * when the outgoing HTLC is too small to be worth the fee of timing it out. Failing back avoids a force close of the
-   * incoming channel too.
+   * Fails back an incoming HTLC that is about to expire while its outgoing HTLC is still unresolved on chain. An
+   * outgoing HTLC can stay unresolved if it is worth less than the fee of the timeout transaction. Failing back
+   * prevents a force close of the incoming channel as well.
    */
   blockHeight(height: number): void {
     const late = [...this.#byIncoming.values()].filter(
@@ -154,8 +157,9 @@ export class Circuits {
   }
 
   /**
-   * Runs at the start of a turn, and resolves the unanswered HTLC requests of earlier turns. Each onion is unique, so
-   * its hash shows whether the channel has offered the HTLC.
+   * Runs at the start of a turn. Handles circuits that requested an outgoing HTLC in an earlier turn but got no
+   * response. To find out whether the HTLC was offered, we search the channel's HTLCs for the circuit's onion, which is
+   * unique.
    */
   reconcile(): void {
     // Iterate over a copy, to skip circuits that make a new request during the loop.
@@ -169,7 +173,7 @@ export class Circuits {
     }
   }
 
-  /** Repeats the warnings after a restart, since the money is still at risk. */
+  /** After a restart, publishes the loss warnings of unfinished forwards again, since their funds are still at risk. */
   repeatWarnings(): void {
     for (const circuit of this.#byIncoming.values()) this.#options.currentTurn.afterCommit(() => this.#warn(circuit));
   }
@@ -218,7 +222,8 @@ export class Circuits {
   }
 
   /**
-   * Selects the best channel to the next node. If there is none, the failure refers to the channel named in the onion.
+   * Selects the best channel to the next node, and sends the `forward` event to the circuit. If no channel is suitable,
+   * the forward fails with an error about the channel named in the onion.
    */
   #admit(circuit: LiveCircuit, { to, onion, pathKey }: NextHop, named: OwnChannel | undefined): void {
     const { directory } = this.#options;
@@ -227,7 +232,8 @@ export class Circuits {
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
       this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
-    // lnd avoids a route for a long time after one failure, so a brief restart must not fail any forwards.
+    // If we have just restarted and the peer has not reconnected yet, treat its channel as usable. The forward then
+    // waits instead of failing. This matters because lnd payers avoid a route for a long time after one failure.
     if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
@@ -255,7 +261,7 @@ export class Circuits {
     });
   }
 
-  /** Returns the outgoing HTLCs that other circuits have requested, but that are not offered yet. */
+  /** Returns the outgoing HTLCs that are requested but not yet offered. Skips the circuit `except`. */
   asked(except?: LiveCircuit): OutgoingHtlc[] {
     return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
   }
@@ -357,8 +363,11 @@ export class Circuits {
   }
 
   /**
-   * BOLT 4, "Returning Errors": creates an error packet for a local failure, or wraps a downstream packet. As
-   * introduction node we return `invalid_onion_blinding`. Deeper in a blinded path, the channel masks the failure.
+   * Fails the incoming HTLC (BOLT 4, "Returning Errors"). We create an error packet for a local failure, and wrap the
+   * received packet for a downstream failure.
+   *
+   * If we are the introduction node of a blinded path, we always return `invalid_onion_blinding`. If we are a later hop
+   * of a blinded path, the incoming channel takes care of masking the failure.
    */
   #fail(
     { actor, sharedSecret, introducedOnionHash }: LiveCircuit,
@@ -376,7 +385,10 @@ export class Circuits {
     return this.#options.directory.byShortChannelId(outgoing.shortChannelId);
   }
 
-  /** A failure always carries the update of the channel named in the onion, even if we tried a parallel channel. */
+  /**
+   * Returns the `channel_update` for a failure message. It always describes the channel named in the onion, even if we
+   * tried another channel to the same peer.
+   */
   #channelUpdate(data: CircuitData, named: OwnChannel | undefined = this.#named(data)): Uint8Array {
     return named === undefined
       ? new Uint8Array()

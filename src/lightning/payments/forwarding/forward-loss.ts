@@ -7,7 +7,7 @@ const LOSSES: Partial<Record<CircuitState, string>> = {
   lost: 'the outgoing HTLC of a forward was paid, but the incoming HTLC was not',
 };
 
-/** Returns the notice of money that the forward has lost or may lose, if there is any. */
+/** Returns a `loss` notice if we have lost, or may lose, the amount of this forward. Otherwise returns undefined. */
 export function lossNotice({ actor: { state, data } }: LiveCircuit, key: string): PaymentsNotice | undefined {
   const reason = LOSSES[state];
   if (reason === undefined) return undefined;

@@ -17,7 +17,10 @@ export const isPassing = (state: CircuitState): boolean => PLACES[state] === 'pa
 
 export interface ForwardQueueOptions extends LanesOptions {
   readonly directory: ChannelDirectory;
-  /** Returns whether the node has just started, and the channel's peer has not reconnected yet. Default: never. */
+  /**
+   * Returns true if the node has just started and the channel's peer has not reconnected yet. If this option is
+   * omitted, forwards never wait for a peer.
+   */
   readonly awaitsPeer?: (channelIndex: number) => boolean;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
@@ -50,8 +53,8 @@ export class ForwardQueue {
   }
 
   /**
-   * Checks the circuit against the incoming peer's share of a channel. The circuit waits while the channel is
-   * quiescent.
+   * Decides whether the forward may use the channel now, given the incoming peer's jamming limits. The forward must
+   * also wait while the channel is quiescent, or while a peer has yet to reconnect after our restart.
    */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
@@ -70,7 +73,8 @@ export class ForwardQueue {
 
   /** Resumes the circuits whose channel is no longer quiescent or reconnecting. */
   continuePaused(): void {
-    // Iterate over a copy, since a lane is added again if its circuits still wait for their incoming channel.
+    // Iterate over a copy, because `#resumeWaiting` puts a lane back into `#paused` if the incoming peer is still
+    // offline.
     const lanes = [...this.#paused];
     for (const lane of lanes) {
       if (this.#isPaused(lane.channelIndex)) continue;

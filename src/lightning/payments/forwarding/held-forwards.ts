@@ -9,14 +9,17 @@ import type { NextHop } from '../switch/onion-reader.ts';
 import { isPassing, type ForwardQueue, type ForwardQueueOptions } from './forward-queue.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 
-/** A part is held for this long (bLIP 52, "4. Payment"). */
+/** The longest time that we hold an HTLC while it waits for a just-in-time channel (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
 /** There is no `channel_update` for the reserved short channel id of a just-in-time channel. */
 const NO_UPDATE = new Uint8Array();
 
-/** Implemented by the LSP feature, which controls forwards to just-in-time channels. Always called within a turn. */
+/**
+ * The interface through which our LSP service controls forwards to just-in-time channels. Its methods are always called
+ * within a turn.
+ */
 export interface ForwardHolder {
-  /** Returns whether this id is reserved for a just-in-time channel, so that forwards to it must be held. */
+  /** Returns true if this id is reserved for a just-in-time channel. Forwards to such an id must be held. */
   isReserved(shortChannelId: bigint): boolean;
   /** Returns whether a channel's opening fee is still unpaid. Such a channel must not carry ordinary forwards. */
   isUnpaid(channelIndex: number): boolean;
@@ -70,12 +73,17 @@ export class HeldForwards {
     return typeof to === 'bigint' && pathKey === undefined && this.holder?.isReserved(to) === true;
   }
 
-  /** Returns the held parts, the oldest first. After a restart, a part is missing until its onion is read again. */
+  /**
+   * Returns the held parts, oldest first. After a restart, a part is listed only once we have decoded its onion again.
+   */
   parts(): HeldPart[] {
     return [...this.#circuits.values()].flatMap(({ key, actor, request }) => (request ? [{ key, ...actor.data }] : []));
   }
 
-  /** Forwards a part without a routing fee, since its route hint names none (bLIP 52, "3. Invoice Generation"). */
+  /**
+   * Forwards a held part. We charge no routing fee, since the invoice's route hint specifies a fee of zero (bLIP 52,
+   * "3. Invoice Generation").
+   */
   release(key: string, { channelIndex, cltvExpiryDelta, extraFeeMsat }: Release): void {
     const circuit = this.#circuits.get(key);
     if (circuit?.request === undefined) return;
@@ -83,7 +91,7 @@ export class HeldForwards {
     circuit.lane = this.#queue.laneOf(request.channelIndex, channelIndex);
     const isUnpaid = this.holder?.isUnpaid(channelIndex) === true;
     const admission = isUnpaid ? 'pass' : this.#queue.admission(circuit, channelIndex);
-    // The channel checks its own limits when it is asked for the HTLC.
+    // These limits always pass. The channel checks its real limits when we ask it to offer the HTLC.
     const limits = { htlcMinimumMsat: 0n, htlcMaximumMsat: request.next.amountMsat };
     const policy = { feeBaseMsat: 0, feeProportionalMillionths: 0, cltvExpiryDelta, ...limits };
     const isUsable = this.#mayForward(circuit, channelIndex);

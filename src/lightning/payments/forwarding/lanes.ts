@@ -54,8 +54,8 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
   }
 
   /**
-   * Marks forwards created at or before `beganByMs` as held, meaning that they are slow to resolve downstream. Each
-   * forward is marked once, so the amortized cost is constant.
+   * Marks the forwards that were created at or before `beganByMs` as held. "Held" means that a forward is taking a long
+   * time to resolve downstream. Each forward is marked only once, so the amortized cost is constant.
    */
   age(beganByMs: number): this {
     for (const forward of this.#young) {
@@ -116,7 +116,10 @@ export class Lanes<Forward extends LaneForward> {
     return counts;
   }
 
-  /** Gets or creates a lane. Empty lanes are never removed, since there is at most one per pair of channels. */
+  /**
+   * Gets or creates a lane. We never remove empty lanes, because their number is bounded: there is at most one lane per
+   * pair of channels.
+   */
   of(peer: NodeId, channelIndex: number): Lane<Forward> {
     const known = this.#lanes.get(laneKey(peer, channelIndex));
     if (known !== undefined) return known;
@@ -153,7 +156,7 @@ export class Lanes<Forward extends LaneForward> {
     this.#options.publish({ type: 'jam', key, peer, channelIndex, limit, count, amountMsat });
   }
 
-  /** Reports the end of a jam, once the lane has no held or queued forwards. */
+  /** Reports that the lane is no longer jammed. Does nothing while the lane has queued or long-pending forwards. */
   eased(lane: Lane<Forward>): void {
     if (!this.#jammed.has(lane.key) || lane.waiting.size > 0 || this.#aged(lane).heldCount > 0) return;
     this.#jammed.delete(lane.key);

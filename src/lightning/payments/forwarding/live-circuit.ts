@@ -19,11 +19,13 @@ import type { outgoingChannel } from './outgoing-channel.ts';
 export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, LaneForward {
   readonly key: string;
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
-  /** Changes with the outgoing channel. Undefined if the incoming or outgoing channel is unknown. */
+  /**
+   * The lane changes if we choose another outgoing channel. Undefined if the incoming or outgoing channel is unknown.
+   */
   lane: Lane<LiveCircuit> | undefined;
   /**
-   * The request needed to forward a queued or held circuit later. It is not persisted. After a restart, queued circuits
-   * are failed, and held circuits decode their onion again.
+   * The decoded request, kept so that a delayed forward can proceed later. It is not persisted. After a restart, we
+   * therefore fail queued forwards. For a forward that waits for a just-in-time channel, we decode the onion again.
    */
   request: ForwardRequest | undefined;
   /**
@@ -31,9 +33,9 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
    * HTLC again.
    */
   readAgain?: () => ForwardRequest | undefined;
-  /** The outgoing HTLC was still unsigned when the node restarted, and was therefore dropped. */
+  /** True if the outgoing HTLC was dropped because the node restarted before signing it into a commitment. */
   isWithdrawn?: boolean;
-  /** The indexes of the channels that have refused the HTLC. Like the request, they are not stored. */
+  /** The indexes of the channels that have refused the HTLC. Like `request`, this list is not persisted. */
   readonly refusedBy: number[];
   finishedAtMs: number | undefined;
 }

@@ -4,9 +4,9 @@ import type { NextHop } from '../switch/onion-reader.ts';
 /**
  * Finds the outgoing channel of a forward, and its short channel id.
  *
- * For a blinded forward, no channel is returned if the peer lacks route blinding. `path_key` is an even TLV of
- * `update_add_htlc`, so that peer would disconnect on every retransmission. Anybody could cause these disconnects by
- * sending us such a forward.
+ * For a blinded forward, returns no channel if the next peer does not support route blinding. Our `update_add_htlc`
+ * would carry `path_key`, which is an unknown even TLV to that peer. The peer would disconnect, and would do so again
+ * on every retransmission. Anybody could trigger this loop by sending us a blinded forward.
  */
 export function outgoingChannel(
   directory: Pick<ChannelDirectory, 'byShortChannelId' | 'byPeer' | 'hasRouteBlinding'>,

@@ -2,9 +2,10 @@ import type { ChannelDirectory } from '../switch/directory.ts';
 import type { LiveCircuit } from './live-circuit.ts';
 
 /**
- * Lets a circuit retry an unsigned outgoing HTLC that was dropped by a restart. If the database is stale, the HTLC may
- * in fact have been sent or failed long ago. Both channels must therefore be reestablished first, and the retry may use
- * only the original outgoing channel.
+ * Lets a circuit retry its outgoing HTLC, if a restart dropped that HTLC before we signed it into a commitment.
+ *
+ * Our database might be stale, in which case the HTLC may really have been sent or failed long ago. To rule that out,
+ * we retry only after both channels are reestablished, and only over the original outgoing channel.
  */
 export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory): void {
   const { incoming, outgoing } = circuit.actor.data;
@@ -13,7 +14,8 @@ export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory):
     channels.some(({ channelIndex, isOffline }) => channelIndex === index && isOffline !== true);
   if (!isOnline(incoming.channelIndex) || !isOnline(outgoing.channelIndex)) return;
   const request = circuit.readAgain?.();
-  // The amounts differ if we deducted an LSP fee. Do not retry, since the new HTLC would not declare that fee.
+  // If the onion's amount differs from the stored amount, we had deducted an LSP fee. Do not retry such a forward,
+  // since the new HTLC would not declare the deduction.
   if (request?.next.amountMsat !== outgoing.amountMsat) return;
   circuit.request = request;
   for (const { channelIndex } of channels)

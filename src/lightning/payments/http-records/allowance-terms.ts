@@ -1,4 +1,4 @@
-/** Allowance definitions shared by the node and by paying clients, including those that run in a browser. */
+/** Types and constants for allowances. Both the node and paying clients use them, including clients in a browser. */
 import type { Msat } from '../../../../protocols/units.ts';
 
 /** A client's running totals in a stream channel. */

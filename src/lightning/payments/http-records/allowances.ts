@@ -15,8 +15,9 @@ export interface AllowanceRecord extends Buyer {
 }
 
 /**
- * Stores the amounts that clients may spend through stream channels. The node does not see these payments. It therefore
- * counts each allowance as if the whole amount were spent when the allowance expires.
+ * Stores allowances: the amounts that clients may spend through stream channels. The node does not see the individual
+ * payments. For the daily limits, it therefore assumes that each allowance is spent in full, at the moment of its
+ * expiry.
  */
 export class Allowances {
   readonly #database: Database;
@@ -25,15 +26,15 @@ export class Allowances {
     this.#database = database;
   }
 
-  /** Returns 0 for an allowance that is new. */
+  /** Returns the amount of an allowance, or 0 if the allowance does not exist yet. */
   amountOf(tokenId: number | undefined, id: string): Msat {
     const sql = 'SELECT amount_msat FROM allowances WHERE token_id = ? AND id = ?';
     return this.#database.get<{ amount_msat: Msat }>(sql, keyOf(tokenId), id)?.amount_msat ?? 0n;
   }
 
   /**
-   * Adds up a token's allowances that could be used after `sinceMs`. If `host` is given, allowances for other hosts are
-   * left out.
+   * Returns the total of a token's allowances with an expiry later than `sinceMs`. Pass `host` to restrict the total to
+   * one host.
    */
   since(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ amount_msat: Msat }>(
@@ -46,7 +47,10 @@ export class Allowances {
     return row?.amount_msat ?? 0n;
   }
 
-  /** Returns the highest running totals that clients with this token have reported for a channel, if any. */
+  /**
+   * Returns the highest running totals that were reported for `channel` by any client using this token. Returns
+   * undefined if there is no report.
+   */
   standingOf(tokenId: number | undefined, channel: string): Standing | undefined {
     const row = this.#database.get<{ total_msat: Msat; spent_msat: Msat; unserved_msat: Msat }>(
       `SELECT total_msat, spent_msat, unserved_msat FROM allowances
@@ -83,5 +87,8 @@ export class Allowances {
   }
 }
 
-/** The full-access token is stored as -1, since a UNIQUE constraint in SQLite treats all NULLs as distinct. */
+/**
+ * The full-access token has no id, so we store -1. NULL would not work, because a UNIQUE constraint in SQLite treats
+ * all NULLs as distinct.
+ */
 const keyOf = (tokenId: number | undefined): number => tokenId ?? -1;

@@ -1,7 +1,10 @@
 /** Longer URL paths are truncated to this length. */
 const MAX_PATH = 1_000;
 
-/** Returns the host, and the origin with the path. Query, fragment and password may be secrets, so they are dropped. */
+/**
+ * Returns the URL's host, and the URL reduced to its origin and path. We drop the query, the fragment and any password,
+ * since they may contain secrets.
+ */
 export function placeOf(url: string): { readonly host: string; readonly url: string } {
   const { host, origin, pathname } = new URL(url);
   return { host, url: `${origin}${pathname.slice(0, MAX_PATH)}` };

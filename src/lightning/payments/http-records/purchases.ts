@@ -22,14 +22,14 @@ export interface PurchaseTerms {
   readonly perHostDayMsat?: Msat;
 }
 
-/** The token and host whose daily limits a purchase is charged to. */
+/** Identifies the daily limits that apply to a purchase: the paying token, and the host that is paid. */
 export interface Buyer {
   /** The restricted token that pays, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly host: string;
 }
 
-/** The payer's report of how much of a purchase's prepaid credit it has used. */
+/** A report from the payer on how much of a purchase's prepaid credit has been used. */
 export interface Usage {
   readonly requests: number;
   readonly spentMsat: Msat;
@@ -101,8 +101,8 @@ const SUMS = `COUNT(*) AS purchases, SUM(amount_msat) AS amount_msat, SUM(charge
   SUM(requests) AS requests, SUM(spent_msat) AS spent_msat, SUM(left_msat) AS left_msat`;
 
 /**
- * Stores purchases of HTTP resources. A purchase is always written in the same transaction as its payment, so a payer
- * that restarts can find everything that it paid for.
+ * Stores purchases of HTTP resources. A purchase and its payment are always written in the same database transaction.
+ * After a restart, the payer can therefore find everything that it has paid for.
  */
 export class Purchases {
   readonly allowances: Allowances;
@@ -131,14 +131,14 @@ export class Purchases {
     if (buyer !== undefined) this.#buyers.set(payment, buyer);
   }
 
-  /** Returns the buyer if a payment in memory is for a purchase. */
+  /** Returns the payment's buyer, or undefined if the payment is not for a purchase. */
   buyerOf(payment: LivePayment): Buyer | undefined {
     return this.#buyers.get(payment);
   }
 
   /**
-   * Returns the cost of a token's purchases that ended after `sinceMs`. If `host` is given, purchases from other hosts
-   * are left out.
+   * Returns the total cost of the purchases that a token completed after `sinceMs`. Pass `host` to restrict the total
+   * to one host.
    */
   chargedSince(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ charged_msat: Msat }>(
@@ -189,7 +189,10 @@ export class Purchases {
     );
   }
 
-  /** Deletes a purchase that is archived. It still counts in `total`. The caller has opened the transaction. */
+  /**
+   * Deletes a purchase that has been archived. `total()` still includes the purchase afterwards. Must be called within
+   * a database transaction.
+   */
   remove(paymentHash: Uint8Array): void {
     const { purchases, requests, chargedMsat } = this.total();
     for (const table of ['purchases', 'purchase_challenges'])
@@ -269,7 +272,7 @@ function conditionsOf({ tokenId, host, isUnspent }: PurchaseQuery): Condition[] 
   const conditions: Condition[] = [];
   if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
   if (host !== undefined) conditions.push(['host = ?', host]);
-  // The index `purchases_unspent` has the same condition.
+  // Keep this condition identical to the condition of the partial index `purchases_unspent`.
   if (isUnspent === true) conditions.push(["status <> 'failed' AND is_closed = 0 AND left_msat > 0"]);
   return conditions;
 }

@@ -15,7 +15,7 @@ export interface Sold {
 /** A shop's sales since its previous report. */
 export interface SalesReport {
   readonly shop: string;
-  /** Distinguishes the programs that report for one shop. */
+  /** Identifies the program that sent the report. Several programs may report sales for the same shop. */
   readonly source: string;
   /** Increases with each report from the same source. */
   readonly sequence: number;
@@ -60,13 +60,16 @@ const KEYS = { route: ['shop', 'route'], shop: ['shop'] } as const;
 const SUMS = 'SUM(requests) AS requests, SUM(amount_msat) AS amount_msat';
 
 /**
- * The maximum number of routes per shop, since route names may contain untrusted input. Further routes are merged into
- * one entry.
+ * The maximum number of HTTP routes that we track per shop. Route names may come from untrusted input, so their number
+ * must be bounded. Sales on any further routes are recorded under `OTHER_ROUTES`.
  */
 const MAX_ROUTES = 1_000;
 const OTHER_ROUTES = 'other routes';
 
-/** Sales are aggregated per 15 minutes. All time zone offsets are multiples of that, so no interval spans two days. */
+/**
+ * Sales are aggregated in 15-minute intervals. Every time zone offset is a multiple of 15 minutes, so no interval
+ * crosses local midnight.
+ */
 const QUARTER_MS = 900_000;
 
 const MAX_SOLD_MSAT = toMsat(MAX_SATOSHIS);

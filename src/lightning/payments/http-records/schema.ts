@@ -1,6 +1,6 @@
 import type { Migration } from '../../../common/storage/database.ts';
 
-/** The tables of what was bought and sold by HTTP. Rows stay until they are archived. */
+/** The tables for purchases and sales of HTTP resources. Rows stay until they are archived. */
 export const tradeMigrations: readonly Migration[] = [
   {
     name: 'purchases and sales',

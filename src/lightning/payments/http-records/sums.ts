@@ -17,9 +17,7 @@ interface SumsQuery {
   readonly sums: string;
 }
 
-/**
- * Groups a source's rows by `keys`, and adds up each group. Returns one page of the sums, the largest amount first.
- */
+/** Groups the rows of `source` by `keys`, and sums each group. Returns one page of groups, largest amount first. */
 export function readSums<Row extends object>(
   database: Database,
   query: SumsQuery & { readonly source: string; readonly keys: readonly string[] },
@@ -28,7 +26,8 @@ export function readSums<Row extends object>(
   const { source, conditions, keys, sums } = query;
   const filters = [...conditions, ...within(page)];
   const [start, limit] = rangeOf(page);
-  // The unary `+` makes SQLite use the time index. An index on a grouping key is several times slower.
+  // The unary `+` keeps SQLite from using an index on a grouping key. SQLite then uses the index on the creation time,
+  // which is several times faster.
   const groups = keys.map((key) => `+${key}`).join(', ');
   const rows = database.all<Row & { total: number }>(
     `SELECT ${keys.join(', ')}, ${sums}, COUNT(*) OVER () AS total FROM ${source} WHERE ${all(filters)}
@@ -37,7 +36,8 @@ export function readSums<Row extends object>(
     limit,
     start,
   );
-  // A page past the end has no row that carries the total count, so read the count from the first page.
+  // The query returns the total count as a column of each row. A page past the end has no rows, so get the count from
+  // the first page.
   if (rows.length === 0 && start > 0) {
     const { cursor: _cursor, ...rest } = page;
     return { ...readSums<Row>(database, query, { ...rest, offset: 0, limit: 1 }), rows: [], next: undefined };
@@ -67,7 +67,10 @@ export function readDays<Row extends object>(
   return pageOf(rows, start, days.length);
 }
 
-/** Returns the days that have rows, newest first, each with its start time and the time of its last row. */
+/**
+ * Returns the days that have rows, newest first. `firstMs` is the start of the day, and `lastMs` is the time of the
+ * day's last row.
+ */
 function daysOf(
   database: Database,
   table: string,
