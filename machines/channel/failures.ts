@@ -1,4 +1,4 @@
-/** Builds the reasons for channel failures, and the `error` and `warning` messages that report them to the peer. */
+/** Builds the reason for a channel failure, and the `error` and `warning` messages that we send to the peer. */
 import { fromString } from 'uint8arrays';
 import { printableText } from '../../protocols/wire/text.ts';
 import { channelIdOf, type ChannelContext, type Step } from './context.ts';
@@ -12,16 +12,16 @@ import type { ChannelViolation } from './violation.ts';
 /** The failure code of a channel that the user force closed. */
 export const FORCED = 'force_close';
 
-/** The failure code of a pending channel that was dropped to free its slot for a new one. */
+/** The failure code that we record when we drop a pending channel to make room for a new channel. */
 const PLACE_NEEDED = 'place_needed';
 
 /** The failure code of a dual-funded channel that was aborted before we signed its funding transaction. */
 export const ABORTED = 'opening_aborted';
 
 /**
- * Returns whether an abandoned channel is deleted entirely. This protects our disk: the journal of a dual-funded
- * channel contains the peer's `prevtx` transactions, and the peer can cancel any number of such channels by
- * double-spending one UTXO.
+ * Returns whether to delete an abandoned channel from the database. Deletion stops a peer from filling our disk. For
+ * example, the journal of a dual-funded channel stores the peer's `prevtx` transactions. The peer could open any number
+ * of dual-funded channels with the same UTXO, and then cancel them all by double-spending that UTXO.
  */
 export const isForgotten = (data: ChannelData): boolean =>
   data.failure?.code === PLACE_NEEDED ||
@@ -82,8 +82,8 @@ export function warn({ data }: ChannelContext, violation: ChannelViolation): Ste
 }
 
 /**
- * Returns a `warning`, which by itself ends neither the channel nor the connection (BOLT 1, "The error and warning
- * Messages").
+ * Returns an effect that sends a `warning`. The effect does not fail the channel or close the connection
+ * (BOLT 1, "The error and warning Messages").
  */
 export const warning = (data: ChannelData, reason: string): ChannelEffect => ({
   type: 'send',
@@ -92,7 +92,7 @@ export const warning = (data: ChannelData, reason: string): ChannelEffect => ({
 
 const MAX_TEXT_BYTES = 1_000;
 
-/** Returns printable ASCII of limited length, as BOLT 1 wants it in errors and warnings. */
+/** Converts `reason` to printable ASCII, as BOLT 1 expects in errors and warnings, and truncates the result. */
 export function printable(reason: string): Uint8Array {
   return fromString(reason.replace(/[^\x20-\x7e]/g, '?').slice(0, MAX_TEXT_BYTES), 'ascii');
 }

@@ -1,7 +1,7 @@
 import { hasFeature, isNegotiated, type FeatureName } from '../../protocols/wire/features.ts';
 import type { ChannelData } from './data.ts';
 
-/** These features of BOLT 9 change a channel's rules, so its machine must know whether they are negotiated. */
+/** The BOLT 9 features that change a channel's rules. The channel machine must know which of them were negotiated. */
 export const channelFeatures = [
   'option_upfront_shutdown_script',
   'option_support_large_channel',
@@ -24,8 +24,9 @@ export type ChannelFeature = (typeof channelFeatures)[number];
 const ONE_SIDED: readonly ChannelFeature[] = ['option_attribution_data', 'option_route_blinding'];
 
 /**
- * Returns the channel features that two `init` messages negotiate. Returns undefined rather than an empty list, so that
- * stored channels and journal entries omit the field, as older ones do.
+ * Returns the channel features that were negotiated, given the feature bits of both `init` messages. If there are none,
+ * the result is undefined rather than an empty list. The `features` field is then omitted from stored channels and
+ * journal entries, which matches the format of older records.
  */
 export function negotiatedFeatures(ours: Uint8Array, theirs: Uint8Array): readonly ChannelFeature[] | undefined {
   const features = channelFeatures.filter((name) =>

@@ -1,7 +1,9 @@
 /**
- * Checks the invariants listed in `channel.machine.ts` after each event in a running node. No peer can make a check
- * fail, so a failure means a bug in Runnel. The checks detect only violations that the event introduced, because a
- * channel whose stored state is already wrong must still be able to close.
+ * Checks a channel's invariants after each event in a running node. The invariants are listed in `channel.machine.ts`.
+ * No peer can make a check fail, so a failure means a bug in Runnel.
+ *
+ * The checks ignore any violation that existed before the event. This lets a channel close even if its stored state is
+ * already wrong.
  */
 import { toMsat, type Msat } from '../../protocols/units.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -10,8 +12,8 @@ import type { ChannelEffect } from './effects.ts';
 import { hasForceClosed } from './lifecycle.ts';
 
 /**
- * The values that the checks need from before the event. `settledMsat` is copied because the HTLC table is mutated in
- * place.
+ * The channel's state before the event, for comparison with the state afterwards. The event mutates the HTLC table in
+ * place, so we keep a copy of the table's `settledMsat`.
  */
 export interface StateBefore {
   readonly data: ChannelData;
@@ -23,7 +25,7 @@ interface StateAfter {
   readonly htlcs: Pick<HtlcTable, 'get' | 'settledMsat'>;
 }
 
-/** Returns the invariant that an event has broken, as a sentence, or undefined. */
+/** Returns a description of the invariant that the event broke, or undefined if the event broke none. */
 export function brokenInvariant(
   before: StateBefore,
   after: StateAfter,
@@ -32,7 +34,8 @@ export function brokenInvariant(
   const broken = valueViolation(before, after) ?? numberViolation(before.data, after.data);
   if (broken !== undefined) return broken;
   for (const { effect } of effects) {
-    // An HTLC that timed out on chain stays in the table, so `forwardViolation` checks that case instead.
+    // An HTLC that we report as failed must no longer be in the HTLC table. The exception is an on-chain timeout, which
+    // leaves the HTLC in the table. `forwardViolation` checks that case.
     const isGone =
       effect.type === 'htlcFailed' || (effect.type === 'htlcReturned' && effect.code === 'temporary_channel_failure');
     if (isGone && after.htlcs.get('offered', effect.htlc.id) !== undefined)
@@ -45,7 +48,10 @@ export function brokenInvariant(
 export const unownedMsat = ({ fundingSatoshis, toLocalMsat, toRemoteMsat }: ChannelData): Msat =>
   toMsat(fundingSatoshis) - toLocalMsat - toRemoteMsat;
 
-/** Balances mean nothing before the peer's first signature, or after data loss. */
+/**
+ * Returns whether the stored balances are meaningful. They are meaningless before the peer's first signature, and in a
+ * channel that was rebuilt from a backup.
+ */
 const hasBalances = ({ localSignatures, isRecovered }: ChannelData): boolean =>
   localSignatures !== undefined && !isRecovered;
 
@@ -54,7 +60,8 @@ function valueViolation(before: StateBefore, { data, htlcs }: StateAfter): strin
   const hadBalances = hasBalances(before.data);
   if (unownedMsat(data) !== (hadBalances ? unownedMsat(before.data) : 0n))
     return `the balances of ${data.toLocalMsat} and ${data.toRemoteMsat} msat are not the capacity of ${data.fundingSatoshis} sat`;
-  // A splice or an RBF attempt changes the balances too.
+  // Skip the next check if the funding output changed: a splice or an RBF attempt changes the balances without settling
+  // any HTLC.
   if (!hadBalances || data.funding !== before.data.funding) return undefined;
   const changeMsat = data.toLocalMsat - before.data.toLocalMsat;
   const settledMsat = htlcs.settledMsat - before.settledMsat;
@@ -70,8 +77,8 @@ function numberViolation(before: ChannelData, after: ChannelData): string | unde
     if (after[name] < before[name]) return `${name} fell from ${before[name]} to ${after[name]}`;
   const { localCommitmentNumber: number } = before;
   if (after.localCommitmentNumber === number) return undefined;
-  // The signer reveals the secret of any commitment below this number, so the number must never advance without new
-  // signatures.
+  // Advancing `localCommitmentNumber` lets the signer reveal the secrets of all our earlier commitments. So the number
+  // may advance only by one, and only together with the peer's signatures for the new commitment.
   if (after.localCommitmentNumber > number + 1 || after.localSignatures === before.localSignatures)
     return `our commitment ${number} was revoked without the peer's signatures for its replacement`;
   return hasForceClosed(before) ? `our commitment ${number} was revoked after its broadcast` : undefined;

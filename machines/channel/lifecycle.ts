@@ -11,12 +11,12 @@ type UnionToIntersection<U> = (U extends unknown ? (value: U) => void : never) e
   ? I
   : never;
 
-/** The top states of the chart's lifecycle, without the states inside them. */
+/** The top-level states of the statechart's `lifecycle` region, without their substates. */
 export type Lifecycle =
   | keyof UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>
   | Extract<ChannelStateValue['lifecycle'], string>;
 
-/** Returns the top state of the lifecycle, such as `opening` or `normal`. */
+/** Returns the top-level lifecycle state, such as `opening` or `normal`. */
 export const lifecycleOf = ({ lifecycle }: Pick<ChannelStateValue, 'lifecycle'>): Lifecycle =>
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
 
@@ -54,7 +54,7 @@ export const hasEnded = group('ended');
 export const isPendingOpen = group('pendingOpen');
 /** The first commitment is signed, and no close has begun. The funding transaction may still be unconfirmed. */
 export const isOpen = group('open');
-/** HTLCs can still be fulfilled or failed off chain. The chart's guard of the same name covers the same states. */
+/** HTLCs can still be fulfilled or failed off chain. Matches the same states as the statechart guard `takesUpdates`. */
 export const takesUpdates = group('updates');
 /** A cooperative close has begun, and its transaction is not signed yet. */
 export const isClosingCooperatively = group('cooperative');
@@ -68,32 +68,34 @@ export const hasClosingTransaction = group('closingTransaction');
 export const hasCommitments = group('commitments');
 
 /**
- * Returns whether we can rely on the funding output. Either it is confirmed and spendable, or the channel is zero-conf
- * and its funding transaction has not gone missing.
+ * Returns whether we can rely on the funding output, which is true in two cases:
+ * - The output is confirmed and spendable.
+ * - The channel is zero-conf, and its unconfirmed funding transaction has not gone missing.
  */
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
 
 /**
- * Returns whether we must wait for the peer to close the channel. That happens when a reorg confirms another RBF
- * attempt, and we have no valid commitment for that attempt.
+ * Returns whether we cannot force close, and must wait for the peer to close the channel. This happens when a reorg
+ * replaces the funding transaction with a different RBF attempt, and we have no valid commitment for that attempt.
  */
 export const dependsOnPeer = ({ otherOpenings, localSignatures, fundingSpend }: ChannelData): boolean =>
   otherOpenings !== undefined && localSignatures === undefined && fundingSpend === undefined;
 
 type ClosingState = UnionToIntersection<Exclude<ChannelStateValue['lifecycle'], string>>['closing'];
 
-/** Returns the state inside `closing`, which says what kind of transaction closes the channel. */
+/** Returns the substate of `closing`. The substate tells what kind of transaction closes the channel. */
 export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =>
   typeof lifecycle === 'object' && 'closing' in lifecycle ? lifecycle.closing : undefined;
 
 /**
- * Returns whether we are trying to get our commitment confirmed. This includes the case where a reorg removed the
- * peer's commitment, since that commitment might not confirm again before its HTLCs expire. It also includes a revoked
- * zero-fee commitment that a reorg removed: without a fee, such a commitment never confirms again by itself.
+ * Returns whether we are trying to get our own commitment confirmed. We do so in these cases:
+ * - We force closed the channel.
+ * - A reorg removed the peer's commitment, which might not confirm again before its HTLCs expire.
+ * - A reorg removed a revoked zero-fee commitment, which pays no fee and so will never confirm again by itself.
  *
- * The result is false while the funding transaction is unconfirmed. That transaction might not exist, so fee-bumping
- * the commitment would be pointless.
+ * The result is false while the funding transaction is unconfirmed. The funding transaction might not even exist, in
+ * which case fee-bumping the commitment would be pointless.
  */
 export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
   const ending = closingStateOf(value);
@@ -114,9 +116,9 @@ export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boole
   failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
 
 /**
- * Returns whether the confirmed commitment is a revoked one of our own. The chart assumes that every revoked commitment
- * is the peer's. If the commitment is in fact ours, the chart finds nothing to claim in it except an anchor. This
- * function tests for that result.
+ * Returns whether the confirmed commitment is one of our own revoked commitments. The statechart treats every revoked
+ * commitment as the peer's. If the commitment is actually ours, the statechart finds no output to claim, except perhaps
+ * an anchor. So this function looks for a revoked commitment with no other claimable outputs.
  */
 export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
   ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');

@@ -3,18 +3,20 @@ import type { Msat, Sat } from '../../protocols/units.ts';
 import type { Depths } from '../onchain/output.ts';
 
 /**
- * The operator's channel settings: the parameters that we send, and the limits on what we accept from peers. Each
- * channel's state machine receives them when it starts. Feerates are in sat per 1,000 weight units.
+ * The operator's channel settings. They include the parameters that we send to peers, and our limits on the peers'
+ * parameters. Each channel's state machine receives these settings at startup. Feerates are in sat per 1,000 weight
+ * units.
  */
 export interface ChannelPolicy extends Depths {
   /**
-   * The version of Runnel's rules for the choices that the BOLTs leave open. A journal records the policy under which
-   * it was written, so that a replay makes the same decisions. A missing value means edition 1.
+   * The version of Runnel's own channel rules, which apply wherever the BOLTs leave us a choice. Each journal records
+   * the policy, including the edition, so that replaying an old journal reproduces the original decisions. A missing
+   * value means edition 1.
    */
   readonly edition?: number;
   readonly dustLimitSatoshis: Sat;
   readonly htlcMinimumMsat: Msat;
-  /** The maximum that the peer may have in flight to us, in millionths of the capacity. */
+  /** The maximum total value of the peer's in-flight HTLCs to us, in millionths of the capacity. */
   readonly maxHtlcValueInFlightPpm: bigint;
   /** The reserve that the peer must keep, in millionths of the capacity. */
   readonly reservePpm: bigint;
@@ -29,21 +31,19 @@ export interface ChannelPolicy extends Depths {
   readonly minFundingSatoshis: Sat;
   readonly maxFundingSatoshis: Sat;
   readonly minFeeratePerKw: number;
-  /** The hard limit on the commitment feerate, however high our fee estimate is (see fee-exposure.ts). */
+  /** The hard limit on the commitment feerate. It applies even if our fee estimate is higher (see fee-exposure.ts). */
   readonly maxFeeratePerKw: number;
   readonly maxDustHtlcExposureMsat: Msat;
 }
 
-/** The rule edition that running channels use, and that new journal entries record. */
+/** The current version of Runnel's channel rules. Running channels use it, and new journal entries record it. */
 const CURRENT_EDITION = 5;
 
-/**
- * A channel of this size or more is large, and needs option_support_large_channel (BOLT 2, "The open_channel Message").
- */
+/** A channel of this size or more requires option_support_large_channel (BOLT 2, "The open_channel Message"). */
 export const LARGE_CHANNEL_SATOSHIS: Sat = 2n ** 24n;
 /**
- * A large channel waits for more confirmations, since an attacker gains more by undoing it in a reorg. lnd requires the
- * same number.
+ * The minimum number of confirmations for a large channel, the same as in lnd. We wait longer for a large channel
+ * because an attacker gains more from a reorg that undoes the funding transaction.
  */
 const LARGE_CHANNEL_DEPTH = 6;
 
@@ -69,12 +69,16 @@ export const defaultPolicy: ChannelPolicy = {
 };
 
 /**
- * Returns whether the policy's rule edition is older than `later`, which happens only when an old journal is replayed.
+ * Returns whether the policy's `edition`, the version of Runnel's channel rules, is lower than `later`. This can be
+ * true only while an old journal is replayed.
  */
 export const isBeforeEdition = (later: number, { edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean =>
   edition < later;
 
-/** Returns whether the policy has rule edition 1, which happens only when an old journal is replayed. */
+/**
+ * Returns whether the policy uses the first version of Runnel's channel rules. This can be true only while an old
+ * journal is replayed.
+ */
 export const isFirstEdition = ({ edition = 1 }: Pick<ChannelPolicy, 'edition'>): boolean => edition === 1;
 
 /**
@@ -88,6 +92,6 @@ export function channelReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat
   return suggested > floor ? suggested : floor;
 }
 
-/** Returns the confirmations that we ask of a channel that the peer opens. */
+/** Returns the `minimum_depth` that we require when a peer opens a channel of this size. */
 export const minimumDepthFor = (fundingSatoshis: Sat, { minimumDepth }: ChannelPolicy): number =>
   fundingSatoshis < LARGE_CHANNEL_SATOSHIS ? minimumDepth : Math.max(minimumDepth, LARGE_CHANNEL_DEPTH);

@@ -20,8 +20,9 @@ interface Combined {
 const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
 
 /**
- * The next event cannot change the result of these guards. An eventless transition is evaluated after that event, so
- * only these guards can rule it out in advance.
+ * The names of the guards whose result the next event cannot change. We use only these guards to rule out an eventless
+ * (`always`) transition. XState evaluates such a transition after the next event, when any other guard may give a
+ * different result.
  */
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
@@ -30,8 +31,8 @@ const hasPossibleOpening = (data: ChannelData): boolean => possibleOpenings(data
 const hasUnlockedSplice = ({ unlockedSplice }: ChannelData): boolean => unlockedSplice !== undefined;
 
 /**
- * Preconditions on the channel data, keyed by the name of an event or guard. If a precondition is false, that event
- * cannot occur, or that guard cannot pass for any event.
+ * Maps the name of an event or guard to a precondition on the channel data. An event cannot occur while its
+ * precondition is false. Likewise, a guard cannot pass while its precondition is false.
  */
 const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   open: ({ isOpener }) => isOpener,
@@ -57,7 +58,7 @@ const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   isUnlockedSpliceRemoved: hasUnlockedSplice,
 };
 
-/** Returns the ids of the active states' transitions that cannot fire on the next event. */
+/** Returns the ids of the transitions that leave an active state but cannot fire on the next event. */
 export function ruledOut(snapshot: AnyMachineSnapshot): string[] {
   return snapshot._nodes
     .flatMap(({ transitions, always = [] }): Transition[][] => [...transitions.values(), always])
@@ -77,7 +78,7 @@ function isRuledOut(snapshot: AnyMachineSnapshot, { eventType, guard }: Transiti
   );
 }
 
-/** Returns the conditions that must all hold for a guard. */
+/** Splits an `and` guard into its operands. Any other guard is returned as a single condition. */
 function conditionsOf(guard: unknown): readonly unknown[] {
   if (guard === undefined) return [];
   const { check, guards = [] } = guard as Combined;
@@ -93,7 +94,7 @@ function holds(snapshot: AnyMachineSnapshot, eventType: string, guard: unknown):
   const { check, guards = [] } = guard as Combined;
   const answers = guards.map((operand) => holds(snapshot, eventType, operand));
   if (check === NOT) return answers[0] === undefined ? undefined : !answers[0];
-  // The only remaining kind of guard, other than `and` and `or`, is `stateIn`.
+  // If the guard is neither `and` nor `or`, it must be `stateIn`, since all other kinds were handled above.
   if (check !== AND && check !== OR) return eventType === '' ? undefined : ask(snapshot, eventType, guard);
   const decisive = check === OR;
   if (answers.includes(decisive)) return decisive;
@@ -109,7 +110,8 @@ function holdsByName(snapshot: AnyMachineSnapshot, eventType: string, name: stri
 }
 
 /**
- * Evaluates a guard for an event of which only the type is known. Returns undefined if the guard reads any other field.
+ * Evaluates a guard against a stub event that has only a `type`. Returns undefined if the guard reads any other field
+ * of the event.
  */
 function ask(snapshot: AnyMachineSnapshot, type: string, guard: unknown): boolean | undefined {
   const event = new Proxy(

@@ -18,7 +18,10 @@ import type { ChannelMessageName, Rules } from './stepping.ts';
 import { updateRules } from './updates/rules.ts';
 import { must, type ChannelViolation, type Verdict } from './violation.ts';
 
-/** The validation rule for each peer message, independent of the chart's state. The guard `breaksRule` applies it. */
+/**
+ * Maps each type of peer message to its validation rule. The rules do not depend on the statechart's current state. The
+ * guard `breaksRule` runs them.
+ */
 const rules: Rules = {
   ...connectionRules,
   ...openingRules,
@@ -37,8 +40,8 @@ const rules: Rules = {
 const verdicts = new WeakMap<object, { readonly context: ChannelContext; readonly verdict: Verdict }>();
 
 /**
- * Returns the rule that a peer's message breaks, or undefined. A guard and an action both call this, so the result is
- * cached to verify signatures only once.
+ * Validates a peer's message, and returns the violation if there is one. A guard and an action both call this function
+ * for the same message, so we cache the result to avoid verifying signatures twice.
  */
 export function violationOf(context: ChannelContext, message: Message): Verdict {
   const known = verdicts.get(message);
@@ -52,8 +55,8 @@ export function violationOf(context: ChannelContext, message: Message): Verdict 
 }
 
 /**
- * A message must carry this channel's id, or its temporary id before the funding outpoint is known (BOLT 2, "Definition
- * of channel_id").
+ * Checks that the message carries this channel's id. Until the funding outpoint is known, messages carry the temporary
+ * channel id instead (BOLT 2, "Definition of channel_id").
  */
 function otherChannelViolation({ data }: ChannelContext, message: Message): Verdict {
   const [expected, got] =

@@ -40,9 +40,9 @@ export interface ChannelInput {
 }
 
 /**
- * The chart uses these guards and actions by their names. Each folder lists its guards at the end of its `rules.ts`,
- * and its actions at the end of its `steps.ts`. This file has the remaining guards: those that several regions share,
- * and those that test the chart's state.
+ * Registers the guards and actions that the statechart refers to by name. Most come from the subfolders, where guards
+ * are listed at the end of `rules.ts` and actions at the end of `steps.ts`. A guard is defined in this file if several
+ * regions share it, or if it tests the statechart's current state.
  */
 export const channelSetup = setup({
   types: {
@@ -115,7 +115,10 @@ export const channelSetup = setup({
   },
 });
 
-/** Makes the context of a new channel's machine. The live HTLC actors are children of the channel's own actor. */
+/**
+ * Creates the initial context of a channel's machine. It attaches the HTLC table to `self`, so that HTLC actors run as
+ * children of the channel's actor.
+ */
 export function channelContext({ input, self }: { input: ChannelInput; self: AnyActorRef }): ChannelContext {
   const htlcs = new HtlcTable(input.htlcs);
   htlcs.attach(self);

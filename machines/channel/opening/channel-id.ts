@@ -4,8 +4,8 @@ import { sha256 } from '../../../protocols/crypto/hash.ts';
 import type { Txid } from '../../../protocols/units.ts';
 
 /**
- * Returns the id of a channel: the funding txid, as on the wire, with the output index XORed into its last two bytes
- * (BOLT 2, "Definition of channel_id").
+ * Returns the channel id for a funding outpoint. The id is the txid in wire byte order, with `outputIndex` XORed into
+ * the last two bytes (BOLT 2, "Definition of channel_id").
  */
 export function channelIdOfFunding(txid: Txid, outputIndex: number): Uint8Array {
   const id = Uint8Array.from(txid);

@@ -35,7 +35,7 @@ export const formatOf = ({ channelType }: Typed): ChannelFormat =>
 
 export const formatRulesOf = (typed: Typed): FormatRules => FORMATS[formatOf(typed)];
 
-/** Names the features of a channel's type. */
+/** Returns the names of the features in a channel's type. */
 export const typeNames = (typed: Typed): FeatureName[] => [
   ...BASIC_TYPES[formatOf(typed)],
   ...variations.filter((name) => hasVariation(typed, name)),

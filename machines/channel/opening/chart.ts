@@ -2,26 +2,30 @@ import { and, not, stateIn } from 'xstate';
 import { closingEstimate, online, refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
-/** A second channel_ready may bring another alias, and changes nothing else (BOLT 2, "The channel_ready Message"). */
+/**
+ * Handles a repeated channel_ready. If the message carries a new alias, we store the alias. Otherwise we ignore the
+ * message (BOLT 2, "The channel_ready Message").
+ */
 export const redundantReady = { channel_ready: [{ guard: 'bringsNewAlias', actions: 'noteAlias' }, {}] } as const;
 
 /**
- * A channel may begin to shut down before the peer's channel_ready has come. The message may still follow, and so may
- * updates that the peer made before it knew of the shutdown.
+ * Accepts the peer's channel_ready after shutdown has begun. The peer may have sent channel_ready, and even updates,
+ * before it learned of the shutdown.
  */
 export const lateReady = {
   channel_ready: [{ guard: 'knowsSecondPoint' }, refuse, { actions: 'receiveReady' }],
 } as const;
 
 /**
- * A channel stored without an alias is assigned one only while the peer is connected, so that we can send it in
- * channel_ready (BOLT 2, "Message Retransmission").
+ * Assigns an SCID alias to a channel that was stored without an alias. The peer must be connected, so that we can send
+ * the alias in channel_ready (BOLT 2, "Message Retransmission").
  */
 export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), actions: 'giveAlias' } } as const;
 
 /**
- * The funding output is not what both agreed on (BOLT 2, "The funding_created Message"). No commitment can spend it,
- * so none is broadcast. Only a zero-conf channel can have had money at stake.
+ * Abandons the channel if the confirmed funding output has the wrong amount or script
+ * (BOLT 2, "The funding_created Message"). We do not broadcast our commitment, because it cannot spend that output.
+ * Money is at stake only if the channel is zero-conf.
  */
 export const wrongFunding = {
   guard: 'paysSomethingElse',
@@ -32,13 +36,13 @@ export const wrongFunding = {
 const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } as const;
 const abandonWithError = { target: '#channel.lifecycle.abandoned', actions: ['sendError', 'abandon'] } as const;
 
-/** The `funding` region handles the interactive-tx messages, which are allowed only during transaction construction. */
+/**
+ * Allows an interactive-tx message only during transaction construction. The `funding` region does the actual handling
+ * of the message.
+ */
 const constructing = { guard: stateIn({ funding: { negotiating: 'constructing' } }) } as const;
 
-/**
- * This state lasts until the first signatures make it possible to fund the channel. Nothing is written to disk before
- * then.
- */
+/** The channel stays in this state until its first commitment is signed. Nothing is written to disk in this state. */
 export const opening = channelSetup.createStateConfig({
   description:
     'Both sides negotiate a new channel. No funds are at stake yet, so any error aborts the attempt. ' +
@@ -112,9 +116,9 @@ export const opening = channelSetup.createStateConfig({
         '(BOLT 2, "The funding_signed Message")',
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
-        // In a batch open, the node delays each funding_signed until all have arrived. So a zero-conf peer's
-        // channel_ready may reach the channel before funding_signed does. We ignore a repeated channel_ready. The
-        // journal is still in memory at this stage, and each repeat would make it grow.
+        // A zero-conf peer's channel_ready can get here before its funding_signed. This happens in a batch open, where
+        // our node holds back every funding_signed until all peers in the batch have signed. We ignore a repeated
+        // channel_ready, because each repeat would grow the journal, which is still kept in memory at this stage.
         channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
@@ -142,8 +146,8 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    // A dual-funded channel cannot be closed yet. Only channel_ready stops the peer's RBF attempts, and we would not
-    // send channel_ready after shutdown.
+    // We do not start closing a dual-funded channel in this state. The peer can make RBF attempts until we send
+    // channel_ready, and once we had sent shutdown, we would never send channel_ready.
     close: {
       guard: not('isDualFundingPending'),
       target: 'shuttingDown.requested',

@@ -17,7 +17,7 @@ import { isImmature } from './maturity.ts';
 const isWorthless = ({ isOpener, shortChannelId, toLocalMsat }: ChannelData): boolean =>
   !isOpener && shortChannelId === undefined && toLocalMsat === 0n;
 
-/** Returns whether the output at the funding outpoint is the one that both agreed on. */
+/** Returns whether the output at the funding outpoint has the agreed amount and script. */
 function paysFunding({ data }: ChannelContext, event: EventOf<'fundingDepth'>): boolean {
   const { scriptPubkey } = fundingOutput(data.local.fundingPubkey, negotiated(data).remote.fundingPubkey);
   return event.amountSat === data.fundingSatoshis && equals(event.script, scriptPubkey);
@@ -45,16 +45,16 @@ function noteDepth(_context: ChannelContext, event: FundingDepth, shortChannelId
 }
 
 /**
- * Stores the peer's second per-commitment point, and its alias for the channel if it gave one (BOLT 2, "The
- * channel_ready Message").
+ * Stores the peer's second per-commitment point and, if present, the peer's SCID alias
+ * (BOLT 2, "The channel_ready Message").
  */
 function receiveReady(_context: ChannelContext, message: MessageOf<'channel_ready'>): Step {
   return { data: { remoteNextPoint: message.secondPerCommitmentPoint, remoteAlias: message.shortChannelIdAlias } };
 }
 
 /**
- * Assigns an alias to a channel that was stored without one. If we have already sent channel_ready, we send it again
- * with the alias.
+ * Assigns an SCID alias to a channel that was stored without an alias. If we have already sent channel_ready, we resend
+ * that message to give the peer the alias.
  */
 function giveAlias({ data }: ChannelContext, { alias }: { readonly alias: bigint }): Step {
   return { data: { localAlias: alias }, effects: data.localReady ? [{ type: 'sendReady' }] : [] };

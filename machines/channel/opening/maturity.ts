@@ -12,6 +12,6 @@ type Place = Pick<Confirmation, 'depth' | 'transactionIndex'>;
 export const isImmature = (place: Place | undefined): boolean =>
   place?.transactionIndex === 0 && place.depth < COINBASE_MATURITY;
 
-/** Returns the confirmations that the funding transaction needs. The number rises if it turns out to be a coinbase. */
+/** Returns how many confirmations the funding transaction needs. A coinbase needs at least `COINBASE_MATURITY`. */
 export const depthNeeded = ({ minimumDepth, confirmation }: ChannelData): number =>
   confirmation?.transactionIndex === 0 ? Math.max(minimumDepth, COINBASE_MATURITY) : minimumDepth;

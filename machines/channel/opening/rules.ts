@@ -28,8 +28,9 @@ const MIN_DUST_LIMIT_SATOSHIS = 354n;
  * Message").
  */
 function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
-  // BOLT 2 forbids a reserve below the dust limit, so that every commitment has an output. Like LDK, eclair and Core
-  // Lightning, we still let an LSP grant its client a zero reserve. The opener's own reserve then guarantees an output.
+  // BOLT 2 ensures that every commitment has an output by forbidding a reserve below the dust limit. Like LDK, eclair
+  // and Core Lightning, we make an exception: the opener may grant us a zero reserve, as an LSP does for its client.
+  // The opener must still keep a reserve itself, so every commitment still has an output.
   const asksNoReserve = message.channelReserveSatoshis === 0n;
   return firstViolation(
     () =>
@@ -41,8 +42,8 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
         'error',
       ),
     () => channelTypeViolation(data, message.channelType),
-    // Our minimum channel size does not apply, since an LSP may make a just-in-time channel barely larger than its
-    // first payment.
+    // A just-in-time channel is exempt from our minimum channel size, because the LSP may make the channel barely
+    // larger than the first payment.
     () => fundsViolation(data.isJit ? { ...policy, minFundingSatoshis: 0n } : policy, message, 'the accepter'),
     () =>
       must(
@@ -60,7 +61,7 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
   );
 }
 
-/** Checks that the opener begins with the reserve that this node asks of it. */
+/** Checks that the opener's initial balance meets the reserve that we require. */
 function openersReserveViolation(
   data: ChannelData,
   policy: ChannelPolicy,
@@ -93,7 +94,7 @@ export function ownOpeningViolation(data: ChannelData, policy: ChannelPolicy, pu
   );
 }
 
-/** Checks that the peer offers the features that the channel needs. */
+/** Checks that the peer offers every feature required by this channel. */
 function featureViolation(data: ChannelData): Verdict {
   const needs = (isNeeded: boolean, name: ChannelFeature, advice: string): Verdict =>
     isNeeded && !hasNegotiated(data, name)
@@ -110,7 +111,7 @@ function featureViolation(data: ChannelData): Verdict {
 
 type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
 
-/** Checks the funding and push amounts. `whose` is how the error message refers to this node. */
+/** Checks the funding and push amounts. The error message uses the text in `whose` to refer to our node. */
 function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
   const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
   return firstViolation(
@@ -134,8 +135,8 @@ function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Te
 }
 
 /**
- * Checks the first commitment. The opener must be able to pay its fee, and at least one side must have more than the
- * reserve.
+ * Checks the balances of the first commitment. The opener must be able to pay the commitment fee, and at least one
+ * side's balance must exceed the reserve.
  */
 function beginningViolation(
   data: ChannelData,
@@ -163,7 +164,7 @@ function beginningViolation(
   );
 }
 
-/** Checks that the peer's reserve is not below our dust limit (BOLT 2, "The accept_channel Message"). */
+/** Checks that the reserve in the peer's message is at least our dust limit (BOLT 2, "The accept_channel Message"). */
 function reserveViolation(data: ChannelData, message: OpenChannel | AcceptChannel, code: string): Verdict {
   return must(
     message.channelReserveSatoshis >= data.local.dustLimitSatoshis,
@@ -201,8 +202,8 @@ function acceptChannelViolation(data: ChannelData, policy: ChannelPolicy, messag
 }
 
 /**
- * The peer's `channel_type` must equal the supported type that we chose when the channel was created (BOLT 2, "Defined
- * Channel Types").
+ * Checks that the peer's `channel_type` equals the type in `data`. We chose that type from our supported types when we
+ * created the channel (BOLT 2, "Defined Channel Types").
  */
 function channelTypeViolation(data: ChannelData, channelType: Uint8Array | undefined): Verdict {
   return must(
@@ -345,7 +346,7 @@ function keysViolation(message: OpenChannel | AcceptChannel): Verdict {
     : must(false, 'bad_public_key', `${bad} to be a point on the curve`, hexOf(message[bad]), 'error');
 }
 
-/** Checks the signature for our first commitment as the accepter (BOLT 2, "The funding_created Message"). */
+/** Checks the opener's signature on our first commitment (BOLT 2, "The funding_created Message"). */
 function fundingCreatedViolation(
   { data, htlcs, environment }: ChannelContext,
   message: MessageOf<'funding_created'>,
@@ -355,7 +356,7 @@ function fundingCreatedViolation(
   return signatureViolation(request, message.signature, [], 'error');
 }
 
-/** Checks the signature for our first commitment as the opener (BOLT 2, "The funding_signed Message"). */
+/** Checks the accepter's signature on our first commitment (BOLT 2, "The funding_signed Message"). */
 function fundingSignedViolation(
   { data, htlcs, environment }: ChannelContext,
   message: MessageOf<'funding_signed'>,
@@ -368,7 +369,7 @@ function fundingSignedViolation(
   );
 }
 
-/** Returns the channel's data with the outpoint that funding_created names. */
+/** Returns a copy of `data` with the funding outpoint from funding_created, and the resulting channel id. */
 export function withFunding(data: ChannelData, message: MessageOf<'funding_created'>): ChannelData {
   const funding = { txid: message.fundingTxid, outputIndex: message.fundingOutputIndex };
   return { ...data, funding, channelId: channelIdOfFunding(funding.txid, funding.outputIndex) };

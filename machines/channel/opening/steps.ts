@@ -62,7 +62,8 @@ function sendOpenChannel({ data, environment }: ChannelContext, { pushMsat }: Op
 }
 
 /**
- * Answers the peer's open_channel, which a guard has checked, as the accepter (BOLT 2, "The accept_channel Message").
+ * Answers the peer's open_channel with accept_channel. A guard has already validated the open_channel
+ * (BOLT 2, "The accept_channel Message").
  */
 function acceptChannel({ data, environment }: ChannelContext, message: MessageOf<'open_channel'>): Step {
   return {
@@ -90,7 +91,7 @@ function acceptChannel({ data, environment }: ChannelContext, message: MessageOf
   };
 }
 
-/** Asks the wallet for the funding transaction, since the peer accepted. Nobody broadcasts it yet. */
+/** Handles accept_channel by asking the wallet to build the funding transaction, without broadcasting it yet. */
 function requestFunding({ data }: ChannelContext, message: MessageOf<'accept_channel'>): Step {
   const remote = sideOf(message);
   return {
@@ -140,8 +141,8 @@ function signFunding({ data, htlcs }: ChannelContext, message: MessageOf<'fundin
 }
 
 /**
- * The funding transaction may be broadcast only now that the peer has signed our first commitment (BOLT 2, "The
- * funding_signed Message").
+ * Stores the peer's signature on our first commitment, and broadcasts the funding transaction. We must not broadcast
+ * before we have that signature (BOLT 2, "The funding_signed Message").
  */
 function broadcastFunding({ data }: ChannelContext, message: MessageOf<'funding_signed'>): Step {
   const localSignatures = { signature: message.signature, htlcSignatures: [] };
@@ -153,8 +154,8 @@ function broadcastFunding({ data }: ChannelContext, message: MessageOf<'funding_
 }
 
 /**
- * Abandons a channel whose funding transaction will never confirm. Only a zero-conf channel can have HTLCs at this
- * point.
+ * Abandons a channel because its funding transaction will never confirm, and reports any pending HTLCs as failed. Only
+ * a zero-conf channel can have HTLCs at this point.
  */
 export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Step {
   const notices = [...htlcs.rows()].flatMap(voidedNotice);
@@ -165,8 +166,8 @@ export function abandon({ htlcs }: ChannelContext, failure: ChannelFailure): Ste
 }
 
 /**
- * Reports an HTLC of an abandoned channel as failed. An offered HTLC that the peer has fulfilled is skipped, since its
- * preimage was already passed upstream.
+ * Reports an HTLC of an abandoned channel as failed. If we offered the HTLC and the peer has fulfilled it, we report
+ * nothing, because we have already passed the preimage upstream.
  */
 function voidedNotice({ details: htlc, removal }: HtlcRow): ChannelEffect[] {
   if (htlc.direction === 'received')

@@ -6,8 +6,10 @@ const disconnect = ['disconnectOnQuiescence', 'dropConnection'] as const;
 const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**
- * No state here handles a duplicate stfu or an unsolicited stfu reply, so the chart's root rejects both as unexpected.
- * Stored states omit this region while it is `active` (see `storedValue`).
+ * The statechart region that tracks quiescence. It has no transition for a duplicate stfu or an unsolicited stfu reply.
+ * Those messages fall through to the root state, which rejects them as unexpected.
+ *
+ * While this region is in the `active` state, it is left out of the stored channel state (see `storedValue`).
  */
 export const quiescence = channelSetup.createStateConfig({
   description: 'May both sides send updates, or is the channel quiescent? (BOLT 2, "Channel Quiescence")',
@@ -37,8 +39,8 @@ export const quiescence = channelSetup.createStateConfig({
       on: {
         removeHtlc: { actions: 'holdRemoval' },
         quiescenceTimedOut: { guard: online, actions: disconnect },
-        // Leaving this state applies the deferred preimages to their HTLCs, which must happen before on-chain
-        // resolution starts.
+        // End quiescence on a unilateral close, so that the exit action `releaseRemovals` runs. That action stores the
+        // preimages of deferred fulfills on their HTLCs, which must happen before on-chain resolution starts.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },
       },
       states: {

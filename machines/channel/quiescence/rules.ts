@@ -5,7 +5,10 @@ import { hasNegotiated } from '../features.ts';
 import type { Guards, Rules } from '../stepping.ts';
 import { must, type Verdict } from '../violation.ts';
 
-/** An update is pending in these states: its sender has sent it, and it is not yet irrevocable in both commitments. */
+/**
+ * The HTLC states in which an update is pending, grouped by the sender of the update. An update is pending from the
+ * time it is sent until it is irrevocable in both commitments.
+ */
 const pendingStates = {
   local: [
     'SENT_ADD_HTLC',
@@ -26,21 +29,25 @@ const pendingStates = {
 } as const satisfies Record<string, readonly HtlcState[]>;
 
 /**
- * Counts one side's pending HTLC additions, HTLC removals and fee updates. That side may send stfu only if there are
- * none.
+ * Counts the pending HTLC additions, HTLC removals and fee updates from `sender`. A side may send stfu only when its
+ * count is zero.
  */
 function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pendingStates): number {
   const feerates = data.isOpener === (sender === 'local') ? data.feeUpdates.length : 0;
   return pendingStates[sender].reduce((sum, state) => sum + htlcs.inState(state).length, feerates);
 }
 
-/** Core Lightning's default limit on concurrent HTLCs on mainnet. */
+/**
+ * The number of deferred HTLC removals at which `awaitsGap` stops delaying our stfu. The value is Core Lightning's
+ * default limit on concurrent HTLCs on mainnet.
+ */
 const MAX_HELD_FOR_GAP = 30;
 
 /**
- * Returns whether we delay our stfu for a splice until the peer has no pending updates either. Core Lightning
- * disconnects if it receives stfu while its own update is pending (`handle_stfu` in channeld/channeld.c). Under
- * constant traffic, we stop waiting once `MAX_HELD_FOR_GAP` removals are deferred.
+ * Returns whether to delay our stfu for a splice because the peer still has pending updates. We wait because Core
+ * Lightning disconnects if it receives stfu while its own update is pending (`handle_stfu` in channeld/channeld.c).
+ * Under constant traffic the peer may always have a pending update, so we stop waiting once we have deferred
+ * `MAX_HELD_FOR_GAP` HTLC removals.
  */
 const awaitsGap = (context: ChannelContext): boolean =>
   context.data.spliceRequest !== undefined &&
@@ -57,7 +64,7 @@ function stfuViolation(context: ChannelContext, { initiator }: MessageOf<'stfu'>
   );
 }
 
-/** Returns whether a message is an update, which must not follow its sender's stfu. */
+/** Returns whether the message is an `update_*` message. A node must not send updates after it has sent stfu. */
 export const isUpdate = ({ type }: Message): boolean => type.startsWith('update_');
 
 export const quiescenceRules = {

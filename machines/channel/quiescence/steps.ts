@@ -20,8 +20,8 @@ function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemov
 }
 
 /**
- * Applies the deferred removals to their HTLCs without sending them. They are sent when updates resume, or resolved on
- * chain.
+ * Records each deferred fulfill or fail on its HTLC, but sends no message yet. The messages are sent when updates
+ * resume. If the channel closes first, the HTLCs are resolved on chain.
  */
 function releaseRemovals(context: ChannelContext): Step {
   for (const { id, removal } of context.data.heldRemovals ?? []) decideRemoval(context, id, removal, false);

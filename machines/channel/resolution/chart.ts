@@ -4,7 +4,7 @@ import { redundantReady } from '../opening/chart.ts';
 import { channelSetup } from '../setup.ts';
 import { simple } from '../simple-close/chart.ts';
 
-/** This node broadcasts its commitment. Later failures change nothing. */
+/** In this state we force close by broadcasting our commitment. Any further failure is ignored. */
 export const failed = channelSetup.createStateConfig({
   description:
     'After a failure, or on command, this node broadcasts its latest commitment, if it has one, and fee-bumps it ' +
@@ -13,14 +13,14 @@ export const failed = channelSetup.createStateConfig({
   on: {
     fail: {},
     fallBehind: {},
-    // Our commitment may be revoked, and may not have reached a miner yet. So we stop rebroadcasting and fee-bumping
-    // it.
+    // Our watchtower knows a later channel state, so our commitment may be revoked. We stop rebroadcasting and
+    // fee-bumping the commitment, in case it has not reached a miner yet.
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     fundingChanged: { actions: 'broadcastCommitment' },
-    // A failed, unconfirmed channel is forgotten only when a new pending channel needs its slot. The opener may have
-    // sent its error because of data loss. If the funding transaction then confirms, only our commitment can return the
-    // opener's funds.
+    // We keep a failed, unconfirmed channel until we need room for a new pending channel. Keeping it protects the
+    // opener, who may have sent `error` because of data loss. If the funding transaction later confirms, the opener can
+    // recover its funds only through our commitment.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
   },
 });
@@ -51,8 +51,8 @@ export const closing = channelSetup.createStateConfig({
   initial: 'mutual',
   on: {
     ...resolution,
-    // The fee of a mutual close may be too low to confirm. A force close is then still allowed, since our commitment
-    // can be fee-bumped.
+    // We still allow a force close while the mutual close is unconfirmed. The mutual close may pay too low a fee to
+    // confirm, whereas our commitment can be fee-bumped.
     fail: [
       {
         guard: and(['isMutual', 'replacesMutualClose']),
@@ -61,8 +61,9 @@ export const closing = channelSetup.createStateConfig({
       },
       {},
     ],
-    // A reorg removed the commitment that closed the channel, and the funding output has changed since. That commitment
-    // spends the previous funding output, so it may never confirm again.
+    // A reorg removed the commitment that closed the channel, and the channel now has a different funding output. The
+    // removed commitment spends the old funding output and may never confirm again, so we broadcast our commitment for
+    // the new output.
     fundingChanged: {
       guard: 'hasLatestCommitment',
       target: 'failed',
@@ -94,8 +95,9 @@ export const closing = channelSetup.createStateConfig({
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
-          // A reorg removed a closing transaction for which we never received closing_sig. We do not keep that
-          // transaction, so we need a new signature from the peer, or a force close.
+          // A reorg removed the closing transaction, and we never received the peer's closing_sig for it. We do not
+          // store such a transaction. To close the channel, we now need either a new signature from the peer or a force
+          // close.
           {
             guard: 'undoesUnsignedClose',
             target: '#channel.lifecycle.signingClose',

@@ -5,16 +5,18 @@ import type { ChannelContext } from '../context.ts';
 import type { ChannelData, ChannelFailure } from '../data.ts';
 
 /*
- * BOLT 2, "`cltv_expiry_delta` Selection", names these numbers: a reorg removes at most R = 2 blocks, the peer has G =
- * 2 blocks of grace, and our transaction confirms within S = 12 blocks.
+ * The HTLC deadlines use these parameters from BOLT 2, "`cltv_expiry_delta` Selection":
+ * - R = 2 blocks: the deepest reorg that we expect.
+ * - G = 2 blocks: the grace period that we give the peer after an HTLC expires.
+ * - S = 12 blocks: the time that our transaction may need to confirm.
  */
 export const GRACE_BLOCKS = 2;
 /** The fulfillment deadline of a received HTLC: 2R + G + S blocks before it expires. */
 export const FULFILMENT_BLOCKS = 18;
 
 /**
- * The time allowed from `open_channel` to the first signatures. An unresponsive peer must not keep a user waiting, or
- * occupy one of the slots for pending channels.
+ * The time allowed between `open_channel` and the first commitment signatures. Without a limit, an unresponsive peer
+ * could keep a user waiting, and tie up one of our slots for pending channels.
  */
 export const OPENING_TIMEOUT_MS = 300_000;
 /**
@@ -26,9 +28,10 @@ export const FUNDING_TIMEOUT_BLOCKS = 2_016;
 type Channel = Pick<ChannelContext, 'data' | 'htlcs'>;
 
 /**
- * Returns why the channel must be force closed at this height, or undefined. Either an HTLC that we offered has
- * expired, or an HTLC that we fulfilled is about to expire, and the peer has not removed it. Fulfilled dust HTLCs are
- * ignored, since they cannot be claimed on chain.
+ * Returns the reason to force close the channel at `height`, or undefined if there is none. We force close if the peer
+ * has not removed an HTLC in either of these cases:
+ * - We offered the HTLC, and it has expired.
+ * - We fulfilled the HTLC, and it is about to expire. Here we ignore dust HTLCs, which cannot be claimed on chain.
  */
 export function deadlineFailure({ data, htlcs }: Channel, height: number): ChannelFailure | undefined {
   const hasOutput = ({ details }: HtlcRow): boolean => toSatFloor(details.amountMsat) >= data.local.dustLimitSatoshis;
@@ -59,8 +62,8 @@ export function deadlineHeight(channel: Channel): number | undefined {
 }
 
 /**
- * Returns whether an offered HTLC may be in a commitment of the peer and is not fulfilled. Once we know the preimage,
- * the HTLC's expiry cannot cost us anything.
+ * Returns whether an offered HTLC is unfulfilled and may be in one of the peer's commitments. A fulfilled HTLC is
+ * excluded because we know its preimage, so we lose nothing if the HTLC expires.
  */
 const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
   state !== 'SENT_ADD_HTLC' && removal?.kind !== 'fulfilled';

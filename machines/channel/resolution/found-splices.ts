@@ -1,7 +1,10 @@
 /**
- * After data loss, we may find the funding output spent by an unknown splice. The peer may have changed its funding
- * key, so any P2WSH output of the splice could be the new funding output. Our funding key never changes, so we can
- * recognize the right output once it is spent: the witness script then shows our key.
+ * Follows unknown splices on chain. An unknown splice is a splice of our channel that we have no record of because of
+ * data loss.
+ *
+ * The peer may have changed its funding key in the splice, so any P2WSH output could be the new funding output. We can
+ * identify the right output only when it is spent. The spend reveals the witness script, which contains our own funding
+ * key, and that key never changes.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -17,14 +20,14 @@ const KEY_BYTES = 33;
 /** The byte offsets of the two keys in the funding script (BOLT 3, "Funding Transaction Output"). */
 const KEY_OFFSETS = [2, 3 + KEY_BYTES];
 
-/** Returns the peer's key if the witness spends a funding output with this key of ours. */
+/** Returns the peer's funding key from `witness`, if the witness script is a funding script containing `ownKey`. */
 export function peerKeyIn(witness: readonly Uint8Array[], ownKey: Uint8Array): Uint8Array | undefined {
   const script = witness.at(-1) ?? new Uint8Array();
   const keys = KEY_OFFSETS.map((offset) => Uint8Array.from(script.subarray(offset, offset + KEY_BYTES)));
   return keys.find((key) => key.length === KEY_BYTES && equals(script, fundingScript(ownKey, key)));
 }
 
-/** Returns the outputs of the latest unknown splice that could be the channel's funding output. */
+/** Returns the candidates for the channel's funding output among the outputs of the latest unknown splice. */
 export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding & Output)[] {
   const last = foundSplices?.at(-1);
   const transaction = last && readTransaction(last.transaction);
@@ -35,7 +38,10 @@ export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding
   );
 }
 
-/** The channel's funding output in an unknown splice. We identified the output by the witness that spends it. */
+/**
+ * The funding output of a splice that we forgot through data loss. We recognized the output when it was spent, because
+ * the witness contained our funding key.
+ */
 export interface FoundFunding {
   readonly funding: Funding;
   readonly fundingSatoshis: Sat;
@@ -53,8 +59,9 @@ export function foundFundingIn(data: ChannelData, transaction: Transaction): Fou
 }
 
 /**
- * Returns a view of the channel in which the funding output is the one that the closing transaction spends. The view
- * differs from `data` only after unknown splices, and then has no commitment signatures.
+ * Returns `data`, adjusted to use the funding output that the closing transaction actually spends. An adjustment is
+ * needed only if data loss made us forget a splice. In that case the result has no `localSignatures`, since those
+ * signatures are for the old funding output.
  */
 export function onSpentFunding(data: ChannelData): ChannelData {
   const { foundSplices, fundingSpend, remote } = data;
@@ -75,8 +82,8 @@ export const SPLICED_UNSEEN: ChannelFailure = {
 };
 
 /**
- * Records an unknown splice. If it is the first sign of data loss, we disconnect, since we can ask the peer to close
- * only on a new connection.
+ * Records an unknown splice that we found on chain. If the splice is the first sign of data loss, we also disconnect.
+ * We need the peer to force close, and we can ask for that only at the start of a new connection.
  */
 export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): Step {
   const { transaction, blockHeight, outputIndexes } = event;
@@ -90,14 +97,17 @@ export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): S
   };
 }
 
-/** Forgets the latest unknown splice, because a reorg removed it or it turned out not to be a splice. */
+/**
+ * Drops the latest entry of `foundSplices`. Either a reorg removed that transaction, or the transaction turned out not
+ * to be a splice.
+ */
 export function forgetFoundSplice({ data: { foundSplices = [] } }: ChannelContext): Step {
   return { data: { foundSplices: foundSplices.length > 1 ? foundSplices.slice(0, -1) : undefined } };
 }
 
 /**
- * Removes a candidate for the funding output. A spend of the candidate has revealed that its script is not a funding
- * script of ours. A reorg cannot change that fact.
+ * Removes an output from the candidates for the funding output. The output has been spent, and the witness showed that
+ * it does not use our funding script. The removal is permanent, because a reorg cannot change an output's script.
  */
 export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: OutputRuledOut): Step {
   const foundSplices = data.foundSplices?.map((each) =>
@@ -109,8 +119,8 @@ export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: O
 }
 
 /**
- * Returns whether the event rules out the last candidate for the funding output. The transaction was then a close and
- * not a splice.
+ * Returns whether the event rules out the last remaining candidate for the funding output. If no candidate remains, the
+ * suspected splice was actually a closing transaction.
  */
 export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputIndex }: OutputRuledOut): boolean {
   const last = foundSplices?.at(-1);
@@ -129,7 +139,7 @@ export function asFundingSpent({ foundSplices }: ChannelData): FundingSpent {
 const hasTxid = ({ transaction }: FoundSplice, txid: Uint8Array): boolean =>
   equals(readTransaction(transaction)?.getHash() ?? new Uint8Array(), txid);
 
-/** Returns undefined if the bytes are not a valid transaction, which can happen with an audit file. */
+/** Parses a transaction, or returns undefined if `bytes` are invalid. Invalid bytes can come from an audit file. */
 export function readTransaction(bytes: Uint8Array): Transaction | undefined {
   try {
     return Transaction.fromBuffer(bytes);

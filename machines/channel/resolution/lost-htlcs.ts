@@ -1,13 +1,14 @@
 import { maxOf, toSatFloor } from '../../../protocols/units.ts';
 import type { ChannelContext } from '../context.ts';
 
-/** A loss is `confirmed` once the commitment that causes it is confirmed. */
+/** How certain the loss of an HTLC is. The loss is `confirmed` once the closing commitment has confirmed. */
 export type HtlcLoss = 'confirmed' | 'unconfirmed';
 
 /**
- * Returns whether a received HTLC can no longer be claimed, even with its preimage. After a channel has failed, an HTLC
- * can be claimed only on chain, and a dust HTLC goes to the miners (BOLT 5, "HTLC Output Handling"). Nothing counts as
- * lost on a revoked commitment, since we claim all of its outputs.
+ * Returns an `HtlcLoss` if we can no longer claim a received HTLC even with its preimage, and undefined otherwise.
+ * After a channel has failed, HTLCs can be claimed only on chain, so the amount of a dust HTLC is lost to the miners
+ * (BOLT 5, "HTLC Output Handling"). If a revoked commitment confirmed, no HTLC counts as lost, because we claim every
+ * output of that commitment.
  */
 export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, id: bigint): HtlcLoss | undefined {
   if (data.failure === undefined) return undefined;
@@ -18,6 +19,7 @@ export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, 
   const amountMsat = htlcs.get('received', id)?.details.amountMsat ?? 0n;
   // Either side's commitment may confirm, so use the higher dust limit.
   const isDust = toSatFloor(amountMsat) < maxOf(data.local.dustLimitSatoshis, data.remote?.dustLimitSatoshis ?? 0n);
-  // After data loss, we cannot rebuild the peer's commitment in order to claim its HTLC outputs.
+  // After data loss, even a non-dust HTLC is lost: to claim it we would have to rebuild the peer's commitment, and we
+  // cannot.
   return isDust || data.failure.code === 'fallen_behind' ? 'unconfirmed' : undefined;
 }

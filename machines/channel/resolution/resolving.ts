@@ -29,13 +29,19 @@ export function watchOutputs(context: ChannelContext, event: FundingSpent): Step
   return takeAll(context, outputs, (row) => (isOf(row, ending) ? confirmed : undefined));
 }
 
-/** Returns whether a block, or its removal, changes any watched output. If not, the journal gets no entry. */
+/**
+ * Returns whether connecting or disconnecting a block changes any watched output. If no output changes, the event is
+ * not written to the journal.
+ */
 export const concernsOutputs = (
   context: ChannelContext,
   event: BlockConnected | { type: 'blockDisconnected'; height: number },
 ): boolean => stepOutputs(context, event).data !== undefined;
 
-/** Applies a block to each watched output: first the transactions that spend the output, and then the new height. */
+/**
+ * Updates the watched outputs when a block is connected or disconnected. For a connected block, we first process the
+ * spends in the block, and then tell each output the new height.
+ */
 export function stepOutputs(
   context: ChannelContext,
   event: BlockConnected | { type: 'blockDisconnected'; height: number },
@@ -65,8 +71,9 @@ export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimag
 }
 
 /**
- * Learns a preimage from an unconfirmed transaction. We cannot wait for a confirmation, since the peer could keep its
- * claim unconfirmed until the upstream HTLC has expired (BOLT 5, "HTLC Output Handling").
+ * Records the preimage of an offered HTLC, as seen in an unconfirmed transaction. We cannot wait for a confirmation,
+ * since the peer could keep that transaction unconfirmed until the upstream HTLC has expired
+ * (BOLT 5, "HTLC Output Handling").
  */
 export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Array): Step {
   const isIt = (row: OutputRow): boolean =>
@@ -102,7 +109,7 @@ export function repeatOutcomes(context: ChannelContext): Step {
   return { effects };
 }
 
-/** Returns whether the on-chain outcome of the output's HTLC has enough confirmations to act on. */
+/** Returns whether the output's HTLC is resolved on chain, with enough confirmations for us to act on the result. */
 const isOver = ({ state }: OutputRow): boolean =>
   state === 'claimBuried' || state === 'takeBuried' || state === 'buried';
 
@@ -127,8 +134,8 @@ function takeTransaction(
       { type: 'spent', spend: { txid, blockHeight, by }, paymentPreimage: preimageIn(row, witness) },
       context.environment.policy,
     );
-    // If this spend replaces an HTLC transaction that a reorg removed, stop watching the output of the removed
-    // transaction.
+    // A different HTLC transaction may have spent this output before a reorg. If so, stop watching the output of that
+    // earlier transaction.
     after = after
       .map((other) => (other === row ? step.row : other))
       .filter(({ parent, outpoint }) => !isSame(parent, row.outpoint) || equals(outpoint?.txid ?? txid, txid));
@@ -139,8 +146,8 @@ function takeTransaction(
 }
 
 /**
- * Starts watching the output of a second-stage HTLC transaction. The transaction is either ours, or the peer's spend
- * of a revoked commitment (BOLT 5, "HTLC Output Handling").
+ * If `transaction` is a second-stage HTLC transaction, starts watching its output. This applies to our own HTLC
+ * transactions, and to the peer's HTLC transactions on a revoked commitment (BOLT 5, "HTLC Output Handling").
  */
 function withSecondStage(
   context: ChannelContext,
@@ -184,7 +191,7 @@ function takeAll(
   return isSameAsBefore ? {} : { data: { outputs: after }, effects };
 }
 
-/** Converts an effect of an output's chart into notices for the payment, invoice and forwarding actors. */
+/** Converts an effect from an output's statechart into notices for the payment, invoice and forwarding actors. */
 function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: OutputEffect): ChannelEffect[] {
   const found = row.htlc && htlcs.get(row.htlc.direction, row.htlc.id);
   if (found === undefined) return [];
@@ -205,9 +212,11 @@ function noticesOf({ data, htlcs }: ChannelContext, row: OutputRow, effect: Outp
 }
 
 /**
- * Returns whether we were paid for a fulfilled HTLC that has no output in the confirmed commitment. If the HTLC was
- * trimmed as dust, its amount is lost. If it was already removed, our balance includes its amount (BOLT 5, "HTLC Output
- * Handling"). The HTLC also counts as paid if the commitment is revoked, or if we cannot rebuild the commitment.
+ * Returns whether we were paid for a fulfilled HTLC that has no output in the confirmed commitment
+ * (BOLT 5, "HTLC Output Handling"):
+ * - If the HTLC was trimmed as dust, we were not paid.
+ * - If the HTLC had already been removed from the commitment, we were paid: our balance includes the amount.
+ * - If the commitment is revoked, or we cannot rebuild it, we count the HTLC as paid.
  */
 function isPaidWithoutOutput({ ending, remoteCommitmentNumber }: ChannelData, { state }: HtlcRow): boolean {
   if (ending?.perCommitmentPoint === undefined || ending.perCommitmentSecret !== undefined) return true;

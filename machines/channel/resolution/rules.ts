@@ -25,8 +25,10 @@ export const deadlineIn = (context: ChannelContext, event: ChannelEvent): Channe
 const isUnspent = (event: ChannelEvent): boolean => event.type === 'fundingSpent' && event.depth === 0;
 
 /**
- * Returns whether the peer named somebody else's output as the funding outpoint. We conclude this if we never saw the
- * outpoint confirm as our funding output, and an unrecognized transaction spends it.
+ * Returns whether the funding outpoint that the peer gave us is really somebody else's output. We conclude this if both
+ * of the following hold:
+ * - We never saw the agreed funding output confirm at that outpoint.
+ * - We do not recognize the transaction that spends the outpoint.
  */
 function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean {
   const { isRecovered, shortChannelId } = context.data;

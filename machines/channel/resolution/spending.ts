@@ -29,8 +29,8 @@ import { onSplice, splicesOf } from '../splice/funding-views.ts';
 import { foundFundingIn, readTransaction } from './found-splices.ts';
 
 /**
- * These kinds of transactions can spend the funding output (BOLT 5, "General Nomenclature"). `ahead` is a commitment of
- * the peer that we cannot rebuild because of data loss.
+ * The kinds of transaction that can spend the funding output (BOLT 5, "General Nomenclature"). `ahead` means that the
+ * peer's commitment confirmed, but we cannot rebuild that commitment because we have lost data.
  */
 export type SpendKind = 'mutual' | 'local' | 'remoteCurrent' | 'remoteNext' | 'revoked' | 'ahead' | 'unknown';
 
@@ -39,14 +39,14 @@ interface Spend {
   readonly transaction: Transaction;
   /** Set only for `local`, `remoteCurrent` and `remoteNext`. */
   readonly built?: BuiltCommitment;
-  /** Set for every kind of commitment. */
+  /** Set whenever the spending transaction is a commitment. */
   readonly commitmentNumber?: number;
   readonly perCommitmentPoint?: Uint8Array;
 }
 
 /**
- * Caches the classification of a spend, since several guards ask about the same event and classifying it requires
- * building commitments.
+ * Caches the result of `kindOfSpend` for each event. Several guards classify the same event, and each classification
+ * would otherwise rebuild the commitments.
  */
 const answers = new WeakMap<FundingSpent, { readonly data: ChannelData; readonly kind: SpendKind | undefined }>();
 
@@ -63,8 +63,8 @@ export function kindOfSpend(context: ChannelContext, event: FundingSpent): Spend
 }
 
 /**
- * Identifies a confirmed commitment, and returns it with the outputs to watch. Returns undefined for any other
- * transaction.
+ * Identifies the commitment that spent the funding output, and lists the outputs that we must watch. Returns undefined
+ * if the spending transaction is not a commitment.
  */
 export function confirmedCommitmentOf(
   context: ChannelContext,
@@ -108,7 +108,8 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
 /** Returns the txids of the peer's unrevoked commitments, on the current funding output and on each pending splice. */
 export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
   const channels = [negotiated(data), ...splicesOf(data).map((splice) => onSplice(data, splice))];
-  // Skip funding outputs without the peer's signature, since the current balances may not be valid for them.
+  // Skip a funding output if the peer has not signed our commitment for it. The channel's current balances may not be
+  // valid for such an output.
   const signed = channels.filter(({ localSignatures }) => localSignatures !== undefined);
   const known = signed.flatMap((channel) => knownCommitments(channel, htlcs, environment));
   return known.flatMap(([kind, number, request]) => {
@@ -152,10 +153,10 @@ function knownCommitments(
   { localPoint }: ChannelContext['environment'],
 ): readonly KnownCommitment[] {
   const { localCommitmentNumber, remoteCommitmentNumber, remoteRevocations } = channel;
-  // A channel restored from a backup has only keys, so none of its commitments can be rebuilt.
+  // A backup restores the channel's keys but not its state, so we cannot rebuild any commitment of a restored channel.
   if (channel.localSignatures === undefined && (channel.isRecovered || !channel.localReady)) return [];
-  // After a reorg has removed a locked splice, we have no signed commitment on the previous funding output. The peer
-  // may still have one.
+  // `localSignatures` is missing if a reorg has removed a locked splice. In that case we have no signed commitment for
+  // the previous funding output, but the peer may still have a signed commitment of its own.
   const local: readonly KnownCommitment[] =
     channel.localSignatures === undefined
       ? []
@@ -171,9 +172,9 @@ function knownCommitments(
 }
 
 /**
- * Returns the first version of a commitment that we signed twice. That happens when the peer rejects our update_fee,
- * and we sign again at the old feerate. The peer can broadcast either version until it revokes that commitment number
- * (BOLT 2, "Message Retransmission").
+ * If we signed the given commitment twice, returns the first version. We sign twice when the peer rejects our
+ * update_fee: the second version goes back to the old feerate. The peer can broadcast either version until it revokes
+ * that commitment number (BOLT 2, "Message Retransmission").
  */
 function asSignedFirst(
   { replacedCommitments = [] }: ChannelData,
@@ -189,7 +190,10 @@ function asSignedFirst(
   });
 }
 
-/** The store can derive every secret that the peer revealed (BOLT 3, "Efficient Per-commitment Secret Storage"). */
+/**
+ * Returns the peer's per-commitment secret for a revoked commitment. Every revealed secret can be derived from
+ * `remoteSecrets` (BOLT 3, "Efficient Per-commitment Secret Storage").
+ */
 const secretOf = ({ remoteSecrets }: NegotiatedChannel, commitmentNumber: number): Uint8Array | undefined =>
   lookupSecret(remoteSecrets, secretIndex(commitmentNumber));
 
@@ -209,29 +213,32 @@ function spendingOf(data: ChannelData, bytes: Uint8Array): Transaction | undefin
 }
 
 /**
- * Returns the candidates for the new funding output, if this spend could be an unknown splice. Returns none if the
- * transaction is recognized as a close. A mutual close that pays to P2WSH may look like a splice.
+ * Checks whether a spend of the funding output could be a splice that we forgot through data loss. If so, returns the
+ * indexes of the outputs that could be the new funding output. Returns an empty list if we recognize the transaction as
+ * a close. False positives are possible, because a mutual close with a P2WSH output may look like a splice.
  */
 export function outputsToFollow(data: ChannelData, transaction: Transaction): number[] {
   const { isRecovered, shortChannelId, fundingSpend, localShutdownScript } = data;
-  // If we never saw the funding output confirm, the outpoint that the peer sent could belong to anybody.
+  // Do not look for a splice if we never saw the funding output confirm. The peer could have sent us the outpoint of
+  // anybody's output.
   if (!isRecovered && (shortChannelId === undefined || isMutualClose(data, transaction))) return [];
   if (fundingSpend !== undefined || readCommitmentNumber(basepointsOf(negotiated(data)), transaction) !== undefined)
     return [];
-  // All inputs of a splice signal RBF (BOLT 2, "The tx_add_input Message").
+  // The transaction can be a splice only if all of its inputs signal RBF (BOLT 2, "The tx_add_input Message").
   if (transaction.ins.some(({ sequence }) => sequence > REPLACEABLE)) return [];
   return transaction.outs.flatMap(({ script }, index) =>
     isP2wsh(script) && !equals(script, localShutdownScript) ? index : [],
   );
 }
 
-/** Returns whether a transaction is a mutual close. It pays only to scripts that the two sides have named. */
+/** Returns whether a transaction is a mutual close, meaning that every output pays to either side's closing script. */
 export function isMutualClose(
   { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,
 ): boolean {
-  // A restored channel does not know the shutdown scripts. But both sides signed this transaction and it is not a
-  // commitment, so it must be the mutual close. Possible splices do not get here, since they arrive as `spliceFound`.
+  // A channel restored from a backup does not know the shutdown scripts, so we cannot compare the outputs. But both
+  // sides signed this transaction and it is not a commitment, so it must be a mutual close. It cannot be a splice,
+  // because suspected splices are handled separately, as `spliceFound` events.
   if (isRecovered) return true;
   if (remoteShutdownScript === undefined) return false;
   const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];

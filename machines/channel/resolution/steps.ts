@@ -12,11 +12,11 @@ import { deadlineIn } from './rules.ts';
 import { kindOfSpend } from './spending.ts';
 
 /**
- * Broadcasts our latest commitment, if the peer has signed one (BOLT 5, "Failing a Channel"). The broadcast is
- * postponed in two cases:
- * - A splice is confirmed, and the `funding` region has not switched to it yet.
- * - A dual-funding transaction is unconfirmed. Another RBF attempt may still win, and a commitment in the mempool would
- *   make it more expensive to reclaim our inputs with a double spend.
+ * Broadcasts our latest commitment, if we have the peer's signature for it (BOLT 5, "Failing a Channel"). The broadcast
+ * is postponed in two cases:
+ * - A splice has confirmed, but the `funding` region has not switched to the new funding output yet.
+ * - The channel is dual-funded, and the funding transaction is unconfirmed. A different RBF attempt may still confirm.
+ *   We may also want to reclaim our inputs with a double spend, which costs more if our commitment is in the mempool.
  */
 function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step {
   if (data.localSignatures === undefined || confirmedSplice(data) !== undefined) return {};

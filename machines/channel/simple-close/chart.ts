@@ -8,8 +8,9 @@ const SIGNED = '#channel.lifecycle.closing.simple';
 const isLegacy = { guard: not('closesSimply') } as const;
 
 /**
- * Builds the states that track our own `closing_complete`. They are used both before and after the first closing
- * transaction is signed. In each state we also sign the peer's proposals, independently of ours.
+ * Builds the states that track our own `closing_complete`. The statechart contains these states twice: for the time
+ * before any closing transaction is signed, and, with `isSigned` set, for the time after. In every state we also sign
+ * the peer's proposals, regardless of the status of our own proposal.
  */
 function proposing(isSigned: boolean) {
   const onceSigned = <Transition>(transition: Transition): Transition[] => (isSigned ? [transition] : []);
@@ -71,10 +72,11 @@ export const simple = channelSetup.createStateConfig({
   initial: 'ready',
   on: {
     ...meanwhile,
-    // Ignored: a peer that no longer offers `option_simple_close` will see the close on chain.
+    // A peer sends closing_signed here if it no longer offers `option_simple_close`. We ignore the message, because a
+    // closing transaction is already signed and the peer will see that transaction on chain.
     closing_signed: {},
-    // Ignore a late closing_sig. It can arrive if a close confirmed while our proposal was pending, and a reorg then
-    // removed that close.
+    // Ignore a late reply to our closing_complete. This happens if a closing transaction confirmed while we were
+    // waiting for the reply, and a reorg then removed that transaction.
     closing_sig: {},
     restored: { actions: ['rebroadcastFunding', 'rebroadcastCloses'] },
     reestablished: resume,

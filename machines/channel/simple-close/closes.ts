@@ -19,8 +19,8 @@ import { negotiated } from '../context.ts';
 import type { ChannelData, SignedClose } from '../data.ts';
 
 /**
- * The maximum number of signed closing transactions per side, which keeps the stored channel small. eclair allows its
- * peer ten.
+ * The maximum number of signed closing transactions per side. The limit keeps the stored channel small. For comparison,
+ * eclair allows its peer ten closing transactions.
  */
 export const MAX_CLOSES = 20;
 
@@ -30,7 +30,7 @@ export const simpleClosing = (
   { terms, variant }: Pick<SignedClose, 'terms' | 'variant'>,
 ): BuiltClosing => buildSimpleClosing(closingFunds(negotiated(data)), terms, variant);
 
-/** Returns the signed closes whose fee this side pays, oldest first. */
+/** Returns the signed closing transactions for which `closer` pays the fee, oldest first. */
 export const closesOf = ({ simpleClose }: ChannelData, closer: Side): readonly SignedClose[] =>
   simpleClose?.signed?.filter(({ terms }) => terms.closer === closer) ?? [];
 
@@ -49,8 +49,8 @@ export const isStuck = (data: ChannelData, close: SignedClose, height: number): 
   close.terms.locktime > height || !isRelayed(simpleClosing(data, close));
 
 /**
- * Returns the closing transaction that a mempool would keep after receiving all signed ones in order. Any of the others
- * could still confirm.
+ * Returns the closing transaction that we expect to be in the mempool. We find it by applying the RBF rules to all
+ * signed closing transactions in order. Any of the other signed transactions could still confirm instead.
  */
 export function leadingClose(data: ChannelData): SignedClose | undefined {
   const [first, ...later] = data.simpleClose?.signed ?? [];
@@ -61,13 +61,16 @@ export function leadingClose(data: ChannelData): SignedClose | undefined {
 }
 
 /**
- * Returns the terms of a close that `closer` pays for at this feerate, or undefined if it cannot afford the fee. An
- * opener that cannot afford the full fee pays as much as it can, since it would also pay for a force close. The side
- * with the greater balance must keep its output (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
+ * Returns the terms of a closing transaction in which `closer` pays the fee at `feeratePerKw`. Returns undefined if
+ * `closer` cannot afford the fee. The channel's opener is an exception: it pays as much of the fee as it can, because
+ * it would have to pay for a force close anyway.
+ *
+ * If `closer` has the greater balance, the fee must not reduce its output to dust
+ * (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): CloseTerms | undefined {
   const local = { msat: data.toLocalMsat, script: data.localShutdownScript };
-  // Until the peer's script is known, estimate the fee with ours in its place.
+  // If we do not know the peer's script yet, use our own script as a placeholder for the fee estimate.
   const remote = { msat: data.toRemoteMsat, script: data.remoteShutdownScript ?? local.script };
   const [payer, other] = closer === 'local' ? [local, remote] : [remote, local];
   const paid = [payer, other].filter(({ msat, script }) => toSatFloor(msat) >= dustThreshold(script));
@@ -89,8 +92,8 @@ export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): 
 }
 
 /**
- * Returns the variants that our `closing_complete` signs. The first is the one that we expect the peer to choose
- * (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
+ * Returns the variants of the closing transaction that we sign in our `closing_complete`. We expect the peer to choose
+ * the first variant in the list (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export function offeredVariants(data: ChannelData, terms: CloseTerms): readonly [ClosingVariant, ...ClosingVariant[]] {
   const { closer, closee } = simpleOutputs({ localMsat: data.toLocalMsat, remoteMsat: data.toRemoteMsat }, terms);
@@ -98,13 +101,15 @@ export function offeredVariants(data: ChannelData, terms: CloseTerms): readonly 
   return isDust(closee) ? ['closerOutputOnly'] : ['closerAndCloseeOutputs', 'closerOutputOnly'];
 }
 
-/** Builds the transaction that we expect the peer to sign in response to our `closing_complete` with these terms. */
+/** Builds the closing transaction that we expect the peer to sign if we propose `terms` in `closing_complete`. */
 export const expectedClosing = (data: ChannelData, terms: CloseTerms): BuiltClosing =>
   simpleClosing(data, { terms, variant: offeredVariants(data, terms)[0] });
 
 /**
- * Returns the terms of our next `closing_complete` at this feerate. Returns undefined if we cannot pay for it, or if it
- * would not replace our last close.
+ * Returns the terms of our next `closing_complete` at `feeratePerKw`. Returns undefined in these cases:
+ * - We cannot afford the fee.
+ * - The fee is too low to replace our previous closing transaction by RBF.
+ * - We have reached `MAX_CLOSES`.
  */
 export function nextTerms(data: ChannelData, feeratePerKw: number): CloseTerms | undefined {
   const terms = termsAt(data, 'local', feeratePerKw);

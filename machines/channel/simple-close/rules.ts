@@ -1,4 +1,4 @@
-/** Checks the peer's messages by BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
+/** Validates the peer's messages according to BOLT 2, "Closing Negotiation: closing_complete and closing_sig". */
 import { equals } from 'uint8arrays';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -33,7 +33,10 @@ export const areSameTerms = (a: CloseTerms, b: CloseTerms): boolean =>
   equals(a.closerScriptpubkey, b.closerScriptpubkey) &&
   equals(a.closeeScriptpubkey, b.closeeScriptpubkey);
 
-/** Returns the close that the peer's message signs, or undefined if the message lacks the required signature. */
+/**
+ * Extracts the closing terms, the variant and the peer's signature from `message`. Returns undefined if the required
+ * signature is missing.
+ */
 export function closeIn(data: ChannelData, message: CloseMessage): SignedClose | undefined {
   const variant = message.type === 'closing_complete' ? chosenVariant(data, message) : variantsIn(message)[0];
   const remoteSignature = variant && message[variant];
@@ -43,7 +46,10 @@ export function closeIn(data: ChannelData, message: CloseMessage): SignedClose |
 const variantsIn = (message: CloseMessage): ClosingVariant[] =>
   closingVariants.filter((variant) => message[variant] !== undefined);
 
-/** As the closee, we accept a transaction without our output only if that output would be dust. */
+/**
+ * Chooses which variant of the peer's closing transaction we sign. We accept the variant that omits our output only if
+ * our output would be dust.
+ */
 function chosenVariant({ toLocalMsat, localShutdownScript }: ChannelData, message: CloseMessage): ClosingVariant {
   if (toSatFloor(toLocalMsat) < dustThreshold(localShutdownScript)) return 'closerOutputOnly';
   return message.closerAndCloseeOutputs === undefined ? 'closeeOutputOnly' : 'closerAndCloseeOutputs';
@@ -101,14 +107,20 @@ function signatureViolation(channel: NegotiatedChannel, message: CloseMessage): 
     : new ChannelViolation('invalid_closing_signature', `the signature for ${close.variant} is not valid`);
 }
 
-/** A signature with a high S is rejected, since nodes would not relay the transaction. */
+/**
+ * Verifies the peer's signature on a closing transaction. A high-S signature counts as invalid, since Bitcoin nodes
+ * would not relay the transaction.
+ */
 export const isSignedByPeer = (channel: NegotiatedChannel, close: SignedClose): boolean =>
   secp256k1.verify(close.remoteSignature, closingSighash(simpleClosing(channel, close)), channel.remote.fundingPubkey);
 
 /**
- * Returns the terms of the `closing_complete` that we should send now, or undefined. BOLT 2 suggests that both sides
- * send one, but then chance decides who pays the fee. We send one only if we requested the close, or if we are the
- * opener and the peer cannot pay.
+ * Returns the terms of the `closing_complete` that we should send now, or undefined if none is due.
+ *
+ * BOLT 2 suggests that both sides send `closing_complete`. The two transactions would then compete, and chance would
+ * decide who pays the fee. So we send the message only in two cases:
+ * - We have decided to pay the fee (`simpleClose.pays`), for example because we requested the close.
+ * - We are the opener, and the peer cannot afford the fee.
  */
 export function dueTerms(data: ChannelData): CloseTerms | undefined {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -119,9 +131,10 @@ export function dueTerms(data: ChannelData): CloseTerms | undefined {
 }
 
 /**
- * Returns whether this closing_complete exceeds our limits, in which case it is ignored and not stored. We sign at most
- * `MAX_CLOSES` transactions for the peer. We also repeat one signature per connection, in case our `closing_sig` was
- * lost.
+ * Returns whether the peer has sent too many closing_complete messages. If so, we neither answer nor store this
+ * message. There are two limits:
+ * - We sign at most `MAX_CLOSES` different transactions for the peer.
+ * - We answer one repeated proposal per connection, in case the peer missed our `closing_sig`.
  */
 function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>): boolean {
   const theirs = closesOf(data, 'remote');
@@ -130,8 +143,9 @@ function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>)
 }
 
 /**
- * Returns whether we pay for the close but have no closing transaction signed by the peer. The peer may have broadcast
- * our proposed transaction without sending closing_sig. False for a failed channel, which signs nothing more.
+ * Returns whether we are paying for the close but still lack the peer's signature on any closing transaction. This can
+ * be true even after a close confirms, because the peer can broadcast our proposal without sending closing_sig. Returns
+ * false for a failed channel, since a failed channel signs no more closing transactions.
  */
 export const lacksClosingSig = ({ simpleClose, agreedClosing, failure }: ChannelData): boolean =>
   simpleClose?.pays === true &&

@@ -31,7 +31,10 @@ function proposeClose({ data }: ChannelContext): Step {
   };
 }
 
-/** Signs and broadcasts the peer's closing transaction. Our later proposals use the peer's script from this message. */
+/**
+ * Signs and broadcasts the peer's closing transaction. Also stores the peer's script from `message`, for use in our own
+ * later proposals.
+ */
 function signClose({ data: before }: ChannelContext, message: MessageOf<'closing_complete'>): Step {
   const data = { ...before, ...withRemoteScript(before, message.closerScriptpubkey) };
   const close = checkedClose(data, message);
@@ -46,8 +49,8 @@ function signClose({ data: before }: ChannelContext, message: MessageOf<'closing
 }
 
 /**
- * Broadcasts our closing transaction, which the peer has now signed. Any earlier warning was evidently not a rejection
- * of our fee.
+ * Broadcasts our closing transaction, which the peer has now signed. Also clears `refusedFeeratePerKw`: we may have
+ * taken an earlier `warning` as a rejection of our fee, but the signature shows that the peer accepts the fee.
  */
 function completeClose({ data }: ChannelContext, message: MessageOf<'closing_sig'>): Step {
   const close = checkedClose(data, message);
@@ -61,8 +64,8 @@ function completeClose({ data }: ChannelContext, message: MessageOf<'closing_sig
 }
 
 /**
- * closing_complete and closing_sig are not retransmitted. Signing starts again after each reconnection
- * (BOLT 2, "Message Retransmission").
+ * Forgets our pending proposal after a reconnection. Signing starts over on each connection, because closing_complete
+ * and closing_sig are never retransmitted (BOLT 2, "Message Retransmission").
  */
 const restartSigning = ({ data }: ChannelContext): Step => ({
   data: changed(data, { proposal: undefined, hasRepeated: undefined }),

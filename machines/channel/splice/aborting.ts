@@ -23,7 +23,7 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
   return constructionFault(context) ?? tooLate(context);
 }
 
-/** Returns the reason for an attempt that fails without us initiating a tx_abort. */
+/** Returns why a splice or dual-funding attempt failed, for the cases in which we do not initiate a tx_abort. */
 function otherReason(context: ChannelContext, event: ChannelEvent): string {
   const { data } = context;
   if (event.type === 'abortSplice') return event.reason;
@@ -37,8 +37,9 @@ function otherReason(context: ChannelContext, event: ChannelEvent): string {
 }
 
 /**
- * As the opener, Core Lightning fails the channel if we respond to its tx_init_rbf with tx_abort (`handle_tx_abort` in
- * openingd/dualopend.c). So to decline an opener's RBF attempt, we send tx_ack_rbf first and then tx_abort.
+ * Returns a tx_ack_rbf to send just before our tx_abort, if we are declining the opener's RBF attempt. This is a
+ * workaround for Core Lightning: as the opener, it fails the channel if we answer tx_init_rbf directly with tx_abort
+ * (`handle_tx_abort` in openingd/dualopend.c).
  */
 function acknowledgement(context: ChannelContext, event: ChannelEvent): ChannelEffect[] {
   const { isOpener, localReady, openingAttempts, spliceRequest, spliceConstruction } = context.data;

@@ -1,7 +1,9 @@
 /**
- * A dual-funding transaction is built and signed in the same way as a splice, so the `funding` region handles both. An
- * *attempt* is a transaction of either kind. It counts as an attempt from its first commitment signature until it or a
- * competing attempt is locked in.
+ * An *attempt* is either a splice transaction or the funding transaction of a dual-funded channel. Both kinds are built
+ * and signed in the same way, so the statechart's `funding` region handles both.
+ *
+ * A transaction becomes an attempt when the first commitment for it is signed. It remains an attempt until one of the
+ * channel's attempts is locked in.
  */
 import { equals } from 'uint8arrays/equals';
 import type { Sat, Txid } from '../../../protocols/units.ts';
@@ -27,19 +29,20 @@ export function withAttempts(data: Attempts, attempts: readonly Splice[]): Attem
   return { splices: attempts.length === 0 ? undefined : attempts };
 }
 
-/** Returns the data update that sets these fields on one attempt. */
+/** Returns an update to the channel data that merges `fields` into `attempt`. */
 export const withAttempt = (data: Attempts, attempt: Splice, fields: Partial<Splice>): Attempts =>
   withAttempts(
     data,
     attemptsOf(data).map((each) => (each === attempt ? { ...each, ...fields } : each)),
   );
 
-/** Returns whether we have sent tx_signatures, so that the attempt can confirm. */
+/** Returns whether we have sent tx_signatures for this attempt. Once we have, the transaction could confirm. */
 export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Splice): boolean =>
   remoteSignatures !== undefined || (signsFirst && localSignatures !== undefined);
 
 /**
- * Returns the capacity before an attempt's contributions: the current capacity for a splice, and 0 for a dual funding.
+ * Returns the base capacity to which both sides' contributions are added. This is the current capacity for a splice,
+ * and 0 for a dual-funded open.
  */
 export const capacityBefore = (data: ChannelData): Sat => (isDualFundingPending(data) ? 0n : data.fundingSatoshis);
 

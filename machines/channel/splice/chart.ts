@@ -5,39 +5,46 @@ import { channelSetup } from '../setup.ts';
 const at = (state: string): string => `#channel.funding.${state}`;
 
 /**
- * The target state after an attempt is signed or aborted. `pending` moves on to `single` if no signed attempt exists.
+ * The state that we return to after an attempt is signed or aborted. If no signed attempt exists, the region then moves
+ * straight on from `pending` to `single`.
  */
 const back = at('pending');
 const isPendingClose = stateIn({ connection: 'refusing' });
 const isDisconnected = and([not(online), not(reestablishing)]);
 /**
- * A splice lock in the peer's channel_reestablish takes effect only after we have finished processing that message.
- * Otherwise quiescence would end while we still count as offline, and the deferred HTLC removals would be signed
- * without being sent.
+ * Passes once both sides have locked the splice, but not while we are still processing channel_reestablish. The peer
+ * can report its lock in that message. If we acted on the lock immediately, quiescence would end while the channel
+ * still counts as offline. We would then sign the deferred HTLC removals without having sent them.
  */
 const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSplices']))]);
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
-/** Dual funding and its RBF attempts need no quiescence, since the channel cannot have updates yet. */
+/**
+ * Passes while a dual-funded channel is being opened. Unlike a splice, the funding transaction and its RBF attempts
+ * need no quiescence, since the channel cannot have updates yet.
+ */
 const isOpening = and([
   'isDualFundingPending',
   or([stateIn({ lifecycle: 'opening' }), stateIn({ lifecycle: 'confirming' })]),
 ]);
 const isAtWork = or(['takesUpdates', 'hasAttempt']);
 
-/** tx_init_rbf requires a pending splice, and splice_init requires that there is none (see `termsViolation`). */
+/**
+ * Rejects a proposal that violates the protocol. For example, tx_init_rbf is valid only while a splice is pending, and
+ * splice_init is valid only while no splice is pending (see `termsViolation`).
+ */
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
 
 /**
- * Ignores a late signature for a dual-funding attempt. We asked the peer to retransmit the signature, but completed or
- * aborted the attempt before it arrived.
+ * Ignores a late signature for a dual-funding attempt. This happens if we ask the peer to retransmit a signature, and
+ * then complete or abort the attempt before the signature arrives.
  */
 const lateSignature = { guard: 'isDualFundingPending' } as const;
 const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
 const check = { target: at('negotiating.checking'), actions: ['forgetEcho', 'noteProposal'] } as const;
 
-/** The quiescence initiator may propose a splice or an RBF attempt. */
+/** Handles the peer's proposal of a splice or an RBF attempt. The peer must be the quiescence initiator. */
 const proposal = [
   refuseProposal,
   { guard: and([isResponder, 'declinesSplice']), ...decline },
@@ -51,8 +58,8 @@ const replacementOfOpening = [
 ] as const;
 
 /**
- * If there is nothing to abort, we echo tx_abort only once, to avoid an endless loop with a peer that also echoes.
- * BOLT 2, "The tx_abort Message", asks for the echo only from a node that has not sent one.
+ * Handles a tx_abort when there is nothing to abort. We echo only the first such message, to avoid an endless loop with
+ * a peer that also echoes. BOLT 2, "The tx_abort Message", requires an echo only if we have not already sent tx_abort.
  */
 const echoOnce = [{ guard: not('hasEchoedAbort'), actions: ['echoAbort', 'noteEcho'] }, {}] as const;
 
@@ -76,7 +83,8 @@ const atRest = {
     { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
     { guard: 'repeatsSignatures' },
   ],
-  // `resumeSplice` sends the tx_abort, since it must precede all retransmissions.
+  // This transition only changes the state. The tx_abort must go out before any retransmitted message, so
+  // `resumeSplice` sends it.
   channel_reestablish: {
     guard: and([reestablishing, isAtWork, 'namesUnknownSplice']),
     target: at('aborting'),
@@ -84,8 +92,9 @@ const atRest = {
 } as const;
 
 /**
- * We never lock a splice during the exchange of channel_reestablish. Our channel_reestablish therefore reports every
- * lock made before the channel is back online (BOLT 2, "Message Retransmission").
+ * Locks a splice once it has enough confirmations. If we are online, we send splice_locked. If we are disconnected, our
+ * next channel_reestablish reports the lock. During the channel_reestablish exchange we postpone the lock, because it
+ * is too late to report it in that message (BOLT 2, "Message Retransmission").
  */
 const lockWhenDeep = [
   { guard: and(['isSpliceDeep', online]), actions: 'sendLock' },
@@ -107,19 +116,22 @@ const abortIfFaulty = {
 } as const;
 
 /**
- * Transitions for an attempt whose transaction we have not signed. We may still forget such an attempt (BOLT 2, "The
- * tx_abort Message").
+ * The transitions that apply until we send tx_signatures. Up to that point we may still abort the attempt and forget it
+ * (BOLT 2, "The tx_abort Message").
  *
- * If an earlier splice attempt confirms now, we do not abort: the peer may have signed already, and would stay
- * quiescent until splice_locked. A dual-funding RBF attempt is aborted in that case, since it involves no quiescence
- * and must be abandoned before channel_ready.
+ * An earlier attempt may confirm while we are signing an RBF attempt:
+ * - For a splice, we keep signing. The peer may have signed already, and if we aborted, the peer would stay quiescent
+ *   until splice_locked.
+ * - For a dual-funded open, we abort. No quiescence is involved, and the RBF attempt must be abandoned before
+ *   channel_ready.
  */
 const unsigned = {
   always: [{ guard: and(['isOpeningDecided', online]), ...abortUnsigned }, dropIfTooLate],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // An offline peer receives our tx_abort later, when its channel_reestablish mentions the attempt. For splices, this
-    // event occurs in these states only in older journals.
+    // If the peer is offline, we drop the attempt now. We send tx_abort later, when the peer mentions the attempt in
+    // channel_reestablish. A running node raises `abortSplice` at this stage only for dual funding, but older journals
+    // also contain the event for splices.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -133,7 +145,10 @@ const backToFormerFunding = {
   actions: ['leaveAttempt', 'undoSplice', 'repeatSpend'],
 } as const;
 
-/** Stored states omit this region while it is `single` (see `storedValue`). */
+/**
+ * The statechart region for splices and dual funding. While the region is in the `single` state, it is left out of the
+ * stored channel state (see `storedValue`).
+ */
 export const funding = channelSetup.createStateConfig({
   description:
     'Does the channel have one funding transaction, or is a splice or dual funding in progress? ' +
@@ -215,7 +230,7 @@ export const funding = channelSetup.createStateConfig({
             { guard: and([isInitiator, 'isSpliceConfirmed']), ...abortNegotiation },
             { guard: isInitiator, target: 'proposed', actions: 'proposeSplice' },
           ],
-          // This tx_abort refers to an earlier attempt, since the peer does not know about the new one yet.
+          // We have not proposed our splice yet, so a tx_abort from the peer must refer to an earlier attempt.
           on: { tx_abort: echoOnce },
         },
         proposed: {
@@ -226,8 +241,8 @@ export const funding = channelSetup.createStateConfig({
           on: {
             splice_ack: acceptance,
             tx_ack_rbf: acceptance,
-            // Without quiescence, both sides may send tx_init_rbf at once. Both then abort, and each treats the other's
-            // tx_abort as the echo of its own.
+            // Dual funding does not use quiescence, so both sides may send tx_init_rbf at the same time. Both sides
+            // then send tx_abort, and each side treats the tx_abort that it receives as the expected echo.
             tx_init_rbf: { guard: 'isDualFundingPending', ...abortNegotiation },
             abortSplice: { guard: 'isDualFundingPending', ...abortNegotiation },
             commitment_signed: lateSignature,
@@ -314,7 +329,7 @@ export const funding = channelSetup.createStateConfig({
             'attempt that it may have signed, so this node keeps it too. It signs only if it can reserve the ' +
             'UTXOs again. ' +
             '(BOLT 2, "The tx_abort Message")',
-          // Only splices reach this state. The UTXOs of a dual funding are not released in this way.
+          // Only splices reach this state, because `spliceCoinsFreed` is never raised for a dual-funded open.
           always: dropIfTooLate,
           on: {
             tx_abort: unsigned.on.tx_abort,
@@ -340,8 +355,8 @@ export const funding = channelSetup.createStateConfig({
           ],
           on: {
             tx_abort: echoOnce,
-            // The peer has dropped this attempt, but we cannot, since we have signed it. So we decline the peer's next
-            // RBF attempt.
+            // A tx_init_rbf here means that the peer has dropped the current attempt. We cannot drop that attempt,
+            // because we have already sent tx_signatures. So we decline the new attempt.
             tx_init_rbf: { guard: 'isDualFundingPending', actions: ['sendAbort', 'noteEcho'] },
             tx_signatures: [
               refuse,
@@ -380,7 +395,8 @@ export const funding = channelSetup.createStateConfig({
         '(BOLT 2, "Splice Completion")',
       always: [
         { guard: 'hasNoAttemptLeft', target: 'single', actions: 'tellOpeningAborted' },
-        // A closing channel never exchanges channel_ready, so its funding transaction is locked in by depth alone.
+        // Normally channel_ready locks in the funding transaction. A closing channel never exchanges channel_ready, so
+        // we lock in the transaction as soon as it has enough confirmations.
         { guard: and(['isDualFundingPending', not(isOpening), 'isFundingDeep']), actions: 'settleOnFunding' },
         { guard: 'hasNoSplice', target: 'single' },
         {

@@ -1,10 +1,10 @@
 /**
- * We sign a splice only if we can expect it to confirm. A signed splice cannot be canceled, and while unconfirmed it
- * limits the channel's payments and blocks a mutual close.
+ * Checks that a splice is likely to confirm before we sign it. A signed splice cannot be canceled. Until it confirms,
+ * it limits the channel's payments and blocks a mutual close.
  *
- * These checks cannot cover the peer's witnesses. The peer reveals them only after it has our signature (BOLT 2, "The
- * tx_signatures Message"), and can broadcast different ones that are padded or invalid. The limit on HTLCs during a
- * splice bounds that risk.
+ * These checks cannot cover the peer's witnesses, because the peer reveals its witnesses only after it has our
+ * signature (BOLT 2, "The tx_signatures Message"). The peer could also broadcast the splice with different witnesses
+ * that are oversized or invalid. We contain that risk by limiting HTLCs while a splice is pending.
  */
 import { addedBy, isSameOutpoint, type AddedInput, type Construction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
@@ -14,33 +14,36 @@ import { COINBASE_MATURITY } from '../opening/maturity.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import type { SpliceCheck } from './splice-data.ts';
 
-/** 7,500 vB, which is enough for a splice-in with 100 inputs. */
+/** The maximum weight of the peer's part of a splice. It equals 7,500 vB, enough for a splice-in with 100 inputs. */
 export const MAX_PEER_SPLICE_WEIGHT = 30_000;
 /**
- * How far a locktime may exceed our block height. All implementations use at most their own height, but we may lag
- * behind them.
+ * The number of blocks by which the peer's locktime may exceed our block height. No implementation sets a locktime
+ * above its own block height, but our view of the chain may lag behind the peer's.
  */
 export const MAX_LOCKTIME_BLOCKS = 6;
 /**
- * The peer's feerate must reach a quarter of our one-day estimate. The margin allows for differing estimates, and for
- * operators who are willing to wait longer.
+ * The peer's feerate must be at least a quarter of our estimate for confirmation within one day. We leave this margin
+ * because the peer's estimate may differ from ours, and its operator may be willing to wait longer.
  */
 export const PLAUSIBLE_TARGET_BLOCKS = 144;
 const PLAUSIBLE_PART = 1 / 4;
 
 /** The witness weight of a signature and a public key. A taproot key path spend needs less. */
 const KEY_WITNESS_WEIGHT = 108;
-/** BIP 68: the disable flag of a sequence, and the mask for the type and value of its relative locktime. */
+/**
+ * Bit masks for an input's sequence (BIP 68). `NO_RELATIVE_LOCK` is the disable flag. `RELATIVE_LOCK_MASK` selects the
+ * type and value of the relative locktime.
+ */
 const NO_RELATIVE_LOCK = 0x8000_0000;
 const RELATIVE_LOCK_MASK = 0x0040_ffff;
 
 /**
- * False when a journal of rule editions 1 to 3 is replayed. Those editions lack the checks in this file, and some other
- * splice rules.
+ * Returns whether to apply the checks in this file, along with some other splice rules. The result is false only when
+ * we replay an old journal, written under editions 1 to 3 of Runnel's channel rules.
  */
 export const checksSplices = (policy: ChannelPolicy): boolean => !isBeforeEdition(4, policy);
 
-/** Returns why the transaction built so far is unacceptable, or undefined. */
+/** Returns the reason to reject the transaction under construction, or undefined if it is acceptable so far. */
 export function transactionFault(built: Construction): Fault {
   if (built.isInitiator && built.sharedInput !== undefined) return additionFault(built);
   const theirs = addedBy(built, 'remote');
@@ -50,8 +53,8 @@ export function transactionFault(built: Construction): Fault {
 type Part = Pick<Construction, 'inputs' | 'outputs'>;
 
 /**
- * The peer may add nothing to a splice that we initiate. An input would let it prevent confirmation, and an output
- * would let it pin the transaction.
+ * Rejects any input or output that the peer adds to a splice initiated by us. With an input, the peer could prevent the
+ * splice from confirming. With an output, the peer could pin the splice in the mempool.
  */
 function additionFault(built: Construction): Fault {
   const { inputs, outputs } = addedBy(built, 'remote');
@@ -73,8 +76,9 @@ const signedWeight = ({ script }: AddedInput): number =>
   script[0] === 0 && script.length === 34 ? SHARED_INPUT_WEIGHT : BARE_INPUT_WEIGHT + KEY_WITNESS_WEIGHT;
 
 /**
- * Rejects relative locktimes above one block. Shorter ones cannot delay a confirmed input, and Core Lightning uses
- * them: sequence 0 for the shared input, and sequence 1 for a `to_remote` output.
+ * Rejects an input with a relative locktime of more than one block. We allow 0 or 1 block, since a confirmed input
+ * already satisfies such a locktime. Core Lightning uses both values: sequence 0 for the shared input, and sequence 1
+ * to spend a `to_remote` output.
  */
 function relativeLockFault({ inputs }: Part): Fault {
   const locked = inputs.find(({ sequence }) => sequence < NO_RELATIVE_LOCK && (sequence & RELATIVE_LOCK_MASK) > 1);
@@ -89,7 +93,8 @@ export interface ChainView {
 }
 
 /**
- * Returns why the locktime or feerate of the peer's splice is unacceptable in the current chain state, or undefined.
+ * Checks the locktime and feerate of the peer's splice against the current chain state. Returns the reason to reject
+ * the splice, or undefined if both values are acceptable.
  */
 export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: ChainView): Fault {
   const lastHeight = chain.blockHeight + MAX_LOCKTIME_BLOCKS;
@@ -102,8 +107,8 @@ export function termsFault({ locktime, feeratePerKw }: SpliceCheck, chain: Chain
 }
 
 /**
- * Returns why an input of the peer is unacceptable, if it is. `output` is undefined if the chain has no such unspent
- * output.
+ * Returns the reason to reject one of the peer's inputs, or undefined if the input is acceptable. `output` is the UTXO
+ * that the input spends, or undefined if no such UTXO exists.
  */
 export function peerInputFault(name: string, output: { confirmations: number; isCoinbase?: true } | undefined): Fault {
   if (output === undefined) return `expected confirmed inputs, but ${name} is unknown or spent`;
@@ -113,8 +118,8 @@ export function peerInputFault(name: string, output: { confirmations: number; is
 }
 
 /**
- * Returns the feerate, locktime and input that the node must check against the chain before the channel responds to the
- * peer.
+ * Returns the feerate, locktime and peer input that are awaiting approval. The node must check these values against the
+ * chain before the channel responds to the peer.
  */
 export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | undefined {
   if (spliceConstruction === undefined) return undefined;
@@ -122,7 +127,10 @@ export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | und
   return { feeratePerKw: built.feeratePerKw, locktime: built.locktime, ...(coin && { coin }) };
 }
 
-/** Returns whether an approval matches the pending check, rather than a check from an aborted attempt. */
+/**
+ * Returns whether the values that the node approved match the values in `dueCheck`. They can differ if the approval was
+ * meant for an earlier, aborted attempt.
+ */
 export function isDue(data: ChannelData, { feeratePerKw, locktime, coin }: SpliceCheck): boolean {
   const due = dueCheck(data);
   const isSameInput = coin === undefined ? due?.coin === undefined : isSameOutpoint(coin, due?.coin);

@@ -1,6 +1,8 @@
 /**
- * A `rival` is a confirmed transaction that double-spends an input of a splice. We keep signing commitments for that
- * splice, since the peer may not have noticed the double spend and would fail the channel over a missing signature.
+ * Tracks double spends of a pending splice's inputs. A confirmed double spend is called a `rival`.
+ *
+ * We keep signing commitments for a double-spent splice. The peer may not have noticed the double spend, and would fail
+ * the channel if our signature were missing.
  */
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';
@@ -10,8 +12,8 @@ import { attemptWithTxid, withAttempt } from './attempts.ts';
 import { capacityAfter, splicesOf } from './funding-views.ts';
 
 /**
- * Records the earliest double spend of a splice's inputs. It counts as final at the depth that the splice itself would
- * need for splice_locked.
+ * Records the earliest confirmed double spend of a splice's inputs. We treat the double spend as final once it has as
+ * many confirmations as we would require before sending splice_locked.
  */
 export function noteRivalDepth({ data, environment: { policy } }: ChannelContext, event: RivalDepth): Step {
   const { txid, depth, blockHeight } = event;

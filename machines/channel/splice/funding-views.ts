@@ -1,7 +1,8 @@
 /**
- * While a splice is pending, a channel has several funding outputs, any of which may become final. `onSplice` returns a
- * view of the channel for one of them. Validation, signing and the classification of spends work on these views, so
- * they need no special cases for splices.
+ * While a splice is pending, a channel has several funding outputs, any of which may become final. A *view* is a copy
+ * of the channel's data, adjusted as if one of those outputs were the only funding output (see `onSplice`). The code
+ * that validates updates, signs commitments and classifies spends works on views, and so needs no special cases for
+ * splices.
  */
 import { equals } from 'uint8arrays/equals';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -22,7 +23,12 @@ export const spliceNamed = (data: ChannelData, txid: Txid): Splice | undefined =
 export const confirmedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ confirmation }) => confirmation !== undefined);
 
-/** Returns whether the attempt is pending, no attempt has confirmed, and the funding output is unspent. */
+/**
+ * Returns whether the outcome of a splice or dual-funding attempt is still open. All of these must hold:
+ * - The attempt is still pending.
+ * - None of the channel's attempts has confirmed.
+ * - The funding output is unspent.
+ */
 export const isUndecided = (data: ChannelData, { funding }: Splice): boolean =>
   attemptWithTxid(data, funding.txid) !== undefined &&
   (isDualFundingPending(data) ? data.confirmation : confirmedSplice(data)) === undefined &&
@@ -33,8 +39,9 @@ export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
 
 /**
- * Returns whether the peer has locked a splice whose confirmations a reorg has undone. The peer has then discarded the
- * old funding output, but we still need that output. No commitment can be updated in the meantime.
+ * Returns whether we are deferring the peer's splice_locked because a reorg has undone the splice's confirmations. The
+ * peer has already discarded the old funding output, while we still need it. No commitment can be updated until the
+ * splice has enough confirmations again.
  */
 export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
   splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
@@ -52,7 +59,7 @@ export const feeOf = ({ amountSat, inputs, outputs }: Contribution): Sat =>
 export const capacityAfter = (data: ChannelData, { contribution, remoteContributionSat }: Splice): Sat =>
   capacityBefore(data) + contribution.amountSat + remoteContributionSat;
 
-/** Returns the reserve that matches a capacity: 1%, and no less than the dust limits. */
+/** Returns the channel reserve for `capacitySat`: 1% of the capacity, but at least the higher of both dust limits. */
 export const reserveFor = (capacitySat: Sat, { local, remote }: NegotiatedChannel): Sat =>
   maxOf(capacitySat / 100n, maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
 
@@ -73,7 +80,8 @@ export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
     toLocalMsat: data.toLocalMsat + toMsat(contribution.amountSat),
     toRemoteMsat: data.toRemoteMsat + toMsat(remoteContributionSat),
     // eclair and LDK recompute both reserves from the new capacity, while Core Lightning keeps the original reserves.
-    // To suit both, we use the lower of the two values for the peer's reserve, and the higher for our own.
+    // To work with all of them, we compare the original and the recomputed reserve. We require only the lower amount
+    // from the peer, and keep the higher amount ourselves.
     local: { ...channel.local, channelReserveSatoshis: minOf(first.localReserveSatoshis, reserveSat) },
     remote: {
       ...channel.remote,
@@ -108,8 +116,9 @@ function asFormer(channel: NegotiatedChannel, { contribution, remoteContribution
 }
 
 /**
- * Returns the channel as it would be without its last splice, or undefined if it had none. If that splice was locked,
- * the result has no commitment signatures, since the peer stopped signing for the old funding output.
+ * Returns the channel as it would be without its last splice, or undefined if the channel was never spliced. If the
+ * last splice was locked, the result has no `localSignatures`, because the peer stopped signing commitments for the old
+ * funding output.
  */
 export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefined {
   const { formerFundings = [], unlockedSplice } = data;
@@ -138,8 +147,8 @@ export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefin
 }
 
 /**
- * Returns a view of the channel with its original funding output, from which the channel id and the static backup are
- * derived.
+ * Returns the channel as it would be without any of its splices. The channel id and the static backup are both derived
+ * from the original funding output.
  */
 export function onFirstFunding(data: ChannelData): ChannelData {
   const before = beforeLastSplice(data);
@@ -147,8 +156,9 @@ export function onFirstFunding(data: ChannelData): ChannelData {
 }
 
 /**
- * Returns a view of the channel for each funding output that needs commitment signatures, starting with the locked
- * output.
+ * Returns one view of the channel for each funding output that needs commitment signatures. The current funding output
+ * comes first, followed by the pending splices. Once both sides have locked a splice, only the view for that splice is
+ * returned.
  */
 export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedChannel[] {
   if (channel.splices === undefined) return [channel];

@@ -41,13 +41,14 @@ function noteSpliceDepth(context: ChannelContext, event: SpliceDepth): Step {
 }
 
 /**
- * A splice needs as many confirmations as a new inbound channel of the same capacity, even in a zero-conf channel
+ * Returns whether a splice has enough confirmations to be locked. We require the same depth as for a new inbound
+ * channel of the same capacity. This applies even to splices of a zero-conf channel
  * (BOLT 2, "The splice_locked Message").
  */
 const isDeep = ({ data, environment: { policy } }: ChannelContext, splice: Splice): boolean =>
   (splice.confirmation?.depth ?? 0) >= minimumDepthFor(capacityAfter(data, splice), policy);
 
-/** Returns the splice that is deep enough and that this node has not locked yet. */
+/** Returns the confirmed splice if it has enough confirmations and we have not locked it yet. */
 function spliceToLock(context: ChannelContext): Splice | undefined {
   const splice = confirmedSplice(context.data);
   return splice !== undefined && splice.isLockedLocally !== true && isDeep(context, splice) ? splice : undefined;
@@ -61,7 +62,8 @@ function lockSplice(context: ChannelContext, isOnline: boolean): Step {
   const spliceTxid = spliceToLock(context)?.funding.txid;
   if (spliceTxid === undefined) return {};
   const message = { type: 'splice_locked', channelId: channelIdOf(data), spliceTxid } as const;
-  // Only one splice can be locked. After a reorg, this lock may replace our lock of another attempt.
+  // Only one attempt can be locked, so clear the flag on all others. We may have locked a different attempt before a
+  // reorg.
   const splices = splicesOf(data).map((each): Splice => ({
     ...each,
     isLockedLocally: equals(each.funding.txid, spliceTxid) || undefined,
@@ -70,10 +72,12 @@ function lockSplice(context: ChannelContext, isOnline: boolean): Step {
 }
 
 /**
- * Records the peer's splice_locked, unless it is a repeat or refers to the current funding transaction.
+ * Records the peer's splice_locked. The message is ignored if it is a repeat, or if it refers to the current funding
+ * transaction.
  *
- * The peer's lock is deferred if a reorg has undone the confirmations since we locked the splice. Completing the splice
- * would discard our commitment on the old funding output. We need that commitment if the splice never confirms again.
+ * A reorg may have undone the splice's confirmations after we sent our own splice_locked. In that case we defer the
+ * peer's lock until the splice is deep enough again. Completing the splice now would discard our commitment for the old
+ * funding output, and we will need that commitment if the splice never confirms again.
  */
 export function receiveLock(context: ChannelContext, txid: Txid): Step {
   const { data, environment } = context;
@@ -102,8 +106,8 @@ function completeSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Switches a closing channel to its confirmed splice without splice_locked, which will never be exchanged. Only
- * commitments that spend the splice can confirm now.
+ * Switches a closing channel to the funding output of its confirmed splice, because commitments for the old output can
+ * no longer confirm. We do not wait for splice_locked, which a closing channel never exchanges.
  */
 function switchToSplice({ data }: ChannelContext): Step {
   const splice = confirmedSplice(data);
@@ -120,8 +124,8 @@ function undoSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Returns whether a commitment closed the channel, and neither that commitment nor the peer has shown that we lost
- * data.
+ * Returns whether the channel was closed by a commitment, and we have no evidence of data loss. Such evidence could
+ * come from the peer, or from the confirmed commitment itself.
  */
 const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
   failure?.code !== 'fallen_behind' &&
@@ -139,8 +143,8 @@ const spends = ({ transaction, depth }: FundingSpent | SpliceFound, outpoint: Fu
   depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
 
 /**
- * Returns whether the peer's signatures are for the announcement of a former funding output, or of a splice that is not
- * locked.
+ * Returns whether the `shortChannelId` in the peer's announcement_signatures refers to a funding output other than the
+ * current one. It may refer to a former funding output, or to a splice that is not locked yet.
  */
 const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
   shortChannelId !== data.shortChannelId &&
@@ -190,8 +194,8 @@ export const lockingActions = {
   tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
   forgetResolution: always(() => ({ data: { ending: undefined, outputs: [] } })),
   /**
-   * Raises the spend event again for the other regions, now that the channel has switched to the funding output that
-   * was spent.
+   * Raises the spend event a second time, after the channel has switched to the spent funding output. The statechart's
+   * other regions can then recognize the spend.
    */
   repeatSpend: tell(({ event }) => event),
   deferAnnouncement: step('announcement_signatures', deferAnnouncement),

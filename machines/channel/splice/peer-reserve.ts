@@ -1,7 +1,10 @@
 /**
- * Core Lightning keeps the original reserve after a splice, so the channel rules cannot require more. A peer could then
- * open a small channel, splice in, and cheat with almost nothing at stake. To prevent that without closing the channel,
- * we fail back HTLCs that would take the peer below the reserve for the new capacity.
+ * Protects the peer's reserve after a splice. Core Lightning keeps the original reserve when the capacity grows, so we
+ * cannot enforce a higher reserve as a protocol rule. A malicious peer could exploit this: it could open a small
+ * channel, splice in, and later cheat with almost nothing at stake.
+ *
+ * So we compute a reserve from the new capacity, and fail back any HTLC that would take the peer below that reserve.
+ * The channel stays open.
  */
 import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
@@ -12,8 +15,8 @@ import { channelReserve, type ChannelPolicy } from '../policy.ts';
 import { onEachFunding, reserveFor } from './funding-views.ts';
 
 /**
- * Returns the peer's balance minus its pending HTLCs and the reserve for the new capacity. Returns undefined if the
- * channel was never spliced.
+ * Returns how far the peer's balance exceeds the reserve for the spliced capacity, after deducting the peer's pending
+ * HTLCs. Returns undefined if the channel has no past or pending splice.
  */
 function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat | undefined {
   if (channel.formerFundings === undefined && channel.splices === undefined) return undefined;
@@ -26,8 +29,8 @@ function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelP
 }
 
 /**
- * Returns whether a received HTLC takes the peer below its reserve and must be failed. If several arrive together,
- * lower ids have priority.
+ * Returns whether we must fail a received HTLC because it takes the peer below its reserve. If several HTLCs arrive
+ * together, we accept them in the order of their ids.
  */
 export function breaksPeerReserve(
   channel: NegotiatedChannel,
@@ -46,8 +49,8 @@ export function breaksPeerReserve(
 }
 
 /**
- * Sets the peer's reserve in a channel view to the highest value that the peer might use: the original reserve, or the
- * reserve for the new capacity.
+ * Returns a copy of the channel with the highest reserve that the peer might be keeping. After a splice, some
+ * implementations keep the original reserve, while others recompute the reserve from the new capacity.
  */
 function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
   const openingSat = each.formerFundings?.[0]?.localReserveSatoshis;
@@ -59,8 +62,8 @@ function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
 }
 
 /**
- * Returns the largest HTLC that the peer can offer now and that we would accept, assuming the higher of its two
- * possible reserves.
+ * Returns the amount of the largest HTLC that we can receive from the peer now. After a splice, the peer may keep
+ * either the original reserve or a recomputed reserve, so we assume whichever is higher.
  */
 export function receivableMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat {
   const leftMsat = spareMsat(channel, htlcs, policy);

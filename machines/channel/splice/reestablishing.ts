@@ -16,12 +16,12 @@ import { abortMessage } from './steps.ts';
 type Reestablish = MessageOf<'channel_reestablish'>;
 
 /**
- * Bit 0 of `retransmit_flags` asks for commitment_signed in `next_funding`, and for announcement_signatures in
- * `my_current_funding_locked`.
+ * Bit 0 of `retransmit_flags`. In the `next_funding` record, the bit requests commitment_signed. In the
+ * `my_current_funding_locked` record, it requests announcement_signatures.
  */
 const RETRANSMIT = 1;
 
-/** Returns the splice for which this node has signed a commitment, and still waits for the peer's tx_signatures. */
+/** Returns the latest attempt if we have sent commitment_signed for it and still await the peer's tx_signatures. */
 function unfinishedSplice(data: ChannelData): Splice | undefined {
   const last = isOpeningDecided(data) ? undefined : attemptsOf(data).at(-1);
   return last?.remoteSignatures === undefined && last?.confirmation === undefined ? last : undefined;
@@ -51,7 +51,10 @@ export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestab
   return must(isSame, 'reestablish_next_funding', 'the next_funding that this node named', 'another', 'error');
 }
 
-/** Returns whether the peer waits for the signatures of a splice that this node has forgotten, or never completed. */
+/**
+ * Returns whether the peer's `next_funding` names a transaction that we do not know. Either we have forgotten that
+ * attempt, or we never finished constructing it.
+ */
 export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestablish): boolean {
   if (nextFunding === undefined || data.funding === undefined) return false;
   if (!knowsSplicing(data) && data.dualFunding === undefined) return false;
@@ -60,8 +63,8 @@ export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestabli
 }
 
 /**
- * Returns whether the peer asks us to retransmit commitment_signed for the last attempt. If so, it cannot have sent
- * tx_signatures yet.
+ * Returns whether the peer asks us to retransmit commitment_signed for the last attempt. A peer that lacks our
+ * commitment_signed cannot have sent tx_signatures yet.
  */
 const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
   nextFunding !== undefined &&
@@ -77,9 +80,10 @@ const asksForAnnouncement = (data: ChannelData, { myCurrentFundingLocked: locked
   equals(locked.myCurrentFundingLockedTxid, data.funding.txid);
 
 /**
- * Applies the splice lock in the peer's channel_reestablish, and retransmits the splice messages that the peer missed.
- * This precedes all other retransmissions: the peer accepts no update before our tx_signatures, and a lock reduces the
- * number of commitment_signed messages that we must retransmit.
+ * Applies any splice lock reported in the peer's channel_reestablish, and retransmits the splice messages that the peer
+ * missed. This must run before all other retransmissions, for two reasons:
+ * - The peer accepts no updates until it has our tx_signatures.
+ * - Locking a splice reduces the number of commitment_signed messages that we must retransmit.
  */
 function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   const { data, htlcs } = context;
@@ -90,10 +94,12 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
-  // One attempt has already confirmed, so we retransmit nothing for the requested attempt. The peer drops it on seeing
-  // the block, and may have sent channel_ready by the time our response arrives. We do retransmit if the peer has
-  // already sent tx_signatures. Core Lightning requests commitment_signed even then, and accepts no channel_ready
-  // before our tx_signatures.
+  // Once a funding transaction of a dual-funded channel has confirmed, we ignore a request to retransmit
+  // commitment_signed. The peer will drop its unfinished attempt when it sees the block, and may have sent
+  // channel_ready before our response would arrive.
+  //
+  // The exception is when we already have the peer's tx_signatures. Core Lightning requests commitment_signed even in
+  // that case, and does not accept channel_ready until we retransmit our tx_signatures.
   if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {
@@ -105,7 +111,10 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
   };
 }
 
-/** Returns whether the peer's signatures are for a funding output that we know. This is always assumed for a batch. */
+/**
+ * Returns whether the peer's commitment_signed names the current funding transaction or a pending splice. Always
+ * returns true for start_batch.
+ */
 function signsKnownFunding(data: ChannelData, event: ChannelEvent): boolean {
   if (event.type !== 'commitment_signed') return event.type === 'start_batch';
   const { fundingTxid } = event;
