@@ -1,4 +1,4 @@
-/** Helpers and types with which the chart's regions define their actions, rules and guards. */
+/** Helpers and types for defining the actions, validation rules and guards of the channel statechart. */
 import { assertEvent, assign, raise } from 'xstate';
 import type { bolt2Messages } from '../../protocols/wire/bolt2.ts';
 import type { MessageOf } from '../../protocols/wire/messages.ts';
@@ -29,7 +29,7 @@ export function always(decide: (context: ChannelContext, event: ChannelEvent) =>
   );
 }
 
-/** Makes an action that sends an event to the other regions within the same step. */
+/** Creates an action that raises an internal event. The statechart's regions handle that event within the same step. */
 export function tell(event: (args: { context: ChannelContext; event: ChannelEvent }) => ChannelEvent) {
   return raise<ChannelContext, ChannelEvent, ChannelEvent, undefined, never, never>(event);
 }
@@ -39,11 +39,11 @@ function take(context: ChannelContext, { data, effects }: Step): Partial<Channel
   return data === undefined ? {} : { data: { ...context.data, ...data } };
 }
 
-/** Peers send these messages to a channel: those of BOLT 2, and one of BOLT 7. */
+/** The types of peer message that a channel handles: all BOLT 2 messages, and announcement_signatures from BOLT 7. */
 export type ChannelMessageName = keyof typeof bolt2Messages | 'announcement_signatures';
 
-/** Requires a validation rule for every channel message, so that a new message without a rule fails to compile. */
+/** A validation rule for every type of channel message. Adding a message type without a rule is a compile error. */
 export type Rules = { readonly [N in ChannelMessageName]: (context: ChannelContext, message: MessageOf<N>) => Verdict };
 
-/** A region lists its guards by the names that the chart uses. */
+/** The guards of one statechart region, keyed by the names that appear in the transitions. */
 export type Guards = Record<string, (args: { context: ChannelContext; event: ChannelEvent }) => boolean>;

@@ -1,9 +1,9 @@
 import { RunnelError } from '../../protocols/errors.ts';
 
 /**
- * A protocol violation by the peer. `answer` is the response that the BOLT requires. Where the BOLT leaves a choice, we
- * send a `warning` and disconnect rather than fail the channel, since reconnecting may fix the problem and a force
- * close is irreversible.
+ * A protocol violation by the peer. `answer` says whether we respond with `warning` or `error`, as the BOLTs require.
+ * Where the BOLTs leave a choice, we send a `warning` and disconnect instead of failing the channel. Reconnecting may
+ * fix the problem, whereas a force close is irreversible.
  */
 export class ChannelViolation extends RunnelError {
   readonly answer: 'warning' | 'error';
@@ -22,7 +22,10 @@ export class ChannelViolation extends RunnelError {
 /** The result of checking a rule: a violation, or undefined if the rule is satisfied. */
 export type Verdict = ChannelViolation | undefined;
 
-/** Returns the first rule that is broken. Each rule is a function, so that a later one can rely on the earlier ones. */
+/**
+ * Runs the rules in order, and stops at the first violation. Each rule can therefore assume that all earlier rules have
+ * passed.
+ */
 export function firstViolation(...rules: readonly (() => Verdict)[]): Verdict {
   for (const rule of rules) {
     const violation = rule();

@@ -24,7 +24,7 @@ export interface ClosingFunds {
   readonly remoteMsat: Msat;
 }
 
-/** The additional parameters of the legacy closing transaction, which `closing_signed` signs. */
+/** The parameters of a legacy closing transaction, as negotiated with `closing_signed`. */
 export interface ClosingParameters extends ClosingFunds {
   readonly localIsOpener: boolean;
   /** The scripts from the two `shutdown` messages. */
@@ -33,8 +33,8 @@ export interface ClosingParameters extends ClosingFunds {
   /** An output below this limit is left out. */
   readonly dustLimitSatoshis: Sat;
   /**
-   * The greater of both nodes' dust limits. Either node may have signed a transaction that omits an output below this
-   * limit.
+   * The higher of the two nodes' dust limits. When we verify the peer's signature, we also accept a closing transaction
+   * that omits an output below this limit.
    */
   readonly greaterDustLimitSatoshis?: Sat;
 }
@@ -57,23 +57,28 @@ export interface BuiltClosing {
 }
 
 const SEQUENCE_FINAL = 0xffffffff;
-/** Version, input count, the input without its witness, output count and locktime, in bytes. */
+/**
+ * The size of a closing transaction in bytes, excluding outputs and witness. The terms are the version, input count,
+ * input, output count and locktime.
+ */
 const BYTES_WITHOUT_OUTPUTS = 4 + 1 + 41 + 1 + 4;
-/** Amount and script length of an output, in bytes. */
+/** The size of an output in bytes, excluding the script: 8 for the amount, and 1 for the script length. */
 const OUTPUT_OVERHEAD = 8 + 1;
 /**
- * Marker, flag and the funding input's witness with two signatures of 73 bytes, as counted by BOLT 3, "Appendix A:
- * Expected Weights".
+ * The weight of the segwit marker and flag, plus the funding input's witness with two 73-byte signatures
+ * (BOLT 3, "Appendix A: Expected Weights").
  */
 const WITNESS_WEIGHT = 2 + 222;
 
 /**
- * Builds the mutual close that `closing_signed` signs (BOLT 3, "Legacy Closing Transaction"). The opener pays
- * `feeSatoshis`. Outputs below the builder's dust limit are left out, and so is the output of `omit`, since a node may
- * give up its own.
+ * Builds the closing transaction for `closing_signed` (BOLT 3, "Legacy Closing Transaction"). The opener pays
+ * `feeSatoshis`. Outputs below `parameters.dustLimitSatoshis` are left out. A node may also give up its own output
+ * voluntarily, in which case `omit` names that node.
  *
- * Throws `CommitmentError`: `unbalanced_close` when the balances do not add up to the capacity,
- * `close_fee_exceeds_balance` when the opener cannot pay the fee, `close_without_outputs` when all outputs are dust.
+ * Throws `CommitmentError` with one of these codes:
+ * - `unbalanced_close`: the balances do not add up to the capacity.
+ * - `close_fee_exceeds_balance`: the opener cannot pay the fee.
+ * - `close_without_outputs`: all outputs are dust.
  */
 export function buildClosing(parameters: ClosingParameters, feeSatoshis: Sat, omit?: 'local' | 'remote'): BuiltClosing {
   const { fundingSatoshis, localMsat, remoteMsat, localIsOpener } = parameters;
@@ -114,7 +119,9 @@ export function buildClosing(parameters: ClosingParameters, feeSatoshis: Sat, om
   return assembleClosing(parameters, outputs, SEQUENCE_FINAL, 0);
 }
 
-/** Makes the transaction that spends the funding output to these outputs (BOLT 3, "Transaction Output Ordering"). */
+/**
+ * Builds an unsigned closing transaction with the given outputs, sorted as in BOLT 3, "Transaction Output Ordering".
+ */
 export function assembleClosing(
   parameters: ClosingFunds,
   unordered: readonly Omit<ClosingOutput, 'index'>[],
@@ -155,10 +162,14 @@ export function closingSighash({ parameters, transaction }: BuiltClosing): Uint8
 }
 
 /**
- * Finds the closing transaction that the peer signed with `closing_signed`. The peer may have signed one with all
- * outputs, one without its own output, or one without the outputs below the greater dust limit. Throws
- * `CommitmentError` with the code `invalid_closing_signature` when the signature fits none of them: then a warning or
- * an error is due (BOLT 2, "Legacy Closing Negotiation: closing_signed"). Throws as `buildClosing` does, too.
+ * Returns the closing transaction that matches the peer's signature in `closing_signed`. We try three variants:
+ * - with all outputs
+ * - without the peer's output
+ * - without any output below `greaterDustLimitSatoshis`
+ *
+ * If no variant matches, throws `CommitmentError` with the code `invalid_closing_signature`. We must then send a
+ * warning or an error (BOLT 2, "Legacy Closing Negotiation: closing_signed"). Errors from `buildClosing` also
+ * propagate.
  */
 export function closingSignedByRemote(
   parameters: ClosingParameters,
@@ -184,7 +195,10 @@ export function closingSignedByRemote(
   );
 }
 
-/** Adds the witness, so that the closing transaction can be broadcast. The signatures are 64 bytes, compact. */
+/**
+ * Adds the witness, so that the closing transaction can be broadcast. Both signatures must be in the 64-byte compact
+ * format.
+ */
 export function completeClosing(
   { parameters, transaction }: BuiltClosing,
   localSignature: Uint8Array,
@@ -202,15 +216,15 @@ export function completeClosing(
 }
 
 /**
- * Returns the minimum fee in satoshis with which nodes relay a closing transaction that pays to these scripts: 1
- * sat/vB. Each signature has a low S, so it is one byte shorter than `closingWeight` assumes (BOLT 2, "Legacy Closing
- * Negotiation: closing_signed").
+ * Returns the minimum relay fee, at 1 sat/vB, of a closing transaction that pays to `scriptPubkeys`
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We subtract 2 from the weight because each of the two low-S
+ * signatures is one byte shorter than `closingWeight` assumes.
  */
 export function closingRelayFee(scriptPubkeys: readonly Uint8Array[]): Sat {
   return BigInt(Math.ceil((closingWeight(scriptPubkeys) - 2) / 4));
 }
 
-/** Returns the weight of a closing transaction that pays to these scripts, with signatures of the greatest length. */
+/** Returns the weight of a closing transaction that pays to `scriptPubkeys`, assuming maximum-length signatures. */
 export function closingWeight(scriptPubkeys: readonly Uint8Array[]): number {
   const bytes = scriptPubkeys.reduce((sum, { length }) => sum + OUTPUT_OVERHEAD + length, BYTES_WITHOUT_OUTPUTS);
   return 4 * bytes + WITNESS_WEIGHT;
@@ -222,8 +236,9 @@ export function closingFee(feeratePerKw: number, scriptPubkeys: readonly Uint8Ar
 }
 
 /**
- * Returns whether a `shutdown` may name this script (BOLT 2, "Closing Initiation: shutdown"). P2WPKH and P2WSH are
- * allowed, and any later witness version once both nodes offer option_shutdown_anysegwit.
+ * Returns whether `scriptPubkey` is allowed in `shutdown` (BOLT 2, "Closing Initiation: shutdown"). P2WPKH and P2WSH
+ * are always allowed. Later witness versions require `anySegwit`, which means that both nodes offer
+ * option_shutdown_anysegwit.
  */
 export function isValidShutdownScript(scriptPubkey: Uint8Array, options: { readonly anySegwit: boolean }): boolean {
   const [version, programLength] = scriptPubkey;

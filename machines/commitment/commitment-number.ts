@@ -21,7 +21,7 @@ export interface PaymentBasepoints {
   readonly accepterPaymentBasepoint: Uint8Array;
 }
 
-/** Returns the locktime and the input's sequence that carry the commitment number. */
+/** Obscures a commitment number, and encodes it as the commitment transaction's locktime and input sequence. */
 export function obscureCommitmentNumber(
   basepoints: PaymentBasepoints,
   commitmentNumber: number,
@@ -35,13 +35,16 @@ export function obscureCommitmentNumber(
 }
 
 /**
- * Extracts the commitment number from a transaction. Returns undefined if its locktime and sequence are not those of a
- * commitment.
+ * Extracts the commitment number from a transaction. Returns undefined if the locktime and sequence show that the
+ * transaction is not a commitment.
  */
 export const readCommitmentNumber = (basepoints: PaymentBasepoints, transaction: Transaction): number | undefined =>
   revealCommitmentNumber(obscuringFactor(basepoints), transaction);
 
-/** Like `readCommitmentNumber`, for a watchtower, which knows the channel's obscuring factor but not its basepoints. */
+/**
+ * Like `readCommitmentNumber`, but takes the obscuring factor directly. A watchtower needs this version because it does
+ * not know the channel's basepoints.
+ */
 export function revealCommitmentNumber(obscuring: number, transaction: Transaction): number | undefined {
   const { locktime } = transaction;
   const [input] = transaction.ins;
@@ -51,7 +54,7 @@ export function revealCommitmentNumber(obscuring: number, transaction: Transacti
   return (factor.upper ^ (input.sequence % HALF)) * HALF + (factor.lower ^ (locktime % HALF));
 }
 
-/** Throws `CommitmentError` unless the number is one that a commitment can have. */
+/** Throws `CommitmentError` unless `commitmentNumber` is an integer from 0 to `MAX_COMMITMENT_NUMBER`. */
 export function expectCommitmentNumber(commitmentNumber: number): void {
   if (Number.isInteger(commitmentNumber) && commitmentNumber >= 0 && commitmentNumber <= MAX_COMMITMENT_NUMBER) return;
   throw new CommitmentError(

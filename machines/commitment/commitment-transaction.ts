@@ -20,8 +20,9 @@ import type { CommitmentFormat, CommitmentHtlc, CommitmentSpec } from './spec.ts
 import { transactionHash } from './transaction-hash.ts';
 
 /**
- * These parameters are the same for all commitment transactions of one owner in one channel. "Local" is the owner, who
- * can broadcast them; "remote" is the other node. So when we build the peer's commitment, "local" is the peer.
+ * The parameters shared by all of one side's commitment transactions in a channel. "Local" means the commitment's
+ * owner, the node that can broadcast it. "Remote" means the other node. So when we build the peer's commitment, "local"
+ * is the peer.
  */
 export interface CommitmentParameters extends PaymentBasepoints {
   readonly format: CommitmentFormat;
@@ -46,7 +47,8 @@ interface Output {
 }
 
 /**
- * An output that pays a balance or an anchor. The shared anchor and a P2WPKH `to_remote` have no witness script.
+ * A commitment output other than an HTLC: either a balance or an anchor. `witnessScript` is undefined for the shared
+ * anchor, and for a P2WPKH `to_remote`.
  */
 export interface BalanceOutput extends Output {
   readonly kind: 'to_local' | 'to_remote' | 'local_anchor' | 'remote_anchor' | 'shared_anchor';
@@ -66,7 +68,10 @@ export interface HtlcOutput extends Output {
 
 export type CommitmentOutput = BalanceOutput | HtlcOutput;
 
-/** An unsigned commitment transaction, with everything that signing, checking, completing and spending it needs. */
+/**
+ * An unsigned commitment transaction. Includes all data needed to sign the transaction, verify signatures, add the
+ * witness and spend the outputs.
+ */
 export interface BuiltCommitment {
   readonly parameters: CommitmentParameters;
   readonly keys: CommitmentKeys;
@@ -76,7 +81,7 @@ export interface BuiltCommitment {
   readonly txid: Txid;
   /** The outputs are in the transaction's order. */
   readonly outputs: readonly CommitmentOutput[];
-  /** The HTLC outputs are in the transaction's order, as are the `htlc_signature`s in `commitment_signed`. */
+  /** The HTLC outputs, sorted by output index. The `htlc_signature`s in `commitment_signed` use the same order. */
   readonly htlcs: readonly HtlcOutput[];
   /** These HTLCs are too small to have an output. */
   readonly trimmedHtlcs: readonly CommitmentHtlc[];
@@ -91,13 +96,16 @@ type UnplacedOutput = Omit<BalanceOutput, 'index'> | Omit<HtlcOutput, 'index' | 
 const EMPTY = new Uint8Array();
 
 /**
- * Builds the commitment transaction of `commitmentNumber` (0 is the first) for its owner (BOLT 3, "Commitment
- * Transaction Construction").
+ * Builds one side's commitment transaction (BOLT 3, "Commitment Transaction Construction"). The first commitment has
+ * `commitmentNumber` 0.
  *
- * Throws `CommitmentError`: `unbalanced_commitment` when a balance is negative, or when balances and HTLCs do not add
- * up to the capacity; `outputs_exceed_funding` when the opener cannot even pay for the anchors;
- * `invalid_commitment_number`. It does not check whether the opener can pay the whole fee above its reserve: the rules
- * of BOLT 2 do. If the opener's balance is too small, all of it goes to the fee.
+ * If the opener cannot pay the full fee, the opener's entire balance goes to the fee. This function does not check that
+ * the opener can pay the fee and still keep its reserve. The channel's BOLT 2 rules check that.
+ *
+ * Throws `CommitmentError` with one of these codes:
+ * - `unbalanced_commitment`: a balance is negative, or the balances and HTLCs do not add up to the capacity.
+ * - `outputs_exceed_funding`: the opener cannot even pay for the anchors.
+ * - `invalid_commitment_number`: `commitmentNumber` is out of range.
  */
 export function buildCommitment(
   parameters: CommitmentParameters,
@@ -165,8 +173,8 @@ export function buildCommitment(
 }
 
 /**
- * Returns the anchor with which the commitment's owner can fee-bump it by CPFP. Undefined if the commitment has neither
- * `to_local` nor an HTLC output.
+ * Returns the anchor output that the commitment's owner can spend for a CPFP fee bump. Returns undefined if the
+ * commitment has neither `to_local` nor an HTLC output.
  */
 export function ownersAnchor({ outputs }: BuiltCommitment): CommitmentOutput | undefined {
   if (!outputs.some(({ kind }) => kind === 'to_local' || kind === 'htlc')) return undefined;
@@ -213,8 +221,8 @@ function htlcOutputs(format: CommitmentFormat, keys: CommitmentKeys, untrimmed: 
 }
 
 /**
- * Deducts the fee and anchors from the opener's balance. If the result is negative, the opener gets no output and the
- * actual fee is lower.
+ * Returns both balances after the opener has paid for the fee and anchors. The opener's balance may come out negative.
+ * In that case the opener gets no output, and the commitment pays less than the full fee.
  */
 function balancesAfterCost(parameters: CommitmentParameters, spec: CommitmentSpec, untrimmedHtlcs: number) {
   const cost = openerCost(parameters.format, spec.feeratePerKw, untrimmedHtlcs);
@@ -244,7 +252,10 @@ function sharedAnchor(leftSat: Sat) {
 
 type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
 
-/** Caches scripts by public key, for outputs whose scripts are the same in all commitments of a channel. */
+/**
+ * Wraps `scriptOf` in a cache keyed by public key. We use it for scripts that stay the same in all commitments of a
+ * channel.
+ */
 function scriptsByKey(scriptOf: (pubkey: Uint8Array) => Uint8Array): (pubkey: Uint8Array) => Scripts {
   const known = new WeakMap<Uint8Array, Scripts>();
   return (pubkey) => {
@@ -260,9 +271,9 @@ const toRemoteScripts = scriptsByKey(toRemoteAnchorsScript);
 const anchorScripts = scriptsByKey(anchorScript);
 
 /**
- * Orders outputs by amount, then by script, then by HTLC expiry (BOLT 3, "Transaction Output Ordering"). The expiry
- * matters because identical outputs can have different HTLC transactions. Remaining ties are broken by HTLC id, which
- * does not affect any transaction.
+ * Orders outputs by amount, then by script, then by HTLC expiry (BOLT 3, "Transaction Output Ordering"). Two HTLCs with
+ * different expiries can have identical outputs, but their HTLC transactions differ, so their order matters. If the
+ * expiries are equal too, we sort by HTLC id, although either order would produce the same transactions.
  */
 function compareOutputs(a: UnplacedOutput, b: UnplacedOutput): number {
   if (a.amountSat !== b.amountSat) return a.amountSat < b.amountSat ? -1 : 1;

@@ -16,8 +16,8 @@ export type CommitmentErrorCode =
   | 'invalid_closing_signature';
 
 /**
- * Thrown when a transaction of BOLT 3 cannot be built from its parameters, or when a peer's signature, secret or
- * preimage for it is wrong.
+ * Thrown when a BOLT 3 transaction cannot be built from the given parameters. Also thrown when a peer's signature,
+ * per-commitment secret or preimage is invalid.
  */
 export class CommitmentError extends RunnelError {
   declare readonly code: CommitmentErrorCode;

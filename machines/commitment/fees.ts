@@ -5,26 +5,27 @@ import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 /** The amount of each side's anchor, which is the P2WSH dust limit. The opener pays for both anchors. */
 export const ANCHOR_SAT = 330n;
 /**
- * The shared anchor receives the value not assigned to other outputs, up to its dust limit. Any excess goes to the fee.
+ * The maximum amount of the shared anchor, which equals the dust limit for a pay-to-anchor output. The anchor gets
+ * whatever is left of the funding amount after all other outputs. Anything above this maximum goes to the fee.
  */
 export const MAX_SHARED_ANCHOR_SAT = 240n;
 
 const HTLC_OUTPUT_WEIGHT = 172;
 
-/** Returns the expected weight of a commitment transaction with that many HTLC outputs. */
+/** Returns the expected weight of a commitment transaction. `untrimmedHtlcs` is the number of HTLC outputs. */
 export function commitmentWeight(format: CommitmentFormat, untrimmedHtlcs: number): number {
   return FORMATS[format].weights.commitment + HTLC_OUTPUT_WEIGHT * untrimmedHtlcs;
 }
 
 /**
- * Returns the expected weight of the HTLC transaction for an HTLC that the owner offered (timeout) or received
- * (success).
+ * Returns the expected weight of an HTLC transaction: HTLC-timeout if `direction` is `offered`, or HTLC-success if it
+ * is `received`. The direction is from the viewpoint of the commitment's owner.
  */
 export function htlcTransactionWeight(format: CommitmentFormat, direction: CommitmentHtlc['direction']): number {
   return direction === 'offered' ? FORMATS[format].weights.htlcTimeout : FORMATS[format].weights.htlcSuccess;
 }
 
-/** Returns the fee for `weight` weight units in satoshis, rounded down. */
+/** Returns the fee in satoshis for the given `weight`, rounded down. */
 export function feeOfWeight(feeratePerKw: number, weight: number): Sat {
   return (BigInt(feeratePerKw) * BigInt(weight)) / 1000n;
 }
@@ -43,8 +44,8 @@ export function openerCost(format: CommitmentFormat, feeratePerKw: number, untri
 }
 
 /**
- * Returns the fee of an HTLC transaction in satoshis. It is zero with anchors, where whoever broadcasts the transaction
- * adds inputs for the fee.
+ * Returns the fee of an HTLC transaction, in satoshis. In formats with anchors the result is zero, because the
+ * broadcaster pays the fee by adding its own inputs.
  */
 export function htlcTransactionFee(
   format: CommitmentFormat,
@@ -55,8 +56,8 @@ export function htlcTransactionFee(
 }
 
 /**
- * Returns the lowest HTLC amount, in satoshis, that gets an output in a commitment whose owner has this dust limit. The
- * amount minus the HTLC transaction's fee must be at least the dust limit (BOLT 3, "Trimmed Outputs").
+ * Returns the smallest HTLC amount, in satoshis, that is not trimmed. The amount must cover the HTLC transaction's fee
+ * plus the dust limit of the commitment's owner (BOLT 3, "Trimmed Outputs").
  */
 export function trimThreshold(
   format: CommitmentFormat,

@@ -1,35 +1,40 @@
 /**
- * Describes the differences between commitment formats. The rules of `zero_fee` are those of `zero_fee_commitments`
- * (lightning/bolts, pull request 1228), as eclair's `Transactions.scala` has them.
+ * Describes the differences between commitment formats. The `zero_fee` format implements `zero_fee_commitments`
+ * (lightning/bolts, pull request 1228), and follows eclair's implementation in `Transactions.scala`.
  */
 import type { CommitmentFormat } from './spec.ts';
 
 /**
- * The version of TRUC transactions (BIP 431), which can be relayed without a fee in a package with a CPFP child. An
- * unconfirmed TRUC transaction may have only one small child, and no unconfirmed parent of another version.
+ * The transaction version for TRUC (BIP 431). A TRUC transaction can be relayed with zero fee if it is packaged with a
+ * CPFP child. While unconfirmed, it may have only one child, which must be small. Any unconfirmed parent must also be a
+ * TRUC transaction.
  */
 export const TRUC_VERSION = 3;
 
 export interface FormatRules {
   /** The commitment and its HTLC transactions have this version. */
   readonly version: 2 | typeof TRUC_VERSION;
-  /** Whether the commitment has a feerate, which the opener pays and updates. If not, the feerate is always 0. */
+  /** Whether the commitment pays a fee, at a feerate that the opener sets. If false, the feerate is always 0. */
   readonly hasFeerate: boolean;
-  /** With either kind of anchor, HTLC transactions have no fee, and the broadcaster adds inputs to pay one. */
+  /**
+   * Whether the commitment has no anchors, an anchor for each side, or one shared anchor. With `each` or `shared`, HTLC
+   * transactions are signed with zero fee, and the broadcaster pays the fee by adding inputs.
+   */
   readonly anchors: 'none' | 'each' | 'shared';
   /**
-   * The CSV delay of `to_remote` and HTLC outputs, in blocks. With a delay, only the anchors of an unconfirmed
-   * commitment can be spent.
+   * The CSV delay of `to_remote` and HTLC outputs, in blocks. A delay of 1 leaves the anchors as the only outputs that
+   * can be spent while the commitment is unconfirmed.
    */
   readonly outputDelay: 0 | 1;
   /** `to_remote` pays to the same key in all commitments. */
   readonly hasStaticRemoteKey: boolean;
   /**
-   * The upper limit for `max_accepted_htlcs`. 483 keeps commitment_signed within one message, and the penalty within
-   * one transaction (BOLT 2, "The open_channel Message"). 114 keeps a commitment within the 10 kvB limit of BIP 431.
+   * The upper limit for `max_accepted_htlcs`. The usual limit is 483, so that commitment_signed fits in one message and
+   * a penalty fits in one transaction (BOLT 2, "The open_channel Message"). For zero-fee commitments the limit is 114,
+   * so that the commitment stays within the 10 kvB allowed by BIP 431.
    */
   readonly maxAcceptedHtlcs: number;
-  /** BOLT 3, "Fee Calculation", gives these expected weights, in weight units. */
+  /** The expected transaction weights from BOLT 3, "Fee Calculation", in weight units. */
   readonly weights: Readonly<Record<'commitment' | 'htlcTimeout' | 'htlcSuccess', number>>;
 }
 

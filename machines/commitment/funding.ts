@@ -2,7 +2,7 @@ import { compare } from 'uint8arrays/compare';
 import { SIGHASH_ALL, toWitnessSignature } from '../../protocols/crypto/witness-signature.ts';
 import { fundingScript, p2wsh } from './scripts.ts';
 
-/** A funding transaction pays to `scriptPubkey`; `witnessScript` spends that output. */
+/** The scripts of a funding output. `scriptPubkey` is the P2WSH of `witnessScript`. */
 export interface FundingOutput {
   readonly witnessScript: Uint8Array;
   readonly scriptPubkey: Uint8Array;
@@ -23,7 +23,7 @@ export function fundingOutput(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8A
   return { witnessScript, scriptPubkey: p2wsh(witnessScript) };
 }
 
-/** Returns the witness that spends the funding output. Commitment and closing transactions use the same one. */
+/** Returns the witness that spends the funding output, for either a commitment or a closing transaction. */
 export function fundingWitness(a: FundingSignature, b: FundingSignature): Uint8Array[] {
   const ordered = compare(a.fundingPubkey, b.fundingPubkey) < 0 ? [a, b] : [b, a];
   return [

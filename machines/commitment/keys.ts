@@ -14,7 +14,8 @@ export interface Basepoints {
 }
 
 /**
- * A commitment transaction uses these public keys. "Local" is its owner and "remote" the other node, as BOLT 3 has it.
+ * The public keys of a commitment transaction. As in BOLT 3, "local" means the commitment's owner, and "remote" means
+ * the other node.
  */
 export interface CommitmentKeys {
   readonly localHtlcPubkey: Uint8Array;
@@ -26,9 +27,9 @@ export interface CommitmentKeys {
 }
 
 /**
- * Derives the keys of the commitment transaction of `owner` at its `perCommitmentPoint` (BOLT 3, "Key Derivation"). The
- * two HTLC keys are derived when they are first read, since a commitment that carries only trimmed HTLCs never needs
- * them. Throws `CryptoError` when a basepoint or the point is not a public key.
+ * Derives the public keys for a commitment of `owner`, given that commitment's `perCommitmentPoint`
+ * (BOLT 3, "Key Derivation"). The two HTLC keys are derived lazily, since a commitment without HTLC outputs never needs
+ * them. Throws `CryptoError` if a basepoint or `perCommitmentPoint` is not a valid public key.
  */
 export function deriveCommitmentKeys(
   format: CommitmentFormat,
@@ -47,8 +48,8 @@ export function deriveCommitmentKeys(
     },
     localDelayedPubkey: derivePublicKey(owner.delayedPaymentBasepoint, perCommitmentPoint),
     revocationPubkey: deriveRevocationPublicKey(counterparty.revocationBasepoint, perCommitmentPoint),
-    // The key is the bare basepoint, so that a node can still find its funds after data loss (BOLT 3, "remotepubkey
-    // Derivation").
+    // With a static remote key, `to_remote` pays directly to the payment basepoint. This lets a node find its funds
+    // even after data loss (BOLT 3, "remotepubkey Derivation").
     remotePubkey: FORMATS[format].hasStaticRemoteKey
       ? counterparty.paymentBasepoint
       : derivePublicKey(counterparty.paymentBasepoint, perCommitmentPoint),
@@ -61,15 +62,18 @@ export function derivePublicKey(basepoint: Uint8Array, perCommitmentPoint: Uint8
   return secp256k1.addPoints([basepoint, secp256k1.publicKey(tweak)]);
 }
 
-/** Returns the secret key of `derivePublicKey`: basepoint_secret + SHA256(per_commitment_point ‖ basepoint). */
+/**
+ * Returns the private key that matches the result of `derivePublicKey`:
+ * basepoint_secret + SHA256(per_commitment_point ‖ basepoint).
+ */
 export function derivePrivateKey(basepointSecret: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array {
   const basepoint = secp256k1.publicKey(basepointSecret);
   return secp256k1.addScalars(basepointSecret, sha256(concat([perCommitmentPoint, basepoint])));
 }
 
 /**
- * Derives the key that punishes a revoked commitment (BOLT 3, "revocationpubkey Derivation"). `revocationBasepoint`
- * belongs to the node which may punish, `perCommitmentPoint` to the commitment's owner.
+ * Derives a commitment's revocation public key (BOLT 3, "revocationpubkey Derivation"). `perCommitmentPoint` comes from
+ * the commitment's owner. `revocationBasepoint` comes from the other node, which would claim the penalty.
  */
 export function deriveRevocationPublicKey(revocationBasepoint: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array {
   return secp256k1.addPoints([
@@ -79,8 +83,8 @@ export function deriveRevocationPublicKey(revocationBasepoint: Uint8Array, perCo
 }
 
 /**
- * Returns the secret key of `deriveRevocationPublicKey`. It can be known once the commitment's owner has revealed its
- * secret.
+ * Returns the private key that matches the result of `deriveRevocationPublicKey`. The key can be derived only after the
+ * commitment's owner has revealed `perCommitmentSecret`.
  */
 export function deriveRevocationPrivateKey(
   revocationBasepointSecret: Uint8Array,

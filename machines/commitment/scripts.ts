@@ -9,8 +9,8 @@ import type { CommitmentKeys } from './keys.ts';
 import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 
 /**
- * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` forbids spending an output in the commitment's own block. With an anchor for each
- * side, every other output has this delay.
+ * `1 OP_CHECKSEQUENCEVERIFY OP_DROP` prevents an output from being spent in the same block as the commitment. In the
+ * `anchors` format, all outputs except the anchors are delayed by at least one block.
  */
 const ONE_BLOCK_DELAY = [opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY, opcodes.OP_DROP];
 const PREIMAGE_LENGTH = Uint8Array.of(32);
@@ -19,8 +19,8 @@ const PUSH_32_BYTES = 32;
 const PUSH_20_BYTES = 20;
 
 /**
- * Returns the 2-of-2 that locks a channel's funds, with the keys in lexical order (BOLT 3, "Funding Transaction
- * Output").
+ * Returns the 2-of-2 multisig script of the funding output, with the keys in lexicographic order
+ * (BOLT 3, "Funding Transaction Output").
  */
 export function fundingScript(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8Array): Uint8Array {
   const [lesser, greater] =
@@ -30,7 +30,7 @@ export function fundingScript(fundingPubkeyA: Uint8Array, fundingPubkeyB: Uint8A
 
 /**
  * Returns the `to_local` script of BOLT 3. The output of an HTLC transaction uses the same script. The owner can spend
- * the output after `toSelfDelay` blocks, the other node at once with the revocation key.
+ * the output after `toSelfDelay` blocks. The other node can spend the output immediately if it has the revocation key.
  */
 export function toLocalScript(
   keys: Pick<CommitmentKeys, 'revocationPubkey' | 'localDelayedPubkey'>,
@@ -73,9 +73,9 @@ export function anchorScript(fundingPubkey: Uint8Array): Uint8Array {
 export type HtlcScript = (htlc: Pick<CommitmentHtlc, 'direction' | 'paymentHash' | 'cltvExpiry'>) => Uint8Array;
 
 /**
- * Returns a function that makes the witness script of any HTLC output of one commitment transaction (BOLT 3, "Offered
- * HTLC Outputs" and "Received HTLC Outputs"). The common parts are compiled once, since hundreds of HTLCs may differ in
- * payment hash and expiry only.
+ * Returns a function that builds the witness scripts for a commitment's HTLC outputs (BOLT 3, "Offered HTLC Outputs"
+ * and "Received HTLC Outputs"). A commitment may have hundreds of these scripts, differing only in payment hash and
+ * expiry, so we compile the common parts just once.
  */
 export function htlcScripts(format: CommitmentFormat, keys: CommitmentKeys): HtlcScript {
   const start = script.compile([
@@ -140,21 +140,27 @@ export function p2wpkh(publicKey: Uint8Array): Uint8Array {
 export const SHARED_ANCHOR_SCRIPT = Uint8Array.of(opcodes.OP_1, 2, 0x4e, 0x73);
 
 /**
- * Returns whether a commitment output is an anchor. A keyed anchor is recognized by its amount, which is below every
- * allowed dust limit.
+ * Returns whether a commitment output is an anchor. We recognize the shared anchor by its script, and a per-side anchor
+ * by its amount of 330 sat. No other output can have that amount, because every allowed dust limit is higher.
  */
 export const isAnchorOutput = ({ script: output, value }: TxOutput): boolean =>
   value === ANCHOR_SAT || equals(output, SHARED_ANCHOR_SCRIPT);
 
-// We describe a spendable output by the last item of its witness: the witness script for P2WSH, the public key for
-// P2WPKH, or an empty item for the shared anchor. The length identifies the kind, since every channel script is longer
-// than a public key.
+// The functions below identify an output by the last item of the witness that spends it. That item is:
+// - the witness script, for P2WSH
+// - the public key, for P2WPKH
+// - empty, for the shared anchor
+//
+// The item's length tells these cases apart, since every witness script in a channel is longer than a public key.
 
-/** Returns the last witness item for `to_remote`. */
+/** Returns the last item of the witness that spends `to_remote`: either the public key or the witness script. */
 export const toRemoteItem = (format: CommitmentFormat, remotePubkey: Uint8Array): Uint8Array =>
   FORMATS[format].outputDelay === 0 ? remotePubkey : toRemoteAnchorsScript(remotePubkey);
 
-/** Returns the last witness item for the anchor that the owner of this funding key can spend. */
+/**
+ * Returns the last item of the witness that spends an anchor. For a per-side anchor, the item is the witness script for
+ * `fundingPubkey`. For the shared anchor, the item is empty.
+ */
 export const anchorItem = (format: CommitmentFormat, fundingPubkey: Uint8Array): Uint8Array =>
   FORMATS[format].anchors === 'shared' ? new Uint8Array() : anchorScript(fundingPubkey);
 
@@ -163,7 +169,10 @@ export function scriptPubkeyOf(item: Uint8Array): Uint8Array {
   return item.length === PUBKEY_LENGTH ? p2wpkh(item) : p2wsh(item);
 }
 
-/** Returns the `scriptCode` to sign for the output with this last witness item (BIP 143). */
+/**
+ * Returns the BIP 143 `scriptCode` for signing an input. `item` is the input's last witness item: a public key for
+ * P2WPKH, or a witness script for P2WSH.
+ */
 export function scriptCodeOf(item: Uint8Array): Uint8Array {
   if (item.length !== PUBKEY_LENGTH) return item;
   const { OP_DUP, OP_HASH160, OP_EQUALVERIFY, OP_CHECKSIG } = opcodes;

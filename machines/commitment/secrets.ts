@@ -12,24 +12,24 @@ export interface StoredSecret {
 }
 
 /**
- * A store keeps all secrets that a peer has revealed in at most 49 entries (BOLT 3, "Efficient Per-commitment Secret
- * Storage"). The entry at position b has an index that ends in b zero bits. The store is immutable, so `insertSecret`
- * returns a copy.
+ * Compact storage for all of the peer's revealed per-commitment secrets. It needs at most 49 entries
+ * (BOLT 3, "Efficient Per-commitment Secret Storage"). Array position b holds a secret whose `index` has b trailing
+ * zero bits. The store is immutable, so `insertSecret` returns a copy.
  */
 export type SecretStore = readonly StoredSecret[];
 
 export const EMPTY_SECRET_STORE: SecretStore = [];
 
 /**
- * Returns the index of a commitment's secret. The first commitment (number 0) uses 2^48 − 1, and each later one the
- * next lower index.
+ * Converts a commitment number to the index of its per-commitment secret. Indexes count down, starting at 2^48 − 1 for
+ * commitment number 0.
  */
 export function secretIndex(commitmentNumber: number): number {
   expectCommitmentNumber(commitmentNumber);
   return MAX_COMMITMENT_NUMBER - commitmentNumber;
 }
 
-/** Derives the per-commitment secret of a node's own commitment `commitmentNumber` from the channel's 32-byte seed. */
+/** Derives our per-commitment secret for `commitmentNumber` from the channel's 32-byte `seed`. */
 export function perCommitmentSecret(seed: Uint8Array, commitmentNumber: number): Uint8Array {
   return generateSecret(seed, secretIndex(commitmentNumber));
 }
@@ -38,8 +38,8 @@ export function perCommitmentSecret(seed: Uint8Array, commitmentNumber: number):
 const RUN_BITS = 8;
 
 /**
- * Returns a caching version of `perCommitmentSecret` for one seed. Consecutive numbers need four hashes on average
- * instead of about forty.
+ * Returns a caching version of `perCommitmentSecret` for one seed. When called with consecutive commitment numbers, it
+ * needs four hashes per secret on average, instead of about forty.
  */
 export function secretsOf(seed: Uint8Array): (commitmentNumber: number) => Uint8Array {
   let base: StoredSecret | undefined;
@@ -72,9 +72,9 @@ export function deriveSecret(base: Uint8Array, bits: number, index: number): Uin
 }
 
 /**
- * Returns the store with the next secret added. Throws `CommitmentError` with the code `secret_out_of_order` unless
- * `index` is one below the previous index, and with `invalid_secret` if the earlier secrets cannot be derived from the
- * new one.
+ * Returns a copy of `store` with the next secret added. Throws `CommitmentError` with one of these codes:
+ * - `secret_out_of_order`: `index` is not exactly one below the previous index.
+ * - `invalid_secret`: the new secret has the wrong length, or the earlier secrets cannot be derived from it.
  */
 export function insertSecret(store: SecretStore, index: number, secret: Uint8Array): SecretStore {
   const expected = nextSecretIndex(store);
@@ -97,13 +97,14 @@ export function insertSecret(store: SecretStore, index: number, secret: Uint8Arr
       );
     }
   }
-  // Secrets come in descending order, so all positions below this one are filled: the array has no holes.
+  // The array never has holes. Secrets arrive in descending order of index, which guarantees that all entries below
+  // `position` are already filled.
   return [...store.slice(0, position), { index, secret }, ...store.slice(position + 1)];
 }
 
 /**
- * Builds the store for the first `count` commitments directly. `secretOf` is called only for the secrets that the store
- * retains.
+ * Builds the store that would result from inserting the secrets of the first `count` commitments. `secretOf` is called
+ * only for the few secrets that remain in the final store.
  */
 export function secretStoreOf(count: number, secretOf: (commitmentNumber: number) => Uint8Array): SecretStore {
   const lowest = MAX_COMMITMENT_NUMBER + 1 - count;

@@ -21,8 +21,9 @@ export function commitmentSighash(built: BuiltCommitment): Uint8Array {
 }
 
 /**
- * Returns the sighash of the HTLC transaction for `built.htlcs[index]`. Pass `remote` for the `htlc_signature` in
- * `commitment_signed`, and `local` for the owner's SIGHASH_ALL signature over the unmodified transaction.
+ * Returns the sighash of the HTLC transaction for `built.htlcs[index]`. The sighash depends on `signer`:
+ * - `remote`: the hash for the `htlc_signature` in `commitment_signed`.
+ * - `local`: the hash that the commitment's owner signs with SIGHASH_ALL, if no inputs or outputs are added.
  */
 export function htlcSighash(built: BuiltCommitment, index: number, signer: 'local' | 'remote'): Uint8Array {
   const { transaction, witnessScript, amountSat } = htlcAt(built, index);
@@ -31,19 +32,22 @@ export function htlcSighash(built: BuiltCommitment, index: number, signer: 'loca
 }
 
 /**
- * Returns the sighash type of the `htlc_signature`s. With anchors it lets the owner add inputs and outputs to pay the
- * fee.
+ * Returns the sighash type of the `htlc_signature`s. Formats with anchors use SIGHASH_SINGLE|SIGHASH_ANYONECANPAY, so
+ * that the commitment's owner can add inputs and outputs to pay the fee.
  */
 export function remoteHtlcSighashType(format: CommitmentFormat): number {
   return FORMATS[format].anchors === 'none' ? SIGHASH_ALL : SIGHASH_SINGLE_ANYONECANPAY;
 }
 
 /**
- * Checks the signatures of a `commitment_signed` against the commitment of the node that received them (BOLT 2,
- * "Committing Updates So Far: commitment_signed"). The remote funding key signs the commitment. The remote HTLC key
- * signs its HTLC transactions, in the order of `built.htlcs`. Returns undefined if all signatures are right, otherwise
- * the error to fail the channel with: `wrong_htlc_signature_count`, `invalid_commitment_signature` or
- * `invalid_htlc_signature`, whose details name the HTLC.
+ * Verifies the signatures in a `commitment_signed` against `built`, which is the recipient's commitment
+ * (BOLT 2, "Committing Updates So Far: commitment_signed"). `signature` must be made with the remote funding key.
+ * `htlcSignatures` must be made with the remote HTLC key, and follow the order of `built.htlcs`.
+ *
+ * Returns undefined if all signatures are valid. Otherwise returns an error with one of these codes:
+ * - `wrong_htlc_signature_count`
+ * - `invalid_commitment_signature`
+ * - `invalid_htlc_signature` (the error's details identify the HTLC)
  */
 export function verifyCommitmentSignatures(
   built: BuiltCommitment,
@@ -77,7 +81,10 @@ export function verifyCommitmentSignatures(
   return undefined;
 }
 
-/** Adds the witness, so that the commitment transaction can be broadcast. The signatures are 64 bytes, compact. */
+/**
+ * Adds the witness, so that the commitment transaction can be broadcast. Both signatures must be in the 64-byte compact
+ * format.
+ */
 export function completeCommitment(
   built: BuiltCommitment,
   localSignature: Uint8Array,
@@ -94,10 +101,11 @@ export function completeCommitment(
 }
 
 /**
- * Returns the witness of an HTLC transaction's input, for a caller who first adds other inputs to the transaction. The
- * local signature must be one of SIGHASH_ALL over the final transaction. HTLC-success (a received HTLC) needs the
- * preimage. Throws `CommitmentError` with the code `wrong_preimage` when the preimage is missing, does not hash to the
- * payment hash, or was given for an offered HTLC.
+ * Returns the witness for the HTLC input of an HTLC transaction. The caller may first add other inputs to the
+ * transaction. `localSignature` must be a SIGHASH_ALL signature over the final transaction.
+ *
+ * Pass `paymentPreimage` only for a received HTLC (HTLC-success). Throws `CommitmentError` with the code
+ * `wrong_preimage` if a received HTLC has a missing or wrong preimage, or if a preimage is passed for an offered HTLC.
  */
 export function htlcWitness(
   format: CommitmentFormat,

@@ -9,11 +9,17 @@ import {
 } from './closing-transaction.ts';
 import { CommitmentError } from './errors.ts';
 
-/** A closing transaction has one of these sets of outputs. `closing_tlvs` has a record for the signature of each. */
+/**
+ * The variants of a closing transaction, which differ in the outputs that they include. Each variant has its own
+ * signature record in `closing_tlvs`.
+ */
 export const closingVariants = ['closerOutputOnly', 'closeeOutputOnly', 'closerAndCloseeOutputs'] as const;
 export type ClosingVariant = (typeof closingVariants)[number];
 
-/** The terms of a `closing_complete`. Its sender is the closer and pays the fee. The other side is the closee. */
+/**
+ * The terms of a `closing_complete` message. The sender is called the closer, and pays the fee. The recipient is called
+ * the closee.
+ */
 export interface CloseTerms {
   readonly closer: 'local' | 'remote';
   readonly closerScriptpubkey: Uint8Array;
@@ -22,13 +28,13 @@ export interface CloseTerms {
   readonly locktime: number;
 }
 
-/** The input signals that a transaction with a higher fee may replace this one (BOLT 3, "Closing Transaction"). */
+/** The sequence of the closing transaction's input. This value signals RBF (BOLT 3, "Closing Transaction"). */
 export const SIMPLE_CLOSE_SEQUENCE = 0xfffffffd;
 
 type Output = Omit<BuiltClosing['outputs'][number], 'index'>;
 
 /**
- * Returns the closer's and the closee's output for these terms, even if they are dust (BOLT 3, "Closing Transaction").
+ * Returns the outputs of both the closer and the closee, without removing dust outputs (BOLT 3, "Closing Transaction").
  * Throws `CommitmentError` with the code `close_fee_exceeds_balance` when the closer cannot pay the fee.
  */
 export function simpleOutputs(
@@ -54,14 +60,20 @@ export function simpleOutputs(
   };
 }
 
-/** Builds a transaction that `closing_complete` and `closing_sig` sign. Throws as `simpleOutputs` does. */
+/**
+ * Builds the closing transaction for `closing_complete` and `closing_sig`. Throws `CommitmentError` if the closer
+ * cannot pay the fee.
+ */
 export function buildSimpleClosing(funds: ClosingFunds, terms: CloseTerms, variant: ClosingVariant): BuiltClosing {
   const { closer, closee } = simpleOutputs(funds, terms);
   const outputs = { closerOutputOnly: [closer], closeeOutputOnly: [closee], closerAndCloseeOutputs: [closer, closee] };
   return assembleClosing(funds, outputs[variant], SIMPLE_CLOSE_SEQUENCE, terms.locktime);
 }
 
-/** Returns the minimum amount that an output with this script must have to be relayed (BOLT 3, "Dust Limits"). */
+/**
+ * Returns the dust threshold for `script`. Bitcoin nodes do not relay a transaction that pays a smaller amount to that
+ * script (BOLT 3, "Dust Limits").
+ */
 export function dustThreshold(script: Uint8Array): Sat {
   const [first, second, third, fourth] = script;
   if (first === opcodes.OP_RETURN) return 0n;
@@ -73,11 +85,17 @@ export function dustThreshold(script: Uint8Array): Sat {
 
 export const isDust = ({ amountSat, scriptPubkey }: Output): boolean => amountSat < dustThreshold(scriptPubkey);
 
-/** Returns the minimum relay fee of the transaction. An RBF replacement must also add at least this much fee. */
+/**
+ * Returns the minimum relay fee of the transaction. To replace an earlier transaction by RBF, this transaction must pay
+ * at least that amount on top of the earlier fee.
+ */
 export const relayFeeOf = ({ outputs }: BuiltClosing): Sat =>
   closingRelayFee(outputs.map(({ scriptPubkey }) => scriptPubkey));
 
-/** Returns whether nodes relay the transaction. The closee has to sign it either way. */
+/**
+ * Returns whether Bitcoin nodes would relay the transaction. The closee must sign the transaction even if it would not
+ * be relayed.
+ */
 export const isRelayed = (built: BuiltClosing): boolean =>
   built.feeSatoshis >= relayFeeOf(built) && !built.outputs.some(isDust);
 

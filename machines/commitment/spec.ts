@@ -1,11 +1,11 @@
 import type { Msat } from '../../protocols/units.ts';
 
 /**
- * A channel's commitment transactions have one of these formats, which `FORMATS` describes:
- * - `zero_fee`: zero_fee_commitments (no fee at all, and one anchor that both sides share);
- * - `anchors`: option_static_remotekey and option_anchors (HTLC transactions without a fee);
- * - `static_remotekey`: option_static_remotekey alone;
- * - `legacy`: neither, so that `remotepubkey` changes with every commitment.
+ * The formats of commitment transactions, with the features that select each format. `FORMATS` has the details.
+ * - `zero_fee`: zero_fee_commitments. The commitment pays no fee, and has one anchor that both sides share.
+ * - `anchors`: option_static_remotekey and option_anchors. HTLC transactions pay no fee.
+ * - `static_remotekey`: only option_static_remotekey.
+ * - `legacy`: none of these features. `remotepubkey` changes with every commitment.
  */
 export type CommitmentFormat = 'zero_fee' | 'anchors' | 'static_remotekey' | 'legacy';
 
@@ -19,9 +19,9 @@ export interface CommitmentHtlc {
 }
 
 /**
- * A commitment transaction pays these amounts, seen from its owner. HTLC amounts are already deducted from the
- * balances. The opener's fee and anchors are not: `buildCommitment` deducts them. Balances and HTLCs add up to the
- * channel's capacity.
+ * The feerate, balances and HTLCs of a commitment transaction. "Local" means the commitment's owner. The balances
+ * exclude the HTLC amounts, so balances and HTLCs add up to the channel's capacity. The opener's balance still includes
+ * the fee and anchors, which `buildCommitment` deducts later.
  */
 export interface CommitmentSpec {
   readonly feeratePerKw: number;

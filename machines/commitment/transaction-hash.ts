@@ -5,9 +5,10 @@ import { SIGHASH_ALL } from '../../protocols/crypto/witness-signature.ts';
 import type { Sat } from '../../protocols/units.ts';
 
 /*
- * These functions hash transactions with a single input, which covers all of BOLT 3. They return the same results as
- * `Transaction.getHash` and `hashForWitnessV0` of bitcoinjs-lib, which take several times as long. Speed matters here:
- * every commitment is hashed twice, and every HTLC transaction in it once.
+ * Fast hash functions for transactions with a single input. All commitment, HTLC and closing transactions of BOLT 3
+ * have a single input. The results are the same as from `Transaction.getHash` and `hashForWitnessV0` in bitcoinjs-lib,
+ * but those functions take several times as long. Speed matters because we hash every commitment twice, and also hash
+ * each of its HTLC transactions.
  */
 
 const ZERO_HASH = new Uint8Array(32);

@@ -1,13 +1,13 @@
 import { htlcMachine, type CommitmentEvent, type HtlcState } from './htlc.machine.ts';
 
 /*
- * Looks up the properties of each HTLC state. They are derived from the HTLC chart when the module loads, so that
- * commitment calculations need no separate state table.
+ * Lookup functions for the properties of each HTLC state. The properties are derived from the HTLC statechart when this
+ * module loads, so we need not maintain a separate state table for commitment calculations.
  */
 
 export type Side = 'local' | 'remote';
 
-/** Whether an update is not yet in one side's commitment, is in it, or has been removed from it. */
+/** The status of an update in one side's commitment: not yet added (`before`), present (`in`), or removed (`gone`). */
 export type Stage = 'before' | 'in' | 'gone';
 
 export type CommitmentStep = CommitmentEvent['type'];
@@ -58,7 +58,7 @@ const factsOf = (state: HtlcState): StateFacts => {
 /** Returns the `Stage` of an update in `state`, relative to the latest commitment of `side`. */
 export const stageOf = (state: HtlcState, side: Side): Stage => factsOf(state).stage[side];
 
-/** Returns the state that `step` leads to, or the same state where the chart has no such transition. */
+/** Returns the state that follows `state` on the event `step`. Returns `state` itself if it has no such transition. */
 export const stateAfter = (state: HtlcState, step: CommitmentStep): HtlcState => factsOf(state).after[step] ?? state;
 
 /** The inverse of `stateAfter`. Returns `state` itself if no transition for `step` leads to it. */
@@ -71,16 +71,16 @@ const movedBy: Partial<Record<CommitmentStep, readonly HtlcState[]>> = {};
 export const statesMovedBy = (step: CommitmentStep): readonly HtlcState[] =>
   (movedBy[step] ??= htlcStates.filter((state) => factsOf(state).after[step] !== undefined));
 
-/** Returns whether our next commitment_signed carries a change of an HTLC in this state. */
+/** Returns whether our next commitment_signed will add or remove an HTLC that is in `state`. */
 export const isUnsigned = (state: HtlcState): boolean => factsOf(state).unsigned;
 
-/** Returns whether the peer's next commitment_signed carries a change of an HTLC in this state. */
+/** Returns whether the peer's next commitment_signed must add or remove an HTLC that is in `state`. */
 export const isUncommitted = (state: HtlcState): boolean => factsOf(state).uncommitted;
 
 /** Returns whether the removal of an HTLC in this state is irrevocably committed on both sides. */
 export const isSettled = (state: HtlcState): boolean => factsOf(state).settled;
 
-/** Collects all states that an HTLC can reach after the event `beginning`. */
+/** Returns all states that an HTLC can reach, given whether its first event is `offer` or `receive`. */
 function statesFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
   const reached = new Set<string>();
   const { states } = htlcMachine.root;
@@ -96,9 +96,9 @@ function statesFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
 
 const statesByDirection = { offered: statesFrom('offer'), received: statesFrom('receive') } as const;
 
-/** Returns whether an HTLC of that direction can be in `state`. */
+/** Returns whether `state` is a possible state for an HTLC with the given `direction`. */
 export const isStateOf = (direction: 'offered' | 'received', state: HtlcState): boolean =>
   statesByDirection[direction].has(state);
 
-/** Returns the event that signs the next commitment of `side`. */
+/** Returns the event that occurs when the next commitment of `side` is signed. */
 export const signingStep = (side: Side): CommitmentStep => (side === 'local' ? 'commitReceived' : 'commitSent');

@@ -5,14 +5,20 @@ import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type C
 import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
 
-/** An HTLC as plain data, in the form that the database stores and the rest of the channel reads. */
+/**
+ * An HTLC as plain data. The database stores HTLCs in this form, and the rest of the channel code reads them in this
+ * form.
+ */
 export interface HtlcRow {
   readonly details: HtlcDetails;
   readonly state: HtlcState;
   readonly removal: HtlcRemoval | undefined;
 }
 
-/** A change to an HTLC within a turn. `before` is undefined for a new HTLC, and `after` for a removed one. */
+/**
+ * An HTLC's row before and after a turn. `before` is undefined if the HTLC is new. `after` is undefined if the HTLC was
+ * removed.
+ */
 export interface HtlcChange {
   readonly key: string;
   readonly before: HtlcRow | undefined;
@@ -31,8 +37,8 @@ interface Slot {
 }
 
 /**
- * Returns the key of an HTLC within its channel. It includes the direction, since the ids of each direction count from
- * 0.
+ * Returns a key that identifies an HTLC within its channel. The id alone is not unique, because offered and received
+ * HTLCs are numbered separately.
  */
 export const htlcKey = (direction: HtlcDetails['direction'], id: bigint): string => `${direction}:${id}`;
 
@@ -45,18 +51,21 @@ const SETTLED = htlcStates.filter(isSettled);
 const byId = (a: HtlcRow, b: HtlcRow): number => (a.details.id < b.details.id ? -1 : 1);
 
 /**
- * Holds the live HTLC actors of one channel, in recycled slots. The table sends them events and indexes them by their
- * state; the chart alone decides what they may do. The table is mutable: it belongs to the channel's actor and is
- * rebuilt from rows after a failed turn.
+ * Holds the running HTLC actors of one channel. Each actor occupies a slot, which is reused for a new HTLC once the
+ * previous HTLC is gone. The table only sends events to the actors and indexes the actors by state. The HTLC statechart
+ * decides which transitions are allowed.
+ *
+ * The channel's actor owns the table and mutates it in place. If a turn fails, the table is rebuilt from the stored
+ * rows.
  */
 export class HtlcTable implements HtlcRows {
   #parent: AnyActorRef | undefined;
   readonly #slots = new Map<string, Slot>();
   readonly #free: Slot[] = [];
   readonly #byState = new Map<HtlcState, Set<Slot>>();
-  /** For each changed HTLC, its row as of the last call of `takeChanges`. */
+  /** The previous row of each HTLC that has changed since the last call of `takeChanges`. */
   readonly #changed = new Map<string, HtlcRow | undefined>();
-  /** One tally per dust limit, created on first use. */
+  /** Running totals of the HTLCs. There is one `HtlcTally` per dust limit, created on first use. */
   readonly #tallies: HtlcTally[] = [];
   #slotsMade = 0;
   #settledMsat: Msat = 0n;
@@ -68,8 +77,8 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Starts the stored HTLCs as children of the channel's actor. Call it once, before any other method. The constructor
-   * cannot do this, since the table is created before the actor.
+   * Starts an actor for each stored HTLC, as a child of the channel's actor `parent`. Call this method once, before any
+   * other method. It is separate from the constructor because the table is created before the channel's actor.
    */
   attach(parent: AnyActorRef): void {
     this.#parent = parent;
@@ -91,8 +100,8 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Our net gain from all fulfilled HTLCs that have left this table. `brokenInvariant` checks balance changes against
-   * it.
+   * The net amount that we have gained from settled HTLCs: fulfilled incoming HTLCs minus fulfilled outgoing HTLCs. An
+   * HTLC is counted when it leaves this table. `brokenInvariant` uses the amount to verify changes in our balance.
    */
   get settledMsat(): Msat {
     return this.#settledMsat;
@@ -118,12 +127,12 @@ export class HtlcTable implements HtlcRows {
     return [...(this.#byState.get(state) ?? [])].flatMap((slot) => slot.row ?? []).sort(byId);
   }
 
-  /** Returns whether our next commitment_signed carries a change of an HTLC. */
+  /** Returns whether any HTLC addition or removal is waiting for our next commitment_signed. */
   get hasUnsigned(): boolean {
     return this.#some(UNSIGNED);
   }
 
-  /** Returns whether the peer's next commitment_signed carries a change of an HTLC. */
+  /** Returns whether any HTLC addition or removal is waiting for the peer's next commitment_signed. */
   get hasUncommitted(): boolean {
     return this.#some(UNCOMMITTED);
   }
@@ -137,8 +146,8 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Fulfills or fails an HTLC that is irrevocably committed. The caller has checked that it is; the chart ignores the
-   * event in any other state.
+   * Fulfills or fails an HTLC. The caller must have checked that the HTLC is irrevocably committed. In any other state,
+   * the HTLC's statechart ignores the event.
    */
   remove(direction: HtlcDetails['direction'], id: bigint, removal: HtlcRemoval): void {
     const slot = this.#slots.get(htlcKey(direction, id));
@@ -153,9 +162,9 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"). Returns the unsigned HTLC
-   * additions of both directions, which are dropped. Their ids can be reused without leaving gaps, since unsigned HTLCs
-   * always have the highest ids.
+   * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"). Drops every offered or received
+   * HTLC whose addition was not signed yet, and returns the dropped HTLCs. These always have the highest ids, so the
+   * caller can reuse the ids without leaving a gap.
    */
   disconnect(): HtlcRow[] {
     const undone = (['RCVD_ADD_HTLC', 'SENT_ADD_HTLC'] as const).flatMap((state) => this.inState(state));

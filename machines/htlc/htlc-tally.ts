@@ -2,7 +2,10 @@ import type { Msat } from '../../protocols/units.ts';
 import type { HtlcRow } from './htlc-table.ts';
 import type { HtlcDetails, HtlcState } from './htlc.machine.ts';
 
-/** The totals of all HTLCs in one state. Commitments treat such HTLCs alike. */
+/**
+ * The totals of all HTLCs in one state. We group by state because the state determines which commitments contain an
+ * HTLC.
+ */
 export interface StateSums {
   readonly state: HtlcState;
   readonly direction: HtlcDetails['direction'];
@@ -16,8 +19,8 @@ export interface StateSums {
 }
 
 /**
- * Keeps running totals of HTLCs by state. Validating a new HTLC needs these totals several times, so recomputing them
- * would slow down a channel with many HTLCs.
+ * Keeps running totals of a channel's HTLCs, grouped by state. We read the totals several times to validate each new
+ * HTLC. Recomputing them every time would be slow in a channel with many HTLCs.
  */
 export class HtlcTally {
   readonly dustLimitMsat: Msat;
@@ -33,7 +36,7 @@ export class HtlcTally {
     return this.#byState.values();
   }
 
-  /** Adds an HTLC to the sums of its state, or takes it out. */
+  /** Adds an HTLC to the totals for its state if `change` is 1, and subtracts the HTLC if `change` is -1. */
   count({ details, state, removal }: HtlcRow, change: 1 | -1): void {
     const { direction, amountMsat } = details;
     let sums = this.#byState.get(state);

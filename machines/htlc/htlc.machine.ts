@@ -15,8 +15,8 @@ export interface HtlcDetails {
 }
 
 /**
- * `attribution` is BOLT 4's 920-byte `attribution_data`. Without such data, the key is omitted rather than set to
- * undefined.
+ * How an HTLC was fulfilled or failed. `attribution` is the 920-byte `attribution_data` of BOLT 4. If there is no
+ * attribution data, the property is omitted rather than set to undefined.
  */
 export type HtlcRemoval =
   | { readonly kind: 'fulfilled'; readonly paymentPreimage: Uint8Array; readonly attribution?: Uint8Array }
@@ -44,17 +44,18 @@ export type HtlcEvent =
   | { type: 'release' };
 
 /**
- * This chart follows one HTLC through commitment_signed and revoke_and_ack. It has ten states for an HTLC that we
- * offered and ten for one that we received. Their names are Core Lightning's and say who did what last. The tags of a
- * state alone decide whether an HTLC is in a commitment:
+ * This statechart follows one HTLC through the exchange of commitment_signed and revoke_and_ack. There are ten states
+ * for an offered HTLC and ten for a received HTLC. The state names come from Core Lightning, and describe the last
+ * message that we sent or received.
  *
- * - `inLocal`, `inRemote`: it is an output (or trimmed) of our or the peer's latest commitment;
- * - `goneLocal`, `goneRemote`: it was in that commitment and is removed;
- * - `unsigned`: our next `commitment_signed` will carry a change of it;
- * - `uncommitted`: the peer's next `commitment_signed` has to carry a change of it.
+ * Whether an HTLC is in a commitment depends only on the tags of its state:
+ * - `inLocal`, `inRemote`: the HTLC is in our latest commitment or the peer's, respectively. It may be trimmed.
+ * - `goneLocal`, `goneRemote`: the HTLC has been removed from that side's commitment.
+ * - `unsigned`: our next `commitment_signed` will add or remove the HTLC.
+ * - `uncommitted`: the peer's next `commitment_signed` must add or remove the HTLC.
  *
- * An actor starts in `free` and returns there, to be reused for another HTLC: XState keeps every actor id in memory, so
- * new actors would leak.
+ * An actor starts in the state `free`, and returns to `free` so that it can be reused for another HTLC. Creating a new
+ * actor for each HTLC would leak memory, because XState never forgets an actor id.
  */
 export const htlcMachine = setup({
   types: {

@@ -20,7 +20,10 @@ export interface Output {
   readonly script: Uint8Array;
 }
 
-/** The transaction lists its inputs and outputs in the order of their serial ids. The initiator's ids are even. */
+/**
+ * An input or output with a `serial_id`. The transaction's inputs and outputs are sorted by this id. The initiator uses
+ * even ids.
+ */
 export interface Numbered {
   readonly serialId: bigint;
 }
@@ -37,10 +40,10 @@ export interface ConstructionTerms {
   readonly feeratePerKw: number;
   readonly locktime: number;
   readonly dustLimitSatoshis: Sat;
-  /** A splice spends the channel's funding output, which belongs to both sides. */
+  /** For a splice, the channel's current funding output, which the transaction spends. Undefined for dual funding. */
   readonly sharedInput: SpentOutput | undefined;
   readonly sharedOutput: Output;
-  /** The peer adds this much to the shared output. A negative amount is taken out of it. */
+  /** The amount that the peer adds to the shared output. Negative if the peer withdraws funds. */
   readonly remoteContributionSat: Sat;
 }
 
@@ -86,8 +89,9 @@ export function newConstruction(
 }
 
 /**
- * Returns a serial id that looks random, so that the order of outputs does not reveal which is the change (BOLT 2, "The
- * tx_add_input Message"). It is derived from the terms, since charts must be deterministic.
+ * Returns a serial id that looks random, so that the order of outputs does not reveal the change output
+ * (BOLT 2, "The tx_add_input Message"). Statecharts must be deterministic, so we derive the id from a hash of the
+ * agreed terms instead of using real randomness.
  */
 function serialIdAt({ channelId, sharedOutput, isInitiator }: ConstructionTerms, place: number): bigint {
   const hash = sha256(concat([channelId, new TextEncoder().encode(`${sharedOutput.amountSat}/${place}`)]));
@@ -101,7 +105,7 @@ export const senderOf = ({ isInitiator }: ConstructionTerms, { serialId }: Numbe
 export const isSameOutpoint = (a: Pick<SpentOutput, 'txid' | 'outputIndex'>, b: typeof a | undefined): boolean =>
   a.outputIndex === b?.outputIndex && equals(a.txid, b.txid);
 
-/** Returns the output that a `tx_add_input` spends, or undefined if it names none. */
+/** Returns the output that a `tx_add_input` spends, or undefined if the message does not identify a valid output. */
 export function spentBy(
   { sharedInput }: ConstructionTerms,
   { prevtx, prevtxVout: outputIndex, sharedInputTxid }: MessageOf<'tx_add_input'>,
@@ -117,7 +121,10 @@ export function spentBy(
   }
 }
 
-/** Applies a message of either side. The peer's must have passed `changeFault`. */
+/**
+ * Adds or removes an input or output, according to a message from either side. The caller must first validate a peer's
+ * message with `changeFault`.
+ */
 export function changed(construction: Construction, message: Change): Partial<Construction> {
   const { inputs, outputs } = construction;
   const { serialId } = message;
@@ -152,7 +159,10 @@ export function unsignedTransaction({ inputs, outputs, locktime }: Construction)
 export const totalSat = (all: readonly { readonly amountSat: Sat }[]): Sat =>
   sumOf(all.map(({ amountSat }) => amountSat));
 
-/** Returns the inputs and outputs that a side has added. The shared ones count for the initiator. */
+/**
+ * Returns the inputs and outputs that `side` has added. The shared input and shared output are attributed to the
+ * initiator.
+ */
 export function addedBy(construction: Construction, side: Side): Pick<Construction, 'inputs' | 'outputs'> {
   const isIts = (each: Numbered): boolean => senderOf(construction, each) === side;
   return { inputs: construction.inputs.filter(isIts), outputs: construction.outputs.filter(isIts) };

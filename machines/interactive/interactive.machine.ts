@@ -8,7 +8,7 @@ export type InteractiveEvent = { readonly type: 'begin' } | Change | MessageOf<'
 /** Each effect is a message for the peer. */
 export type InteractiveEffect = Addition | MessageOf<'tx_complete'>;
 type Context = ActorContext<Construction, InteractiveEffect | Unexpected>;
-/** The states in which the chart can be between events. The other states are transient. */
+/** The states in which the statechart waits for an event, or has finished. It leaves all other states immediately. */
 export type InteractiveState = 'agreed' | 'theirTurn' | 'theirLastTurn' | 'complete' | 'failed';
 
 const { step, always } = stepsOf<Construction, InteractiveEffect, InteractiveEvent>();
@@ -29,7 +29,10 @@ const changes = { tx_add_input: change, tx_add_output: change, tx_remove_input: 
 const addNext = { guard: 'hasMoreToAdd', target: 'theirTurn', actions: 'addNext' } as const;
 const refuse = { guard: 'isInvalid', target: 'failed', actions: 'noteInvalid' } as const;
 
-/** The interactive-tx protocol. Its state is stored in the channel's data, so the channel's journal covers it. */
+/**
+ * The statechart of the interactive-tx protocol. Its state is stored in the channel's data, so it needs no journal
+ * apart from the channel's.
+ */
 export const interactiveMachine = setup({
   types: {
     context: {} as Context,

@@ -22,17 +22,24 @@ import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } f
 export type Fault = string | undefined;
 
 /**
- * The limit on inputs and on outputs in BOLT 2, "The tx_complete Message". It keeps the transaction far below the
- * weight limit.
+ * The maximum number of inputs, and also of outputs, from BOLT 2, "The tx_complete Message". This limit keeps the
+ * transaction far below the maximum weight.
  */
 export const MAX_COUNT = 252;
-/** BOLT 2, "The tx_add_input Message" and "The tx_add_output Message". */
+/**
+ * The limit on the number of tx_add_input messages from the peer, and separately on tx_add_output messages
+ * (BOLT 2, "The tx_add_input Message" and "The tx_add_output Message").
+ */
 const MAX_MESSAGES = 4_096;
 /**
- * Limits the total size of the peer's `prevtx` fields, which the journal stores. It allows 4 kB for each of 252 inputs.
+ * The maximum total size of the peer's `prevtx` fields. We limit the size because the journal stores these fields. The
+ * limit leaves about 4 kB per input if the peer adds the maximum of 252 inputs.
  */
 const MAX_PREVTX_BYTES = 1_000_000;
-/** BOLT 3, "Dust Limits": no output of this amount is dust, whatever its script. */
+/**
+ * The highest dust threshold of any script type. An output of at least this amount is never dust
+ * (BOLT 3, "Dust Limits").
+ */
 export const LEGACY_DUST_SAT = 546n;
 
 /** Returns whether a script is a version byte and one push of 2 to 40 bytes (BIP 141). */
@@ -51,7 +58,7 @@ function isStandard(script: Uint8Array): boolean {
   return isFramed([0x76, 0xa9, 20], [0x88, 0xac]) || isFramed([0xa9, 20], [0x87]);
 }
 
-/** Checks a message by which the peer adds or removes an input or output. */
+/** Validates the peer's tx_add_input, tx_add_output, tx_remove_input or tx_remove_output. */
 export function changeFault(construction: Construction, message: Change): Fault {
   const { type, serialId } = message;
   if (senderOf(construction, message) === 'local') return `the serial_id ${serialId} of ${type} has the wrong parity`;
@@ -68,7 +75,10 @@ export function changeFault(construction: Construction, message: Change): Fault 
   return message.type === 'tx_add_input' ? inputFault(construction, message) : outputFault(construction, message);
 }
 
-/** BOLT 2, "The tx_add_input Message", in "Interactive Transaction Construction" and in "Channel Splicing". */
+/**
+ * Validates an input from the peer. The rules are in BOLT 2, "The tx_add_input Message", under both "Interactive
+ * Transaction Construction" and "Channel Splicing".
+ */
 function inputFault(construction: Construction, message: MessageOf<'tx_add_input'>): Fault {
   const { isInitiator, sharedInput, inputs, received } = construction;
   const { sequence, prevtx, sharedInputTxid } = message;
@@ -81,14 +91,15 @@ function inputFault(construction: Construction, message: MessageOf<'tx_add_input
   const spent = spentBy(construction, message);
   if (spent === undefined)
     return isShared ? 'the shared input is not the funding output' : 'prevtx is no transaction with that output';
-  // Otherwise the peer could count the whole channel capacity as its own contribution.
+  // The peer must not add the funding output as an ordinary input. If it did, the whole channel capacity would count as
+  // the peer's own contribution.
   if (!isShared && isSameOutpoint(spent, sharedInput)) return 'expected the funding output as the shared input only';
   if (inputs.some((each) => isSameOutpoint(each, spent))) return 'the transaction has that input already';
   if (spent.amountSat < 0n || spent.amountSat > MAX_SATOSHIS) return `no output can hold ${spent.amountSat} sat`;
   return isWitnessProgram(spent.script) ? undefined : 'expected a segwit input, since any other can change the txid';
 }
 
-/** BOLT 2, "The tx_add_output Message". */
+/** Validates an output from the peer (BOLT 2, "The tx_add_output Message"). */
 function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: MessageOf<'tx_add_output'>): Fault {
   if (!isStandard(script)) return 'expected an output with a standard script';
   const minSat = isWitnessProgram(script) ? dustLimitSatoshis : maxOf(dustLimitSatoshis, LEGACY_DUST_SAT);
@@ -96,7 +107,10 @@ function outputFault({ dustLimitSatoshis }: Construction, { sats, script }: Mess
   return sats > MAX_SATOSHIS ? `no output can hold ${sats} sat` : undefined;
 }
 
-/** Checks the whole transaction (BOLT 2, "The tx_complete Message", in both sections). */
+/**
+ * Validates the completed transaction. The rules are in BOLT 2, "The tx_complete Message", under both "Interactive
+ * Transaction Construction" and "Channel Splicing".
+ */
 export function completionFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, inputs, outputs } = construction;
   if (Math.max(inputs.length, outputs.length) > MAX_COUNT) return `expected at most ${MAX_COUNT} inputs and outputs`;
@@ -113,8 +127,8 @@ export function completionFault(construction: Construction): Fault {
 }
 
 /**
- * Checks that the peer's inputs cover its contribution, its outputs and its fee. The fee is computed from the minimum
- * weight of everything that the peer added.
+ * Checks that the peer's inputs are worth enough to pay for the peer's contribution, outputs and share of the fee. We
+ * compute that share from the minimum weight of everything that the peer added.
  */
 function feeFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, remoteContributionSat, feeratePerKw } = construction;
@@ -128,8 +142,8 @@ function feeFault(construction: Construction): Fault {
 }
 
 /**
- * Returns a lower bound for an input's weight. Signatures vary in length, and a script path's witness may be nearly
- * empty.
+ * Returns a lower bound for the weight of a signed input. We cannot know the exact weight yet: signatures vary in
+ * length, and the witness of a script spend may be nearly empty.
  */
 function minWeight({ sharedInput }: Construction, input: AddedInput): number {
   if (isSameOutpoint(input, sharedInput)) return SHARED_INPUT_WEIGHT - 4;

@@ -1,6 +1,7 @@
 /**
- * The checks return two kinds of result. On a *violation* we disconnect the peer. A *fault* is a reason to send in
- * `tx_abort`, which cancels only the attempt (BOLT 2, "Channel Splicing").
+ * Validates splices and RBF attempts (BOLT 2, "Channel Splicing"). A failed check has one of two results:
+ * - A *violation* makes us disconnect the peer.
+ * - A *fault* cancels only the current attempt. The fault is a text, which we send as the reason in `tx_abort`.
  */
 import { equals } from 'uint8arrays/equals';
 import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -28,7 +29,10 @@ import { checksSplices, isDue, transactionFault } from './confirmable.ts';
 import { confirmedSplice, knowsSplicing, reserveFor, splicesOf } from './funding-views.ts';
 import type { SpliceRequest } from './splice-data.ts';
 
-/** The parts of a channel that the splice rules need. The API also runs these rules, before it reserves UTXOs. */
+/**
+ * The subset of a channel that the splice rules need. With this subset, the API can check a splice request before
+ * reserving UTXOs for it.
+ */
 export type SplicedChannel = Pick<ChannelContext, 'data' | 'htlcs'> & {
   readonly environment: Pick<ChannelContext['environment'], 'policy'>;
 };
@@ -37,11 +41,14 @@ export type Proposal = MessageOf<'splice_init' | 'tx_init_rbf'>;
 export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
 
 /**
- * RBF attempts are limited because each needs its own signatures for every commitment. The number is from BOLT 2, "The
- * tx_init_rbf Message".
+ * The maximum number of RBF attempts, taken from BOLT 2, "The tx_init_rbf Message". A limit is needed because every new
+ * commitment must be signed once for each pending attempt.
  */
 export const MAX_REPLACEMENTS = 10;
-/** Limits the size of the stored channel, which keeps every aborted attempt for which we signed a commitment. */
+/**
+ * The maximum number of entries in `abortedSplices`. We must remember every attempt that was aborted after we signed a
+ * commitment for it, so without a limit the stored channel could keep growing.
+ */
 export const MAX_ABORTED_SPLICES = 100;
 
 /** A locktime at or above this value is a timestamp rather than a block height. */
@@ -61,7 +68,10 @@ export const feerateIn = (message: Proposal): number =>
 export const minRbfFeerate = (feeratePerKw: number): number =>
   Math.max(Math.floor((feeratePerKw * 25) / 24), feeratePerKw + 25);
 
-/** BOLT 2, "The splice_init Message", "The splice_ack Message", "The tx_init_rbf Message", "The tx_ack_rbf Message". */
+/**
+ * Validates the peer's proposal or acceptance of a splice or an RBF attempt. See BOLT 2, "The splice_init Message",
+ * "The splice_ack Message", "The tx_init_rbf Message" and "The tx_ack_rbf Message".
+ */
 function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acceptance): Verdict {
   const isReplacement = message.type === 'tx_init_rbf' || message.type === 'tx_ack_rbf';
   if (isDualFundingPending(data)) return must(isReplacement, 'splice_out_of_order', 'an open channel', message.type);
@@ -83,14 +93,14 @@ function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acc
   );
 }
 
-/** Returns why this node declines the peer's proposal. */
+/** Returns our reason for declining the peer's proposal, or undefined if there is none. */
 export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
-  // We would contribute nothing to the peer's RBF attempt, so that attempt would silently undo the splice that our user
-  // requested.
+  // The peer may not replace a splice that we initiated. We contribute nothing to the peer's RBF attempts, so the
+  // replacement would silently cancel our user's splice.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
     return 'the pending splice was begun by this node, which replaces it itself';
-  // With a timestamp as the locktime, the peer could make a restored node or a watchtower mistake the splice for a
-  // commitment.
+  // Commitments use locktimes in the timestamp range. If a splice did too, a watchtower or a node restored from backup
+  // could mistake the splice for a commitment.
   if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
   const { data } = channel;
   if (data.spliceRequest !== undefined) return 'both sides have asked for a replacement at once: try again';
@@ -105,7 +115,7 @@ export function proposalFault(channel: SplicedChannel, message: Proposal): Fault
   );
 }
 
-/** Returns why this node cannot ask for the splice. */
+/** Returns the reason why we cannot propose the requested splice, or undefined if we can. */
 export function requestFault(
   channel: SplicedChannel,
   { contribution: { amountSat, outputs }, feeratePerKw }: Pick<SpliceRequest, 'contribution' | 'feeratePerKw'>,
@@ -135,9 +145,9 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
     return 'the funding transaction is not confirmed yet';
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'the pending splice is already confirmed';
-  // This happens if a splice confirmed before the peer's tx_signatures arrived, and a reorg then removed the splice. If
-  // we began another attempt now, the two sides could send different `next_funding` txids, which fails the channel
-  // (BOLT 2, "Message Retransmission").
+  // We can lack the peer's tx_signatures if the splice confirmed before that message arrived, and a reorg then removed
+  // the splice. We must not start another attempt in that state. After a reconnection, the two sides could send
+  // different `next_funding` txids, and the mismatch would fail the channel (BOLT 2, "Message Retransmission").
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
     return `the signatures of the pending ${name} have not all arrived: reconnect first`;
   if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
@@ -156,8 +166,9 @@ export function capacityFault({ data, environment: { policy } }: SplicedChannel,
 }
 
 /**
- * A side that takes money out, or adds an output, must keep the reserve of the new capacity (BOLT 2, "The tx_complete
- * Message", in "Channel Splicing"). The opener must also be able to pay for the commitments.
+ * Checks the remaining balance of `side` if that side splices out or adds an output. The balance must cover the reserve
+ * for the new capacity (BOLT 2, "The tx_complete Message", in "Channel Splicing"). The opener's balance must also cover
+ * the commitment fee.
  */
 function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, hasOutputs: boolean): Fault {
   if (amounts[side] >= 0n && !hasOutputs) return undefined;
@@ -169,8 +180,8 @@ function balanceFault(channel: SplicedChannel, amounts: Amounts, side: Side, has
 }
 
 /**
- * Returns a side's balance, and the minimum that it must keep for reserve and fees if the capacity changes by
- * `changeSat`.
+ * Returns the current balance of `side` (`balanceMsat`) and its required minimum balance (`keptMsat`). The minimum
+ * covers the reserve and fees after the capacity has changed by `changeSat`.
  */
 function balanceAndMinimum(
   { data, htlcs, environment }: SplicedChannel,
@@ -184,7 +195,8 @@ function balanceAndMinimum(
   const costs = (['local', 'remote'] as const).map(
     (owner) => affordability(channel, htlcs, owner, 'all', side, 0n).openerCostMsat,
   );
-  // As the opener we also keep the fee spike buffer, or we could not pay the commitment fee for the next incoming HTLC.
+  // If we are the opener, we also keep a fee spike buffer. Without the buffer, we could not afford the extra commitment
+  // fee for the next incoming HTLC.
   if (side === 'local' && checksSplices(environment.policy)) {
     const spike = { feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'), spareHtlcs: 1 };
     costs.push(affordability(channel, htlcs, 'remote', 'all', side, 0n, spike).openerCostMsat);
@@ -202,7 +214,7 @@ export function withdrawableSat(channel: SplicedChannel): Sat {
   return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
 }
 
-/** Returns why the transaction that both have built must not be signed. */
+/** Checks the transaction under construction. Returns the reason to abort it, or undefined if there is none. */
 export function constructionFault(channel: SplicedChannel): Fault {
   const { data } = channel;
   const { spliceConstruction, spliceRequest } = data;
@@ -233,11 +245,15 @@ export function constructionFault(channel: SplicedChannel): Fault {
 }
 
 /**
- * Rejects the txid of an earlier attempt, unless that attempt was aborted and had the same commitment.
+ * Rejects a transaction with the same txid as an earlier attempt. We make an exception if the earlier attempt was
+ * aborted, and we would now sign the same commitment as we did then.
  *
- * This prevents a theft. A transaction does not show who contributed which input, and our funding key never changes. So
- * the peer could add our UTXOs as its own inputs. We would sign a commitment that credits their value to the peer, and
- * the peer would then abort. That commitment would become valid if we later built and signed the same transaction.
+ * A transaction does not show who contributed which input, and our funding key never changes. Without this check, the
+ * peer could use those facts to steal from us:
+ * 1. The peer adds our UTXOs to an attempt as if they were its own inputs.
+ * 2. We sign a commitment that credits the value of those UTXOs to the peer. The peer then aborts.
+ * 3. Later we contribute the same UTXOs ourselves, and sign an identical transaction. The commitment from step 2 is now
+ *    valid.
  */
 function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
   const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));
@@ -254,7 +270,8 @@ export const spliceRules = {
   splice_ack: termsViolation,
   tx_init_rbf: termsViolation,
   tx_ack_rbf: termsViolation,
-  // The interactive-tx chart validates these messages. An invalid one aborts only the attempt.
+  // The interactive-tx statechart validates these messages. An invalid message aborts the current attempt, but does not
+  // fail the channel.
   tx_add_input: () => undefined,
   tx_add_output: () => undefined,
   tx_remove_input: () => undefined,

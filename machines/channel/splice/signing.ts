@@ -35,7 +35,7 @@ export const spliceSignatures = (data: ChannelData, splice: Splice): ChannelEffe
   signing: signingOf(data, splice),
 });
 
-/** Stores the peer's signatures for our commitment on the splice, which a guard has checked. */
+/** Stores the peer's signatures for our commitment on the new funding output. A guard has already verified them. */
 const receiveSpliceCommitment = (
   { data }: ChannelContext,
   { signature, htlcSignatures }: MessageOf<'commitment_signed'>,
@@ -48,8 +48,8 @@ function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_sign
 }
 
 /**
- * Sends our tx_signatures. A dual-funding attempt can confirm from now on, so it becomes the channel's current funding
- * transaction.
+ * Sends our tx_signatures, after which the transaction could confirm. In a dual-funded open, we therefore also record
+ * the transaction as the channel's current funding transaction.
  */
 function signSplice({ data }: ChannelContext): Step {
   const splice = lastSplice(data);
@@ -59,7 +59,10 @@ function signSplice({ data }: ChannelContext): Step {
   };
 }
 
-/** Broadcasts the latest splice that both sides have signed, unless an attempt or a close has already confirmed. */
+/**
+ * Broadcasts the latest fully signed splice. Does nothing if any of the channel's attempts, or a closing transaction,
+ * has already confirmed.
+ */
 function broadcastSplice({ data }: ChannelContext): Step {
   const splice = attemptsOf(data).findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
   return splice === undefined || !isUndecided(data, splice)
@@ -68,9 +71,11 @@ function broadcastSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Returns whether this tx_signatures may be a retransmission, which we ignore. Its attempt may be pending, locked, or
- * superseded by another locked attempt. For a dual-funded channel, tx_signatures is also ignored after channel_ready
- * (BOLT 2, "Sharing funding signatures: tx_signatures").
+ * Returns whether to ignore this tx_signatures as a possible retransmission. We ignore the message in these cases:
+ * - It refers to a pending attempt.
+ * - The channel has completed a splice. The message may refer to that splice, or to a competing RBF attempt.
+ * - The channel is dual-funded. This applies even after channel_ready
+ *   (BOLT 2, "Sharing funding signatures: tx_signatures").
  */
 const repeatsSignatures = (data: ChannelData, { txid }: MessageOf<'tx_signatures'>): boolean =>
   attemptWithTxid(data, txid) !== undefined || data.formerFundings !== undefined || data.dualFunding !== undefined;

@@ -10,19 +10,25 @@ export interface OwnInput extends SpentOutput {
 }
 
 /**
- * Our contribution to a splice. Our share of the fee is what remains of the inputs after subtracting both `amountSat`
- * and the outputs.
+ * Our contribution to a splice. Our share of the fee is implicit: it equals the total of `inputs`, minus the total of
+ * `outputs`, minus `amountSat`.
  */
 export interface Contribution {
-  /** Our balance grows by this amount, or shrinks if it is negative. */
+  /** The change in our channel balance: positive for a splice-in, and negative for a splice-out. */
   readonly amountSat: Sat;
   readonly inputs: readonly OwnInput[];
   readonly outputs: readonly Output[];
-  /** The user splices out the maximum amount, so the extra fee of an RBF attempt is deducted from the output. */
+  /**
+   * Set if the user splices out the maximum amount. No spare balance then remains for a fee bump, so an RBF attempt
+   * deducts its extra fee from the splice-out output.
+   */
   readonly isAll?: true | undefined;
 }
 
-/** Our contribution, with the previous transaction (`prevtx`) of each input in the same order. */
+/**
+ * Our contribution, plus the `prevtx` of each input. `previousTransactions` has the same order as
+ * `contribution.inputs`.
+ */
 export interface OwnPart {
   readonly contribution: Contribution;
   readonly previousTransactions: readonly Uint8Array[];
@@ -39,13 +45,16 @@ export interface SpliceConstruction {
   readonly remoteFundingPubkey: Uint8Array;
   readonly state: InteractiveState;
   readonly data: Construction;
-  /** The input that the peer has just added, which the node must still look up on chain. */
+  /** The outpoint of the peer's newest input. Set until the node has looked up that outpoint on chain. */
   readonly coin?: Funding | undefined;
-  /** Our response to that input, delayed until the lookup is done. If absent, we respond with tx_complete. */
+  /** The message that we will send once the node has looked up `coin`. If absent, we will send tx_complete. */
   readonly answer?: Addition | undefined;
 }
 
-/** The node checks the terms of the peer's splice first, and then each input as it is added. */
+/**
+ * The values in the peer's splice that the node checks against the chain. The first check covers the feerate and
+ * locktime. Another check follows whenever the peer adds an input, with the input's outpoint in `coin`.
+ */
 export interface SpliceCheck extends Pick<SpliceRequest, 'feeratePerKw' | 'locktime'> {
   readonly coin?: Funding | undefined;
 }
@@ -59,8 +68,10 @@ export interface SpliceSignatures {
 }
 
 /**
- * A splice transaction that is not locked yet. It spends the current funding output and creates a new one. Dual-funding
- * attempts use this type too, but spend no funding output and leave the confirmation and lock fields unset.
+ * A splice transaction that is not locked yet. It spends the current funding output and creates a new one.
+ *
+ * This type also represents a candidate funding transaction of a dual-funded channel. In that case no funding output is
+ * spent, and `confirmation` and the `isLock…` fields stay unset.
  */
 export interface Splice {
   readonly funding: Funding;
@@ -79,10 +90,16 @@ export interface Splice {
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly remoteSignatures: SpliceSignatures | undefined;
   readonly confirmation: Confirmation | undefined;
-  /** Whether our latest splice_locked, and the peer's, refer to this splice. */
+  /**
+   * `isLockedLocally` is set if our latest splice_locked refers to this splice. `isLockedRemotely` is the same for the
+   * peer's latest splice_locked.
+   */
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
-  /** The peer has locked the splice, but a reorg has undone the confirmations on which our own lock was based. */
+  /**
+   * Set if the peer's splice_locked arrived after a reorg had undone the confirmations that led us to lock the splice.
+   * We apply the peer's lock once the splice is deep enough again.
+   */
   readonly isLockDeferred?: true | undefined;
   /** Set if an input of the splice was double-spent, in the block at `blockHeight`. */
   readonly rival?: { readonly blockHeight: number; readonly isDeep: boolean } | undefined;
@@ -90,7 +107,10 @@ export interface Splice {
   readonly remoteAnnouncement?: AnnouncementSignatures;
 }
 
-/** This node signed the peer's commitment on a splice, and then the attempt was aborted. The peer has that signature. */
+/**
+ * A splice attempt that was aborted after we had signed the peer's commitment for it. We remember the attempt because
+ * the peer still has our signature (see `repetitionFault`).
+ */
 export interface AbortedSplice {
   readonly txid: Txid;
   readonly commitmentNumber: number;
@@ -111,15 +131,18 @@ export interface FormerFunding {
   /** The reserve that each side required of the other. */
   readonly localReserveSatoshis: Sat;
   readonly remoteReserveSatoshis: Sat;
-  /** Each side's contribution to the splice that replaced this output, and our share of its fee. */
+  /**
+   * These three fields describe the splice that replaced this output: both sides' contributions, and our share of the
+   * splice's fee.
+   */
   readonly localContributionSat: Sat;
   readonly remoteContributionSat: Sat;
   readonly localFeeSat: Sat;
 }
 
 /**
- * The state saved when a closing channel switches to a splice that is not locked, so that it can switch back after a
- * reorg.
+ * A closing channel switches to a confirmed splice without waiting for splice_locked. This record saves the state from
+ * before the switch, so that the channel can switch back if a reorg removes the splice.
  */
 export interface UnlockedSplice {
   readonly splices: readonly Splice[];
@@ -127,15 +150,18 @@ export interface UnlockedSplice {
   readonly confirmation: Confirmation | undefined;
 }
 
-/** An incomplete batch of commitment_signed messages. The peer has announced `size` of them, one per funding output. */
+/**
+ * A batch of commitment_signed messages that we are still receiving. The complete batch will have `size` messages, one
+ * per funding output.
+ */
 export interface CommitmentBatch {
   readonly size: number;
   readonly received: readonly MessageOf<'commitment_signed'>[];
 }
 
 /**
- * The splice fields of `ChannelData`, each present only while in use. All other fields describe the locked funding
- * output.
+ * The fields of `ChannelData` that concern splicing. Each field is present only while in use. The rest of `ChannelData`
+ * describes the current funding output, and ignores pending splices.
  */
 export interface SpliceData {
   readonly spliceRequest?: SpliceRequest | undefined;
@@ -145,7 +171,10 @@ export interface SpliceData {
    * signatures.
    */
   readonly splices?: readonly Splice[] | undefined;
-  /** Aborted attempts all spend the current funding output, so they can be forgotten when the next splice is locked. */
+  /**
+   * The attempts that were aborted after we signed a commitment for them. The list is cleared when a splice is locked.
+   * The aborted attempts spend the same funding output as that splice, so they can never confirm.
+   */
   readonly abortedSplices?: readonly AbortedSplice[] | undefined;
   /** The funding outputs that splices have replaced, oldest first. */
   readonly formerFundings?: readonly FormerFunding[] | undefined;

@@ -33,7 +33,7 @@ import { contributionIn, feerateIn, requestFault, type Acceptance, type Proposal
 import { lastSplice, signedOnSplice } from './signing.ts';
 import type { OwnPart, Splice, SpliceConstruction, SpliceRequest } from './splice-data.ts';
 
-/** This node adds nothing to a splice that the peer begins. */
+/** An empty contribution. We use it when the peer initiates a splice, since we add nothing to the peer's splices. */
 export const NO_PART: OwnPart = { contribution: { amountSat: 0n, inputs: [], outputs: [] }, previousTransactions: [] };
 const EMPTY = new Uint8Array();
 
@@ -88,11 +88,12 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
   // We omit `require_confirmed_inputs` for dual funding, since the flag would break RBF with Core Lightning. Core
-  // Lightning treats a UTXO as unconfirmed once a mempool transaction spends it. We still check each input ourselves.
+  // Lightning treats a UTXO as unconfirmed once a mempool transaction spends it, so the flag would rule out the inputs
+  // of the previous attempt. We still check each input ourselves.
   const demand = checksSplices(policy) && !isDualFundingPending(data) && { requireConfirmedInputs: EMPTY };
   const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;
-  // Core Lightning refuses a tx_ack_rbf without a contribution.
+  // Always include the contribution, even if it is zero. Core Lightning rejects a tx_ack_rbf that omits the field.
   return send(
     attemptsOf(data).length === 0
       ? { type: 'splice_ack', fundingContributionSatoshis: amountSat, fundingPubkey, ...common }
@@ -117,7 +118,7 @@ function answerChecked(context: ChannelContext): Step {
   return { data: { spliceConstruction }, effects: [send(message)] };
 }
 
-/** Begins to build the transaction, since the peer has accepted. */
+/** Starts transaction construction after the peer has accepted our proposal. */
 const beginConstruction = ({ data }: ChannelContext, message: Acceptance): Step =>
   begin(agreedOn(data, requestOf(data), termsIn(message)));
 
@@ -180,8 +181,8 @@ export const begin = (construction: SpliceConstruction): Step => advance(constru
 const construct = ({ data }: ChannelContext, event: InteractiveEvent): Step => advance(constructionOf(data), event);
 
 /**
- * Stores the complete transaction, and signs the peer's current commitment on its output (BOLT 2, "The
- * commitment_signed Message", in "Channel Splicing").
+ * Stores the completed transaction, and signs a version of the peer's current commitment that spends the new funding
+ * output (BOLT 2, "The commitment_signed Message", in "Channel Splicing").
  */
 function commitToSplice({ data, htlcs }: ChannelContext): Step {
   const { remoteFundingPubkey, data: built } = constructionOf(data);
@@ -210,9 +211,9 @@ function commitToSplice({ data, htlcs }: ChannelContext): Step {
 }
 
 /**
- * The side whose inputs are worth less signs first (BOLT 2, "The tx_signatures Message"). As the accepter of a new
- * channel we always sign first, since Core Lightning's `fundchannel` waits for our signatures regardless of the input
- * values.
+ * Returns whether we send tx_signatures first. Normally the side with the lower total input value goes first
+ * (BOLT 2, "The tx_signatures Message"). As the accepter of a new channel we always go first, because Core Lightning's
+ * `fundchannel` waits for our signatures regardless of the input values.
  */
 function signsFirst(
   { localNodeId, remoteNodeId, isOpener, openingAttempts }: ChannelData,
@@ -224,7 +225,7 @@ function signsFirst(
   return oursSat === theirsSat ? compare(localNodeId, remoteNodeId) < 0 : oursSat < theirsSat;
 }
 
-/** Sends `tx_abort`, to end an attempt or to answer the peer's (BOLT 2, "The tx_abort Message"). */
+/** Sends `tx_abort`, either to abort an attempt or to echo the peer's `tx_abort` (BOLT 2, "The tx_abort Message"). */
 export const abortMessage = (data: ChannelData, reason: string): ChannelEffect =>
   send({ type: 'tx_abort', channelId: channelIdOf(data), data: printable(reason) });
 
@@ -243,8 +244,8 @@ function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string
 }
 
 /**
- * Drops the last attempt, which cannot confirm because we have not signed its transaction. `repetitionFault` explains
- * why its txid is kept.
+ * Drops the last attempt. We have not sent tx_signatures for it, so it cannot confirm. We still record its txid in
+ * `abortedSplices`, to prevent the theft described at `repetitionFault`.
  */
 export function dropUnsigned(data: ChannelData, reason: string): Step {
   const attempts = withAttempts(data, attemptsOf(data).slice(0, -1));

@@ -8,7 +8,8 @@ import { isDualFundingPending } from './attempts.ts';
 import type { OwnInput, Splice } from './splice-data.ts';
 
 /**
- * The data that the signer needs to sign a splice: the splice itself, and the funding output that it spends, if any.
+ * The data that the signer needs to sign a splice or a dual-funding transaction. `spent` is the funding output that a
+ * splice spends, and is undefined for dual funding.
  */
 export interface SpliceSigning {
   readonly splice: Splice;
@@ -38,7 +39,7 @@ export interface SpliceInputs {
    * input.
    */
   readonly sharedSighash: Uint8Array | undefined;
-  /** For each input, our UTXO that it spends, or undefined if the input is not ours. */
+  /** One entry per input: the UTXO from our wallet that the input spends, or undefined if the input is not ours. */
   readonly coins: readonly (OwnInput | undefined)[];
   readonly remoteIndexes: readonly number[];
 }

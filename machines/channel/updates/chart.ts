@@ -4,8 +4,8 @@ import { lateAlias, redundantReady } from '../opening/chart.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * The peer may send these updates while HTLCs are pending, also when the channel is closing (BOLT 2, "Normal
- * Operation").
+ * Handles the peer's HTLC removals and fee updates. They are allowed even during shutdown, as long as HTLCs are pending
+ * (BOLT 2, "Normal Operation").
  */
 export const htlcUpdates = {
   update_fulfill_htlc: [refuse, { actions: 'receiveRemoval' }],

@@ -8,9 +8,9 @@ import type { NegotiatedChannel } from '../data.ts';
 import { formatOf } from '../opening/channel-type.ts';
 
 /**
- * Returns whether a received HTLC is dust and takes the total dust of either commitment above `maxMsat`
- * (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat"). HTLCs received after it are
- * not counted.
+ * Returns whether `received` is a dust HTLC that pushes the total dust in either commitment above `maxMsat`
+ * (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat"). The total excludes incoming
+ * HTLCs that arrived after `received`.
  */
 export function exceedsDustExposure(
   channel: NegotiatedChannel,
@@ -19,7 +19,7 @@ export function exceedsDustExposure(
   maxMsat: Msat,
 ): boolean {
   return (['local', 'remote'] as const).some((side) => {
-    // Fast path: the total dust is nearly always within the limit, so no HTLC needs to be examined.
+    // Fast path: if the total dust is within the limit, as it nearly always is, skip the loop over the HTLCs.
     if ([...htlcSums(channel, htlcs, side)].reduce((sum, { dustMsat }) => sum + dustMsat, 0n) <= maxMsat) return false;
     const isDust = dustIn(channel, side);
     if (!isDust({ direction: 'received', amountMsat: received.amountMsat })) return false;
@@ -32,7 +32,7 @@ export function exceedsDustExposure(
   });
 }
 
-/** Returns a test for HTLCs that have no output in a side's latest commitment. */
+/** Returns a function that tests whether an HTLC is trimmed as dust in the latest commitment of `side`. */
 function dustIn(
   channel: NegotiatedChannel,
   side: Side,

@@ -1,8 +1,11 @@
 /**
- * Limits the fee exposure of the peer's commitments: the fee plus the dust HTLCs, which both go to miners. A penalty
- * transaction cannot recover those funds. A peer could keep a commitment with a high exposure, pay us its balance, and
- * then broadcast that revoked commitment. So we must enforce the limit before we sign. See BOLT 2, "Updating Fees:
- * update_fee", and "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat".
+ * Limits the *fee exposure* of the peer's commitments. The fee exposure is the amount that goes to miners: the
+ * commitment fee plus all dust HTLCs.
+ *
+ * A penalty transaction cannot recover that amount. A peer could save a commitment with a high exposure, pay its whole
+ * balance to us, and then broadcast the saved commitment at our expense. So we must enforce the limit before we sign a
+ * commitment. See BOLT 2, "Updating Fees: update_fee", and "Bounding exposure to trimmed in-flight HTLCs:
+ * max_dust_htlc_exposure_msat".
  */
 import { toMsat, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { commitmentFee } from '../../commitment/fees.ts';
@@ -16,17 +19,24 @@ import { must, type Verdict } from '../violation.ts';
 /** lnd, eclair and Runnel cap the commitment feerate at 10 sat/vB, unless their mempool's minimum feerate is higher. */
 export const USUAL_FEERATE_PER_KW = 2_500;
 /**
- * We expect an honest opener's feerate to be at most this multiple of our estimate. Core Lightning uses its own full
- * estimate as the feerate.
+ * We expect an honest opener's commitment feerate to be at most this multiple of our fee estimate. Core Lightning, for
+ * example, sets the commitment feerate to its own fee estimate, without the usual cap.
  */
 const ORDINARY_MULTIPLE = 2;
-/** Estimates up to this value affect no limit, so channels do not store them. */
+/**
+ * The lowest fee estimate that the limits in this file use. A lower estimate is raised to this value, so a channel
+ * stores its estimate only if the estimate is higher.
+ */
 const MIN_ESTIMATE_PER_KW = USUAL_FEERATE_PER_KW / ORDINARY_MULTIPLE;
 /**
- * We accept up to this multiple of `ordinaryFeerate`. That is ten times our estimate, as in Core Lightning and eclair.
+ * We accept a commitment feerate of up to this multiple of `ordinaryFeerate`. The resulting limit is ten times our fee
+ * estimate, as in Core Lightning and eclair.
  */
 const TOLERATED_MULTIPLE = 5;
-/** We propose less than we would accept, since the peer's estimate may differ from ours. */
+/**
+ * We propose a commitment feerate of up to this multiple of `ordinaryFeerate`. The multiple is below
+ * `TOLERATED_MULTIPLE` to leave a margin, since the peer's fee estimate may differ from ours.
+ */
 const PROPOSED_MULTIPLE = 4;
 /** Each side may offer 483 HTLCs (BOLT 2, "The open_channel Message"). */
 const MAX_HTLCS = 966;
@@ -34,28 +44,34 @@ const MAX_HTLCS = 966;
 type Estimated = Pick<ChannelData, 'feeEstimatePerKw'>;
 type DustLimit = Pick<ChannelPolicy, 'maxDustHtlcExposureMsat'>;
 
-/** Returns the `feeEstimatePerKw` field to store, which is omitted for a low estimate. */
+/**
+ * Returns the `feeEstimatePerKw` field to store. The field is omitted unless the estimate exceeds
+ * `MIN_ESTIMATE_PER_KW`.
+ */
 export const withEstimate = (feeratePerKw: number): Estimated =>
   feeratePerKw > MIN_ESTIMATE_PER_KW ? { feeEstimatePerKw: feeratePerKw } : {};
 
 export const estimateOf = ({ feeEstimatePerKw }: Estimated): number => feeEstimatePerKw ?? MIN_ESTIMATE_PER_KW;
 
 /**
- * Returns the highest feerate that we expect from an honest opener. Up to this feerate, the fee exposure limit allows
- * the maximum number of HTLCs.
+ * Returns the highest feerate that we expect from an honest opener. At this feerate or below, even a commitment with
+ * the maximum number of HTLC outputs stays within the fee exposure limit.
  */
 const ordinaryFeerate = (data: Estimated): number => ORDINARY_MULTIPLE * estimateOf(data);
 
-/** Returns the highest feerate that this node proposes by itself. */
+/** Returns the highest commitment feerate that we propose automatically. */
 export const highestProposal = (data: Estimated): number => PROPOSED_MULTIPLE * ordinaryFeerate(data);
 
-/** Returns the highest feerate to which either side may raise the commitments. */
+/** Returns the upper limit for an increase of the commitment feerate. The limit applies to both sides. */
 export const highestFeerate = (data: Estimated, policy: ChannelPolicy): number =>
   boundsFees(policy)
     ? Math.min(TOLERATED_MULTIPLE * ordinaryFeerate(data), policy.maxFeeratePerKw)
     : policy.maxFeeratePerKw;
 
-/** False when a journal of rule edition 1 or 2 is replayed, since those editions lack the fee exposure limits. */
+/**
+ * Returns whether the fee exposure limits apply. The result is false only when we replay an old journal, written under
+ * edition 1 or 2 of Runnel's channel rules.
+ */
 export const boundsFees = (policy: ChannelPolicy): boolean => !isBeforeEdition(3, policy);
 
 /** Returns the maximum of the current feerate and all pending fee updates. */
@@ -63,16 +79,18 @@ export const highestPendingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData)
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
- * Returns the estimate that the channel uses after the node reports a new one. When the estimate falls, we do not
- * follow it below the channel's feerate. The opener may be slow to lower its feerate after a fee spike, and we must not
- * reject its HTLCs in the meantime.
+ * Returns the fee estimate that the channel should use, given the node's new estimate `feeratePerKw`. If the node's
+ * estimate falls, we lower the channel's estimate no further than the commitment feerate. The opener may be slow to
+ * reduce that feerate after a fee spike. In the meantime, a lower estimate would tighten the fee exposure limit and
+ * could make us reject the opener's HTLCs.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, MIN_ESTIMATE_PER_KW, Math.min(estimateOf(data), highestPendingFeerate(data)));
 
 /**
- * Returns the fee exposure limit: the fee of a full anchor commitment at `ordinaryFeerate`, plus the allowed dust. A
- * zero-fee commitment exposes only its dust, and has too few HTLCs to reach the limit.
+ * Returns the fee exposure limit. It is the fee of an anchor commitment with `MAX_HTLCS` HTLCs at `ordinaryFeerate`,
+ * plus the maximum dust exposure. A zero-fee commitment never reaches this limit: its only exposure is dust, and it
+ * cannot hold enough dust HTLCs.
  */
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
   toMsat(commitmentFee('anchors', ordinaryFeerate(data), MAX_HTLCS)) + policy.maxDustHtlcExposureMsat;
@@ -98,8 +116,9 @@ function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Updat
 }
 
 /**
- * Returns the fee exposure limit for our own updates. Above `ordinaryFeerate` we use only half of the full limit. That
- * leaves room for the peer's updates, which we can reject only by disconnecting.
+ * Returns the fee exposure limit for our own updates. If the feerate is above `ordinaryFeerate`, we allow ourselves
+ * only half of the full limit. We leave the other half for the peer, because our only way to reject a peer's update is
+ * to disconnect.
  */
 function ownLimitMsat(channel: NegotiatedChannel, policy: DustLimit, update: Update): Msat {
   const { feeratePerKw = highestPendingFeerate(channel) } = update;
@@ -122,15 +141,15 @@ export function exposureViolation(
 }
 
 /**
- * Returns whether the fee exposure is near its limit. New incoming HTLCs are then failed back, so that the limit is not
- * reached.
+ * Returns whether the fee exposure is near its limit. While this is true, we fail back new incoming HTLCs to keep the
+ * exposure below the limit.
  */
 export const isNearExposureLimit = (channel: NegotiatedChannel, policy: DustLimit, htlcs: HtlcRows): boolean =>
   exposureMsat(channel, htlcs, {}) > ownLimitMsat(channel, policy, {});
 
 /**
- * Checks that the commitment fee is at most half of our balance as the opener. Applies only above
- * `USUAL_FEERATE_PER_KW`.
+ * For a channel that we open, checks that the commitment fee is at most half of our balance. The check applies only if
+ * `feeratePerKw` exceeds `USUAL_FEERATE_PER_KW`.
  */
 export function feeShareViolation(policy: ChannelPolicy, feeratePerKw: number, feeMsat: Msat, ownMsat: Msat): Verdict {
   return must(

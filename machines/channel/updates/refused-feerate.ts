@@ -13,8 +13,8 @@ export const refusesFeerate = ({ data }: ChannelContext, { channelId }: MessageO
   data.feeUpdates.some((update) => isUnanswered(update, data.feeratePerKw)) && equals(channelId, channelIdOf(data));
 
 /**
- * Records that the peer refused our feerate. A node that thinks a feerate unreasonable sends a warning and closes the
- * connection (BOLT 2, "Updating Fees: update_fee").
+ * Records that the peer rejected our update_fee. A peer rejects an unreasonable feerate by sending a warning and
+ * closing the connection (BOLT 2, "Updating Fees: update_fee").
  */
 export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
   data: {
@@ -26,9 +26,12 @@ export const noteRefusedFeerate = ({ data }: ChannelContext): Step => ({
 });
 
 /**
- * Before we retransmit a rejected update_fee, replaces its feerate with the channel's current feerate. Otherwise the
- * peer would disconnect again. Retransmitted updates may "involve different fees" (BOLT 2, "Message Retransmission").
- * The peer may still have our signature at the rejected feerate, so that version is recorded in `replacedCommitments`.
+ * Prepares a rejected update_fee for retransmission by resetting its feerate to the channel's current feerate. If we
+ * resent the rejected feerate, the peer would disconnect again. The change is allowed, because retransmitted updates
+ * may "involve different fees" (BOLT 2, "Message Retransmission").
+ *
+ * The peer may have kept our signature for the commitment with the rejected feerate. We record that commitment in
+ * `replacedCommitments`, so that we can recognize it on chain.
  */
 export function withoutRefusedFeerate(data: ChannelData): ChannelData {
   if (!data.feeUpdates.some(({ isRefused }) => isRefused)) return data;

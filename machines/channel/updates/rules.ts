@@ -27,8 +27,8 @@ const CLTV_LIMIT = 500_000_000;
 const BADONION = 0x8000;
 
 /**
- * Checks an HTLC that we want to offer, on both commitments of each funding output (BOLT 2, "Adding an HTLC:
- * update_add_htlc").
+ * Checks whether we may offer an HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). The HTLC must be valid in both
+ * sides' commitments, for the current funding output and for every pending splice.
  */
 export const offerViolation = (
   channel: NegotiatedChannel,
@@ -85,7 +85,8 @@ function offerViolationOn(
     },
     () => {
       if (!isOpener) {
-        // The opener pays for the output that our HTLC adds. It must have enough for that above its own reserve.
+        // The peer is the opener, so it pays the extra commitment fee for our HTLC. The peer must be able to pay that
+        // fee without dipping into its reserve.
         const keepMsat = toMsat(channel.local.channelReserveSatoshis) + costMsat;
         const leftMsat = minOf(theirs.remoteMsat, ours.remoteMsat);
         return must(
@@ -95,8 +96,8 @@ function offerViolationOn(
           leftMsat,
         );
       }
-      // The opener keeps a buffer against fee spikes: it must still be able to pay twice the feerate with one more
-      // HTLC.
+      // As the opener, we keep a fee spike buffer: we must be able to pay the commitment fee even if the feerate
+      // doubles and one more HTLC is added.
       const spiked = affordability(channel, htlcs, 'remote', 'next', 'local', add.amountMsat, {
         feeratePerKw: 2 * feerateOf(channel, 'remote', 'next'),
         spareHtlcs: 1,
@@ -122,18 +123,19 @@ function offerViolationOn(
 }
 
 /**
- * Returns whether an HTLC that we offered is not yet in our own commitment. The peer may have sent its update before it
- * saw that HTLC, so we leave the HTLC out when we check whether the peer can afford the fee. BOLT 2, "Updating Fees:
- * update_fee", describes this race. Rejecting the update would not help, since the peer would retransmit it on every
- * connection.
+ * Returns whether we offered an HTLC that is not yet in our own commitment. When we check whether the peer can afford
+ * an update, we leave such HTLCs out of the commitment fee. The peer may have sent its update before it saw them.
+ * BOLT 2, "Updating Fees: update_fee", describes this race. Rejecting the update would not help, since the peer would
+ * retransmit the same update after every reconnection.
  */
 const isNewToPeer = ({ direction, state }: StateSums): boolean =>
   direction === 'offered' && stageOf(state, 'local') === 'before';
 
 /**
- * Returns whether update_add_htlc repeats an HTLC that we already have. Such a repeat must be ignored until the peer
- * has acknowledged the commitment with that HTLC (BOLT 2, "Adding an HTLC: update_add_htlc"). Our channel_reestablish
- * makes the repeat unnecessary, but some peers may still send it.
+ * Returns whether update_add_htlc is a retransmission of an HTLC that we already have. We must ignore the
+ * retransmission if the peer has not yet acknowledged a commitment containing the HTLC
+ * (BOLT 2, "Adding an HTLC: update_add_htlc"). The peer can tell from our channel_reestablish that we have the HTLC,
+ * but some peers may retransmit anyway.
  */
 function repeatsAdd(htlcs: HtlcTable, { id }: MessageOf<'update_add_htlc'>): boolean {
   const state = htlcs.get('received', id)?.state;
@@ -141,8 +143,8 @@ function repeatsAdd(htlcs: HtlcTable, { id }: MessageOf<'update_add_htlc'>): boo
 }
 
 /**
- * Checks an HTLC that the peer offers. A broken rule is answered with a warning (BOLT 2, "Adding an HTLC:
- * update_add_htlc").
+ * Validates an HTLC that the peer offers. We respond to any violation with a `warning`
+ * (BOLT 2, "Adding an HTLC: update_add_htlc").
  */
 function addViolation(
   channel: NegotiatedChannel,
@@ -184,17 +186,21 @@ function addViolation(
         `the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
-    // Failing the HTLC back later would not help: the peer would already have our signature for a commitment that
-    // includes it.
+    // We must enforce the fee exposure limit now. If we accepted the HTLC and failed it back later, the peer would
+    // already have our signature for a commitment that exceeds the limit.
     () => exposureViolation(channel, policy, htlcs, 'remote', { amountMsat: message.amountMsat }),
   );
 }
 
 /**
- * Checks the peer's removal of an HTLC, which must be irrevocably committed. The preimage must be right, and a
- * malformed failure needs the BADONION bit. After a preimage no failure may follow, even on a new connection, since the
- * preimage may have been used upstream. See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and
- * update_fail_malformed_htlc".
+ * Validates the peer's removal of an HTLC:
+ * - The HTLC must be irrevocably committed.
+ * - A fulfill must carry the correct preimage.
+ * - Once the peer has sent the preimage, it may not fail the HTLC, even after a reconnection. We may already have
+ *   passed the preimage upstream.
+ * - In update_fail_malformed_htlc, the failure code must have the BADONION bit.
+ *
+ * See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
 function removalViolation(
   htlcs: HtlcTable,
@@ -255,8 +261,8 @@ function feeUpdateViolation(
 }
 
 /**
- * Checks a new feerate against our limits. A feerate that does not exceed the current one adds no risk, so it is not
- * compared with our estimate.
+ * Checks a new feerate against our limits. Only an increase adds risk, so only an increase is checked against the
+ * limits derived from our fee estimate.
  */
 function newFeerateViolation(
   channel: NegotiatedChannel,
@@ -276,8 +282,8 @@ function newFeerateViolation(
 }
 
 /**
- * Returns whether we, the opener, can pay a feerate on both commitments and would accept it ourselves (BOLT 2,
- * "Updating Fees: update_fee").
+ * Returns whether we, as the opener, may propose `feeratePerKw`. The feerate must be within our own limits, and we must
+ * be able to pay the resulting fee on both commitments (BOLT 2, "Updating Fees: update_fee").
  */
 function mayProposeFeerate(
   channel: NegotiatedChannel,

@@ -38,7 +38,7 @@ function offerHtlc({ data, htlcs }: ChannelContext, add: AddHtlcCommand): Step {
   };
 }
 
-/** Answers a request for an HTLC that cannot be offered, and names the rule that forbids it. */
+/** Rejects an `addHtlc` command. The reported reason is `whyNot` if given, or else the rule that the HTLC breaks. */
 function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: AddHtlcCommand, whyNot?: string): Step {
   const { reference } = add;
   if (whyNot !== undefined)
@@ -54,7 +54,9 @@ function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: AddHtlcCo
 
 /**
  * Adds an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller has checked `addViolation`.
- * The path key is dropped without `option_route_blinding`, so that older journals replay unchanged.
+ *
+ * We store the path key only if the channel has `option_route_blinding`. Older journals lack that feature, and
+ * replaying them must still produce the same state.
  */
 function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
   const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
@@ -74,8 +76,9 @@ function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_
 }
 
 /**
- * Applies the peer's removal of one of our HTLCs. A preimage is reported immediately, and only once, although the
- * message may come again on the next connection. A failure is reported once it is irrevocably committed. See
+ * Records that the peer fulfilled or failed one of our HTLCs. For a fulfill, we report the preimage to the rest of the
+ * node immediately. We do not report it again if the peer retransmits the fulfill after a reconnection. A failure is
+ * reported later, when the removal is irrevocably committed. See
  * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
 function receiveRemoval({ data, htlcs }: ChannelContext, message: Removal): Step {
@@ -100,8 +103,9 @@ export function decideRemoval({ data, htlcs }: ChannelContext, id: bigint, wante
 }
 
 /**
- * Returns the removal that the peer may see. Inside a blinded path all failures look alike, and no hop reports its hold
- * time (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ * Hides the details of a fulfill or fail if the HTLC is inside a blinded path. Every failure becomes
+ * `invalid_onion_blinding`. Attribution data is dropped, because blinded hops do not report their hold times
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  */
 function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemoval): HtlcRemoval {
   if (pathKey === undefined) return removal;
@@ -110,7 +114,7 @@ function masked({ pathKey, onionRoutingPacket }: HtlcDetails, removal: HtlcRemov
   return { kind: 'malformed', sha256OfOnion, failureCode: codeOf({ type: 'invalid_onion_blinding', sha256OfOnion }) };
 }
 
-/** Proposes another feerate as the opener (BOLT 2, "Updating Fees: update_fee"). */
+/** Sends update_fee, which only the opener may do (BOLT 2, "Updating Fees: update_fee"). */
 function proposeFeerate({ data }: ChannelContext, feeratePerKw: number): Step {
   return {
     data: { feeUpdates: [...data.feeUpdates, { feeratePerKw, state: 'SENT_ADD_HTLC' }] },
@@ -119,8 +123,8 @@ function proposeFeerate({ data }: ChannelContext, feeratePerKw: number): Step {
 }
 
 /**
- * Stores the peer's update_fee. It replaces an earlier one that is not signed yet (BOLT 2, "Updating Fees:
- * update_fee").
+ * Stores the peer's update_fee, replacing any earlier update_fee that the peer has not signed yet
+ * (BOLT 2, "Updating Fees: update_fee").
  */
 function receiveFeerate({ data }: ChannelContext, message: MessageOf<'update_fee'>): Step {
   const kept = data.feeUpdates.filter((update) => update.state !== 'RCVD_ADD_HTLC');
@@ -129,11 +133,11 @@ function receiveFeerate({ data }: ChannelContext, message: MessageOf<'update_fee
 
 /**
  * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"):
- * - The peer's unsigned updates are reversed.
- * - Our unsigned HTLCs are withdrawn, since they may be too close to expiry when the peer reconnects. Their ids are
- *   reused, and the actors that requested them are notified.
- * - Our unsigned update_fee is dropped, and proposed again later.
- * - Our fulfills and fails are kept, since those decisions are final.
+ * - We undo the peer's unsigned updates.
+ * - We withdraw our unsigned HTLCs, which might be too close to expiry by the time the peer reconnects. We notify the
+ *   actors that requested those HTLCs, and reuse the HTLC ids.
+ * - We drop our unsigned update_fee, and propose it again later.
+ * - We keep our fulfills and fails, since those decisions are final.
  */
 export function rollBackUnsigned({ data, htlcs }: ChannelContext): Step {
   const undone = htlcs.disconnect().map(({ details }) => details);
@@ -150,7 +154,7 @@ export function rollBackUnsigned({ data, htlcs }: ChannelContext): Step {
   };
 }
 
-/** Returns our update messages that the latest commitment_signed covered, for a peer that did not get them. */
+/** Rebuilds the update messages covered by our latest commitment_signed, so that we can retransmit them. */
 export function signedUpdates({ data, htlcs }: ChannelContext): ChannelEffect[] {
   // Removals come first, since they free balance and HTLC slots that the additions may need.
   return [
@@ -162,7 +166,10 @@ export function signedUpdates({ data, htlcs }: ChannelContext): ChannelEffect[] 
   ];
 }
 
-/** Returns the removals that wait for our next commitment_signed. Some may have been decided before this connection. */
+/**
+ * Returns the messages for all our fulfills and fails that no commitment_signed covers yet. This includes HTLCs that we
+ * decided to remove before the current connection began.
+ */
 export const waitingRemovals = ({ data, htlcs }: ChannelContext): ChannelEffect[] =>
   removalMessages(data, htlcs.inState('SENT_REMOVE_HTLC'));
 
@@ -220,9 +227,11 @@ function feeMessage(data: ChannelData, feeratePerKw: number): ChannelEffect {
 }
 
 /**
- * Converts the peer's removal message into the form stored with the HTLC. Attribution data is stored only for a
- * failure, which cannot be relayed until it is irrevocable; a fulfill is relayed immediately. The feature check lets
- * older journals replay unchanged.
+ * Converts the peer's removal message into the form that we store with the HTLC.
+ *
+ * For a failure we also store the attribution data, because we cannot relay the failure until it is irrevocable. A
+ * fulfill is relayed immediately, so its attribution data need not be stored. We check for `option_attribution_data`
+ * only so that replaying an older journal still produces the same state.
  */
 function removalOf(data: ChannelData, message: Removal): HtlcRemoval {
   switch (message.type) {
