@@ -17,15 +17,19 @@ const CACHE = /\b(gossip_\w+|liquidity|liquidity_nodes|rates)\b/;
 const MAX_FINDINGS = 1_000_000;
 
 export interface Damage {
-  /** SQLite's first finding. */
+  /** The first problem reported by SQLite's integrity check. */
   readonly finding: string;
   readonly isCacheHit: boolean;
   readonly isJournalHit: boolean;
 }
 
-/** Returns undefined for a sound database. Throws `StorageError` if the damage cannot be repaired. */
+/**
+ * Describes the database's damage, or returns undefined if there is none. Throws `StorageError` if the damage cannot be
+ * repaired.
+ */
 export function damageOf(database: Database): Damage | undefined {
-  // Read only the first result row, which has all findings about pages. Reading later rows may fail.
+  // Read only the first result row of `integrity_check`. That row lists all the page-level problems, and fetching
+  // further rows from a damaged file may fail.
   const findings = firstAnswer(database, `PRAGMA integrity_check(${MAX_FINDINGS})`)
     .split('\n')
     .filter((line) => !line.startsWith('***'));
@@ -100,7 +104,10 @@ export function adoptCopy(path: string): string {
   return aside;
 }
 
-/** Moves the write-ahead log back if a crash interrupted `adoptCopy` before the repaired copy was in place. */
+/**
+ * Recovers from a crash in the middle of `adoptCopy`. If the write-ahead log was already moved aside but the database
+ * file was not yet replaced, moves the log back.
+ */
 export function undoHalfAdoption(path: string): void {
   const aside = asideOf(path);
   if (![path, aside, `${aside}-wal`].every((name) => existsSync(name))) return;
@@ -118,9 +125,10 @@ export function undoHalfAdoption(path: string): void {
 type Row = Record<string, SqlValue> & { readonly sequence: number };
 
 /**
- * Copies the journals. A damaged journal is kept only from the first checkpoint after the damage. Throws `StorageError`
- * if there is no such checkpoint, since the journal could not be replayed. `copy` must already contain all other
- * tables.
+ * Copies each channel's journal into `copy`, which must already contain all other tables.
+ *
+ * If a journal is damaged, we find its first checkpoint after the damage, and drop all earlier entries. Throws
+ * `StorageError` if there is no such checkpoint, because the remaining entries cannot be replayed without one.
  */
 function copyJournals(database: Database, copy: Database): void {
   for (const { at } of copy.all<{ at: number }>('SELECT channel_index AS at FROM channels')) {
@@ -139,8 +147,8 @@ function copyJournals(database: Database, copy: Database): void {
 }
 
 /**
- * Copies a journal backwards until a row is unreadable. Returns the last sequence copied, or undefined if all rows were
- * readable.
+ * Copies a channel's journal, newest entry first, and stops at the first unreadable row. Returns the lowest sequence
+ * number copied, or undefined if all rows were readable.
  */
 function copyFromEnd(database: Database, copy: Database, channelIndex: number): number | undefined {
   const sql = 'SELECT * FROM journal WHERE channel_index = ? AND sequence < ? ORDER BY sequence DESC LIMIT 1';
@@ -153,7 +161,7 @@ function copyFromEnd(database: Database, copy: Database, channelIndex: number): 
       throw error;
     }
     if (row === undefined) return undefined;
-    // A damaged index may give rows in any order.
+    // A damaged index may return rows out of order. Treat such a row as unreadable.
     if (!(row.sequence < from)) return from;
     const values = Object.values(row);
     copy.run(`INSERT INTO journal VALUES (${values.map(() => '?').join()})`, ...values);

@@ -4,14 +4,17 @@ import type { RewindableDatabase } from '../../common/storage/database.ts';
 import { StorageError } from '../../common/storage/errors.ts';
 import { openWasmDatabase } from './wasm-database.ts';
 
-/** The package accepts this Emscripten option without declaring it, which is one reason why its version is pinned. */
+/**
+ * The SQLite package's init function accepts Emscripten's `instantiateWasm` option, but the package's types do not
+ * declare it. Our reliance on this option is one reason why we pin the package's version.
+ */
 type Init = (options: {
   instantiateWasm(imports: WebAssembly.Imports, done: (instance: WebAssembly.Instance) => void): void;
 }) => Promise<Sqlite3Static>;
 
 let sqlite: Sqlite3Static | undefined;
 
-/** Starts SQLite from the bytes in the bundle. */
+/** Initializes SQLite from the WebAssembly binary embedded in the browser bundle. */
 export async function loadSqlite(): Promise<void> {
   const module = await WebAssembly.compile(unpackWasm());
   // Disable the persistent file systems. We do not need them, and they would fetch another worker script.

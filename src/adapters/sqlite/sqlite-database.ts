@@ -8,19 +8,15 @@ import { noteDamage } from './start-check.ts';
 export interface OpenOptions {
   /** ':memory:', or the path of a file in an existing folder. A missing file is created. */
   readonly path: string;
-  /**
-   * If true, the database is only read: the file must exist, may be in use by the node, and is never changed.
-   */
+  /** Opens the database read-only. The file must exist and is never modified. A running node may be using it. */
   readonly readonly?: boolean;
-  /**
-   * A new file gets pages of this size, a power of two, instead of 4,096. A file keeps the size that it was made with.
-   */
+  /** The page size for a new file: a power of two, 4,096 by default. An existing file keeps its page size. */
   readonly pageBytes?: number;
 }
 
 /**
- * Opens and checks a database. Throws `StorageError`: a file that is damaged, foreign or newer is refused and left as
- * it is.
+ * Opens and checks a database. If the file is damaged or belongs to another program, throws `StorageError` and leaves
+ * the file untouched. A file from a newer version of Runnel is rejected later, by `migrate`.
  */
 export function openDatabase(options: OpenOptions): Database {
   if (options.path === ':memory:') return openRewindable();

@@ -5,7 +5,7 @@
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 
-/** Checking a file of this size takes some 30 ms. */
+/** Files up to this size are checked in full at startup, which takes up to about 30 ms. */
 const SMALL_FILE_BYTES = 4 * 1_024 * 1_024;
 const SMALL_TABLE_BYTES = 256 * 1_024;
 
@@ -14,16 +14,18 @@ export type Check = 'quick_check' | 'integrity_check';
 const notePathOf = (path: string): string => `${path}.needs-check`;
 export const progressPathOf = (path: string): string => `${path}.checked`;
 
-/** Makes the next start check the whole file. */
+/** Leaves a marker file, so that the whole database is checked at the next startup. */
 export function noteDamage(path: string): void {
   try {
     writeFileSync(notePathOf(path), '', { mode: 0o600 });
   } catch {
-    // The disk is full or failing. A later check will find the damage again.
+    // The disk is full or failing. We can do without the marker, since a later check will find the damage again.
   }
 }
 
-/** Must be called once a file has passed the startup checks, or has been rebuilt. */
+/**
+ * Removes the marker left by `noteDamage`. Call this once the database has passed its startup checks or was rebuilt.
+ */
 export function forgetDamage(path: string): void {
   if (!existsSync(notePathOf(path))) return;
   for (const each of [progressPathOf(path), notePathOf(path)]) rmSync(each, { force: true });
@@ -36,11 +38,12 @@ export const isSmall = (database: Database): boolean =>
   Number(pragmaOf(database, 'page_count')) * Number(pragmaOf(database, 'page_size')) <= SMALL_FILE_BYTES;
 
 /**
- * Tells whether a start must check the whole file: because it is small, or because there is a sign of damage.
- * `isLiveSound` may look for further signs.
+ * Returns true if the whole file must be checked at startup, either because the file is small or because it shows signs
+ * of damage. `isLiveSound` is an optional extra check, and returns false if it suspects damage.
  */
 export function needsWholeCheck(database: Database, check: Check, isLiveSound = (): boolean => true): boolean {
-  // Checking `sqlite_schema` also checks the list of free pages. Damage to that list would spread with the next write.
+  // We always check `sqlite_schema`, because that also makes SQLite check its list of free pages. If that list were
+  // damaged, the next write would spread the damage.
   const isSound = ({ name }: { name: string }): boolean => pragmaOf(database, `${check}("${name}")`) === 'ok';
   const sql = `SELECT 'sqlite_schema' AS name UNION ALL SELECT name FROM sqlite_schema t
     WHERE type = 'table' AND (SELECT 1 FROM dbstat WHERE name = t.name LIMIT 1 OFFSET ?) IS NULL`;

@@ -5,8 +5,8 @@ import type { Bindable, Connection, PreparedStatement } from './connection.ts';
 type Column = { readonly name: string; readonly kind: 'number' | 'signed' | 'unsigned' };
 
 /**
- * Wraps a prepared statement of a driver to protect callers from the driver's quirks. The driver binds missing
- * parameters as NULL, turns large numbers into REAL and cuts strings at NUL.
+ * Wraps a prepared statement to protect callers from the SQLite driver's quirks. Left to itself, the driver would bind
+ * missing parameters as NULL, convert large numbers to REAL, and truncate strings at a NUL character.
  */
 export class CachedStatement {
   readonly #sql: string;

@@ -23,15 +23,15 @@ const startWorker = (workerData: ThreadData): Worker =>
   new Worker(new URL('./tables-worker.js', import.meta.url), { workerData, execArgv: [] });
 
 /**
- * Runs each `Tables` instance in a worker thread with its own temporary file, since a single step, such as building an
- * index, may take minutes.
+ * Runs each `Tables` instance in a worker thread, with a separate temporary file. A single operation, such as building
+ * an index, may take minutes and would otherwise block the main thread.
  */
 export class TableThreads implements Threads {
   readonly #database: ThreadData;
   readonly #prefix: string;
   readonly #start: typeof startWorker;
 
-  /** Removes the files that a crash has left. The caller holds the lock of the folder. */
+  /** Removes any temporary files left by a crash. The caller must hold the lock on the database's folder. */
   constructor(database: ThreadData, start: typeof startWorker = startWorker) {
     this.#database = database;
     this.#start = start;
@@ -42,8 +42,8 @@ export class TableThreads implements Threads {
   }
 
   /**
-   * The write-ahead log grows while a read snapshot is open. So we keep the snapshot open only for a quick copy of its
-   * pages.
+   * Returns a snapshot of the database's current tables. The worker reads from a quick page-by-page copy of the
+   * database, because the write-ahead log would keep growing during a long read transaction on the original.
    */
   frozen(): Tables {
     return this.#inThread(async (path) => {

@@ -1,4 +1,4 @@
-/** Runs databases in memory on SQLite's own WebAssembly, for a browser. */
+/** In-memory databases for the browser, using SQLite's official WebAssembly build. */
 import type * as Wasm from '@sqlite.org/sqlite-wasm';
 import type { RewindableDatabase } from '../../common/storage/database.ts';
 import { ConnectedDatabase } from './connected-database.ts';
@@ -22,8 +22,8 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
   const statement = database.prepare(sql);
   const { pointer } = statement;
   const names = statement.columnCount === 0 ? [] : statement.getColumnNames();
-  // Call the C API directly. The library's `step` logs every error, and its `get` returns small integers as numbers,
-  // which cannot be distinguished from REAL values.
+  // Call the C API directly, bypassing the library's JavaScript wrapper. The wrapper's `step` logs every error. Its
+  // `get` returns small integers as JavaScript numbers, so we could not tell them from REAL values.
   const { sqlite3_step, sqlite3_reset, sqlite3_column_type, sqlite3_column_int64 } = wasm.exports;
   const { sqlite3_column_double, sqlite3_column_blob, sqlite3_column_bytes } = wasm.exports;
 
@@ -45,7 +45,7 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
       if (parameters.length > 0) statement.bind(parameters);
       while (rows.length < limit && sqlite3_step(pointer) === capi.SQLITE_ROW)
         rows.push(names.map((_name, column) => valueAt(column)));
-      // A reset returns the error of the last step.
+      // If the last `sqlite3_step` failed, `sqlite3_reset` returns that error.
       database.checkRc(sqlite3_reset(pointer));
       return rows;
     });
@@ -62,7 +62,7 @@ function prepare({ capi, wasm }: Wasm.Sqlite3Static, database: Wasm.Database, sq
   };
 }
 
-/** A byte order mark at the start of a text belongs to the text. */
+/** `ignoreBOM` makes the decoder keep a leading byte order mark, which is part of the stored text. */
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
 function withErrcode<Result>(work: () => Result): Result {

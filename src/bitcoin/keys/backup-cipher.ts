@@ -7,7 +7,7 @@ import type { BackupCipher } from './signer-api.ts';
 const FINGERPRINT_BYTES = 8;
 const FINGERPRINT_TAG = fromString('runnel backup fingerprint', 'ascii');
 
-/** Returns the cipher for backups. `key` has 32 bytes, and is a secret that nothing else uses. */
+/** Returns the cipher for backups. `key` must be a 32-byte secret that is used for nothing else. */
 export function backupCipher(key: Uint8Array): BackupCipher {
   const encrypt = hasNativeCipher() ? encryptNatively : encryptPortably;
   return {
@@ -30,7 +30,8 @@ const encryptPortably = (key: Uint8Array, nonce: Uint8Array, header: Uint8Array,
   xchacha20poly1305(key, nonce, header).encrypt(plaintext);
 
 /**
- * Other runtimes imitate `node:crypto` but may lack this cipher, as Bun does. So we test the cipher on a sample first.
+ * Tests on a sample whether native encryption works. Some runtimes, such as Bun, provide `node:crypto` but lack
+ * ChaCha20-Poly1305.
  */
 function hasNativeCipher(): boolean {
   const sample = [sha256(FINGERPRINT_TAG), FINGERPRINT_TAG.slice(0, 24), FINGERPRINT_TAG, FINGERPRINT_TAG] as const;
@@ -42,8 +43,11 @@ function hasNativeCipher(): boolean {
 }
 
 /**
- * With failover, the leader encrypts every commit, and native encryption is several times as fast. Node.js has only
- * ChaCha20-Poly1305, so we derive its key and nonce from the extended nonce (draft-irtf-cfrg-xchacha, section 2).
+ * Encrypts with `node:crypto`, which is several times as fast as JavaScript. Speed matters because the leader in a
+ * failover setup encrypts every database commit.
+ *
+ * Node.js has no XChaCha20-Poly1305, so we build it from ChaCha20-Poly1305 by deriving a subkey and a short nonce
+ * (draft-irtf-cfrg-xchacha, section 2).
  */
 function encryptNatively(key: Uint8Array, nonce: Uint8Array, header: Uint8Array, plaintext: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return encryptPortably(key, nonce, header, plaintext);

@@ -6,12 +6,12 @@ import { KeysError } from './errors.ts';
 import type { ChannelPublicKeys, ChannelSigner, OutputSigner, RemoteCommitmentToSign } from './signer-api.ts';
 
 /**
- * The size of the cache of per-commitment points. An exchange of signatures needs the points of the current commitment
- * and the next two, and a retransmission needs the one before.
+ * The number of per-commitment points to cache. Exchanging signatures needs three points: one for the current
+ * commitment, and one for each of the next two. A retransmission also needs the previous commitment's point.
  */
 const CACHED_POINTS = 4;
 
-/** Implements both interfaces of a channel's keys. The secrets are private to the instance. */
+/** Signs with the keys of one channel. The secret keys are private to the instance. */
 export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   readonly channelIndex: number;
   readonly publicKeys: ChannelPublicKeys;

@@ -27,8 +27,8 @@ const OFFER_BRANCH = 12;
 const STREAM_KEYS = { payee: 0, refund: 1, payer: 2 } as const;
 
 /**
- * The numbers of a channel's keys in the last step of their path. The last one is not a signing key: it is the seed of
- * BOLT 3's per-commitment secrets.
+ * The last index in the derivation path of each channel key. `perCommitmentSeed` is not a signing key: it is the seed
+ * for BOLT 3's per-commitment secrets.
  */
 const CHANNEL_KEYS = {
   funding: 0,
@@ -48,19 +48,19 @@ export interface StreamSecrets {
   readonly payer: Uint8Array;
 }
 
-/** Holds the branches of the seed that the signer uses. */
+/** The keys and BIP32 branches that the signer needs, all derived from the seed. */
 export interface KeyTree {
   readonly nodeKey: Uint8Array;
   readonly backupKey: Uint8Array;
   /** Returns the secret key of the node's onion service. */
   onionServiceKey(): Uint8Array;
-  /** The secret from which the keys of offers and invoice requests derive. */
+  /** The base secret for deriving the keys of offers and invoice requests. */
   readonly offerSecret: Uint8Array;
-  /** The base secret from which the payee keys of incoming stream channels derive. */
+  /** The base secret for deriving the payee keys of incoming stream channels. */
   readonly streamPayeeKey: Uint8Array;
   /** Returns the path of a stream channel's refund key, with the fingerprint of the seed: `fingerprint/9735h/…`. */
   streamRefundPath(channelIndex: number): string;
-  /** Returns the secrets of a stream channel that pays somebody else. */
+  /** Returns the secrets of an outgoing stream channel, in which we are the payer. */
   streamSecrets(channelIndex: number): StreamSecrets;
   /** Account 0 of BIP84, from which addresses are derived by chain and index. */
   readonly account: ExtendedKey;
@@ -68,7 +68,7 @@ export interface KeyTree {
   channelSecrets(channelIndex: number): ChannelSecrets;
 }
 
-/** Returns the branches of a BIP39 seed of 64 bytes. */
+/** Derives the key tree from a 64-byte BIP39 seed. */
 export function keyTree(seed: Uint8Array, isMainnet: boolean): KeyTree {
   const coin = isMainnet ? 0 : 1;
   const master = ExtendedKey.fromSeed(seed);

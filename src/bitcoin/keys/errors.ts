@@ -16,8 +16,8 @@ export type KeysErrorCode =
   | 'commitment_revoked';
 
 /**
- * Thrown if the seed cannot be read or made, or if the signer refuses a request. Message, details and cause never hold
- * a secret.
+ * Thrown if the seed cannot be read or created, or if the signer refuses a request. The error's `message`, `details`
+ * and `cause` never contain a secret.
  */
 export class KeysError extends RunnelError {
   declare readonly code: KeysErrorCode;

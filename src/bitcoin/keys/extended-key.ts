@@ -5,9 +5,11 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 const HARDENED = 2 ** 31;
 
 /**
- * Derives BIP32 secret keys. We use `@scure/bip32` only to test this class, since that library computes each child's
- * public key in JavaScript. That would add a tenth of a second to startup, and cost several times as much as signing an
- * input.
+ * Derives BIP32 secret keys.
+ *
+ * We implement this ourselves for speed, and use `@scure/bip32` only as a reference in tests. That library computes
+ * every child's public key in JavaScript. Using it would add a tenth of a second to startup, and deriving an input's
+ * key would cost several times as much as signing the input.
  *
  * About one derivation in 2^127 gives an invalid key, and throws `CryptoError`.
  */
@@ -33,12 +35,12 @@ export class ExtendedKey {
     return hash160(this.#point).subarray(0, 4);
   }
 
-  /** Returns the child with an index from 0 to 2^31-1. */
+  /** Derives the non-hardened child key at `index`, which must be from 0 to 2^31-1. */
   child(index: number): ExtendedKey {
     return this.#derive(this.#point, checkedIndex(index));
   }
 
-  /** Returns the hardened child with an index from 0 to 2^31-1. */
+  /** Derives the hardened child key at `index`, which must be from 0 to 2^31-1. */
   hardened(index: number): ExtendedKey {
     return this.#derive(Uint8Array.of(0, ...this.secretKey), HARDENED + checkedIndex(index));
   }

@@ -4,7 +4,7 @@ import { nodeCrypto } from '../../../protocols/platform.ts';
 import type { RandomBytes } from '../../common/runtime/clock.ts';
 import { KeysError } from './errors.ts';
 
-/** Returns 24 new English words (BIP39, 256 bits of entropy). They are a secret. */
+/** Generates a 24-word English BIP39 mnemonic (256 bits of entropy). The result must be kept secret. */
 export function generateMnemonic(randomBytes: RandomBytes): string {
   return entropyToMnemonic(randomBytes(32), wordlist);
 }
@@ -27,11 +27,12 @@ export function normalizeMnemonic(words: string): string {
 }
 
 /**
- * Returns the 64-byte BIP39 seed of a valid mnemonic, without BIP39's own passphrase. All keys derive from the seed, so
- * it is a secret.
+ * Returns the 64-byte seed of a valid mnemonic, using an empty BIP39 passphrase. The seed must be kept secret, since
+ * all keys derive from it.
  */
 export function seedFromMnemonic(mnemonic: string): Uint8Array {
-  // BIP 39, "From mnemonic to seed". Node.js does it some twenty times as fast as JavaScript.
+  // BIP 39, "From mnemonic to seed". Prefer Node's native PBKDF2, which is about twenty times as fast as the JavaScript
+  // version.
   if (nodeCrypto === undefined) return mnemonicToSeedSync(mnemonic);
   return new Uint8Array(nodeCrypto.pbkdf2Sync(mnemonic.normalize('NFKD'), 'mnemonic', 2_048, 64, 'sha512'));
 }

@@ -4,7 +4,10 @@ import { CryptoError, secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 
-/** No Lightning message or transaction starts with this prefix, so the signature cannot be reused for either. */
+/**
+ * Prepended to a text before signing. No Lightning wire message or Bitcoin transaction starts with this prefix, so a
+ * signature on a text can never be used as a signature on one of those.
+ */
 const PREFIX = 'Lightning Signed Message:';
 /**
  * The header byte of a signed message is `HEADER` plus the recovery id, plus `COMPRESSED` for a compressed public key.
@@ -15,13 +18,19 @@ const COMPRESSED = 4;
 /** Returns the hash that lnd and Core Lightning sign for a text. */
 export const messageHash = (message: string): Uint8Array => hash256(new TextEncoder().encode(`${PREFIX}${message}`));
 
-/** Writes a recoverable signature (65 bytes, recovery id last) as lnd and Core Lightning do: header first, zbase32. */
+/**
+ * Encodes a signature in the format of lnd and Core Lightning: zbase32, with the header byte first. The input is a
+ * 65-byte recoverable signature with the recovery id last.
+ */
 export function encodeMessageSignature(signature: Uint8Array): string {
   const header = HEADER + COMPRESSED + (signature[64] ?? 0);
   return toString(Uint8Array.of(header, ...signature.subarray(0, 64)), 'base32z');
 }
 
-/** Returns the node that signed the message, or undefined if no key can have made the signature. */
+/**
+ * Recovers the signer's node id from `text`, the zbase32 signature of `message`. Returns undefined if no public key can
+ * be recovered.
+ */
 export function messageSigner(message: string, text: string): NodeId | undefined {
   const [header = 0, ...signature] = fromString(text, 'base32z');
   const recoveryId = (header - HEADER) % COMPRESSED;

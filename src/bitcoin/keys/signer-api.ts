@@ -1,19 +1,20 @@
 /**
- * Invariants of the keys and the wallet. Those marked [checked] are checked with each call.
+ * Invariants of the keys and the wallet. Those marked [checked] are enforced at run time, on every call.
  *
- * 1. [checked] The signer signs neither our revoked commitments nor their HTLC transactions.
- * 2. [checked] It reveals the secret of our commitment only if a later one has replaced that commitment.
- * 3. No secret leaves the signer except those that `NodeSigner.libp2pPrivateKey` lists, and per-commitment secrets.
- * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. So a restart repeats the
- *    same messages.
- * 5. When the wallet signs a funding transaction or a withdrawal, it reserves the UTXOs. It records the transaction
- *    before the broadcast. No other payment selects these UTXOs meanwhile.
+ * 1. [checked] The signer never signs one of our revoked commitments, or an HTLC transaction that spends one.
+ * 2. [checked] The signer reveals the secret of a commitment only after that commitment has been replaced.
+ * 3. The only secrets that leave the signer are per-commitment secrets and the keys listed in the comment on
+ *    `NodeSigner.libp2pPrivateKey`.
+ * 4. Every key derives from the seed, and the ECDSA signatures of a channel are deterministic. After a restart, the
+ *    node therefore reproduces exactly the same messages.
+ * 5. When the wallet signs a funding transaction or a withdrawal, it reserves the UTXOs, so that no other payment can
+ *    select them. The wallet records the transaction before it is broadcast.
  */
 import type { Basepoints } from '../../../machines/commitment/keys.ts';
 
 /**
- * Gives the rest of the node public keys and signatures, but no secret keys. Hashes are 32 bytes, signatures 64 bytes
- * compact, public keys 33 bytes. Malformed bytes throw `CryptoError`.
+ * Gives the rest of the node public keys and signatures, but no secret keys. Hashes are 32 bytes, public keys are 33
+ * bytes, and signatures use the 64-byte compact format. Methods throw `CryptoError` on malformed input.
  */
 export interface Signer {
   readonly node: NodeSigner;
@@ -24,8 +25,8 @@ export interface Signer {
   readonly streams: StreamSigner;
   readonly offers: OfferSigner;
   /**
-   * Derives a channel's keys. This takes some milliseconds, so keep the result. `channelIndex` is an integer from 0 to
-   * 2^31-1 and must never be used twice.
+   * Derives a channel's keys. This takes a few milliseconds, so callers should cache the result. `channelIndex` is an
+   * integer from 0 to 2^31-1, and must never be reused for another channel.
    */
   channel(channelIndex: number): ChannelSigner & OutputSigner;
 }
@@ -36,91 +37,97 @@ export interface NodeSigner {
   /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
   signGossip(hash: Uint8Array): Uint8Array;
   /**
-   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). This hash cannot equal the hash of
-   * any Lightning message.
+   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). A header never has the same hash
+   * as a Lightning message, so the signature cannot be reused for such a message.
    */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
   signInvoice(hash: Uint8Array): Uint8Array;
   /**
-   * Signs a text that the owner chose. Returns 65 bytes, with the recovery id last. The signer hashes the text itself,
-   * with a prefix, so that the signature is not valid for any other purpose.
+   * Signs an arbitrary text for the node's owner. Returns 65 bytes, with the recovery id last. The signer adds a prefix
+   * to the text before hashing it, so that the signature is not valid for any other purpose.
    */
   signMessage(message: string): Uint8Array;
   /**
-   * Returns BOLT 4's shared secret, 32 bytes: the SHA-256 of the point that the node key shares with an onion's
-   * ephemeral key.
+   * Performs ECDH between the node key and `publicKey`, an onion's ephemeral key. Returns BOLT 4's 32-byte shared
+   * secret, which is the SHA-256 of the resulting point.
    */
   ecdh(publicKey: Uint8Array): Uint8Array;
   /** Returns a 32-byte HMAC of the data. The node uses it to recognise its own blinded paths for onion messages. */
   authenticateMessagePath(data: Uint8Array): Uint8Array;
   /**
-   * Returns the node's secret key, 32 bytes. It must leave the signer, since libp2p's noise handshake signs with the
-   * key itself. The only other exported keys are the onion service key, the Nostr Wallet Connect keys, the payer keys
-   * of stream channels, and the revocation basepoint secrets for watchtowers.
+   * Returns the node's 32-byte secret key. We have to export this key because libp2p's Noise handshake needs the raw
+   * key to sign with.
+   *
+   * The only other keys that leave the signer are:
+   * - the onion service key
+   * - the Nostr Wallet Connect keys
+   * - the payer keys of stream channels
+   * - the revocation basepoint secrets, for watchtowers
    */
   libp2pPrivateKey(): Uint8Array;
   /**
    * Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs this key, which cannot spend funds.
    */
   onionServiceKey(): Uint8Array;
-  /** Returns the Nostr secret key that the node uses with the wallet app `clientKey`. The key cannot spend funds. */
+  /** Returns our Nostr secret key for the wallet app identified by `clientKey`. The secret key cannot spend funds. */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
 }
 
-/** Encrypts backups of the channels (XChaCha20-Poly1305) with a key of its own, which derives from the seed. */
+/** Encrypts channel backups with XChaCha20-Poly1305, using a dedicated key derived from the seed. */
 export interface BackupCipher {
   /**
-   * Identifies the seed in 8 bytes that say nothing else about it. Mainnet and test networks have different
-   * fingerprints.
+   * An 8-byte identifier for the seed, which reveals nothing else about the seed. The same seed has different
+   * fingerprints on mainnet and on test networks.
    */
   readonly fingerprint: Uint8Array;
-  /**
-   * Encrypts a backup. `nonce` has 24 bytes and must never be used twice. The header is not encrypted, but any change
-   * to it is noticed.
-   */
+  /** Encrypts a backup. `nonce` has 24 bytes and must never be reused. `header` is authenticated but not encrypted. */
   seal(plaintext: Uint8Array, nonce: Uint8Array, header: Uint8Array): Uint8Array;
-  /** Decrypts a backup. Returns undefined if another seed encrypted it, or if it was altered since. */
+  /** Decrypts a backup. Returns undefined if the backup was made with a different seed, or has been altered. */
   open(sealed: Uint8Array, nonce: Uint8Array, header: Uint8Array): Uint8Array | undefined;
 }
 
-/** Holds a channel's public keys, by their names in `open_channel` and `accept_channel` (BOLT 2). */
+/** A channel's public keys, named after the fields of `open_channel` and `accept_channel` (BOLT 2). */
 export interface ChannelPublicKeys extends Basepoints {
   readonly fundingPubkey: Uint8Array;
 }
 
-/** Holds what we sign for a commitment transaction of the peer. */
+/** The data needed to sign one of the peer's commitment transactions. */
 export interface RemoteCommitmentToSign {
   readonly sighash: Uint8Array;
   /** The peer's point for this commitment. */
   readonly perCommitmentPoint: Uint8Array;
-  /** The hashes of the commitment's HTLC transactions, in the order of its outputs. */
+  /** The sighashes of the HTLC transactions, in the order of the commitment's outputs. */
   readonly htlcSighashes: readonly Uint8Array[];
 }
 
 /**
  * Signs with one channel's keys.
  *
- * The signer keeps no channel state, because it signs and reveals secrets within a turn that may still be discarded.
- * After a discarded turn, a stateful signer would treat our current commitment as revoked, and refuse a safe force
- * close. The signer's state would also be lost in a restart. Instead, the caller passes the stored commitment numbers,
- * and the signer checks each request against them.
+ * The signer does not track which commitments are revoked. Instead, the caller passes in the stored commitment numbers,
+ * and the signer checks each request against those numbers. Tracking them in the signer would cause two problems:
+ * - The signer hands out a revocation secret during a turn, and that turn may still be discarded. The secret is then
+ *   never sent, yet the signer would consider our current commitment revoked, and refuse a safe force close.
+ * - The signer's state would be lost in a restart.
  */
 export interface ChannelSigner {
   readonly channelIndex: number;
   readonly publicKeys: ChannelPublicKeys;
-  /** Returns the point of our own commitment `commitmentNumber` (0 to 2^48-1). */
+  /** Returns our per-commitment point for `commitmentNumber` (0 to 2^48-1). */
   perCommitmentPoint(commitmentNumber: number): Uint8Array;
   /**
-   * Returns the secret that revokes our own commitment `commitmentNumber`. `latestLocalCommitment` is the highest
-   * number for which the peer's valid signatures are on disk, or are written in this turn. If it is not above
-   * `commitmentNumber`, this throws `KeysError` `commitment_not_superseded`, since we would be left without a
-   * commitment to close with.
+   * Returns the secret that revokes our own commitment `commitmentNumber`.
+   *
+   * `latestLocalCommitment` is the number of our newest commitment with valid signatures from the peer. Those
+   * signatures must already be on disk, or be written in the current turn.
+   *
+   * Throws a `KeysError` with the code `commitment_not_superseded` unless `commitmentNumber` is lower than
+   * `latestLocalCommitment`. Revoking our newest commitment would leave us unable to force close.
    */
   perCommitmentSecret(commitmentNumber: number, latestLocalCommitment: number): Uint8Array;
   /**
-   * Returns the signatures of `commitment_signed`: one for the commitment, and one for each HTLC transaction, with the
-   * HTLC key at the commitment's point.
+   * Returns the signatures for `commitment_signed`: one for the commitment, and one for each HTLC transaction. The HTLC
+   * signatures use our HTLC key, derived from the peer's per-commitment point.
    */
   signRemoteCommitment(commitment: RemoteCommitmentToSign): {
     readonly signature: Uint8Array;
@@ -128,12 +135,14 @@ export interface ChannelSigner {
   };
   /**
    * Signs our own commitment for broadcast. `lowestUnrevoked` is our lowest unrevoked commitment number, which equals
-   * the count of `revoke_and_ack` messages sent. Throws `KeysError` `commitment_revoked` for a lower commitment, since
-   * broadcasting it would forfeit all our funds.
+   * the number of `revoke_and_ack` messages that we have sent.
+   *
+   * If `commitmentNumber` is below `lowestUnrevoked`, throws a `KeysError` with the code `commitment_revoked`.
+   * Broadcasting a revoked commitment would forfeit all our funds in the channel.
    */
   signLocalCommitment(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
   signMutualClose(sighash: Uint8Array): Uint8Array;
-  /** Signs the input of a splice that spends the funding output. */
+  /** Signs a splice transaction's shared input, which spends the current funding output. */
   signSplice(sighash: Uint8Array): Uint8Array;
   /** Signs an audit file with the funding key. `hash` is the same as for the node's `signAudit`. */
   signAudit(hash: Uint8Array): Uint8Array;
@@ -141,50 +150,49 @@ export interface ChannelSigner {
   signChannelAnnouncement(hash: Uint8Array): Uint8Array;
 }
 
-/**
- * Signs for the outputs of commitment transactions (BOLT 5) with one channel's keys. There is a method for each kind of
- * claim.
- */
+/** Signs the transactions that claim a channel's commitment outputs (BOLT 5). Each kind of claim has a method. */
 export interface OutputSigner {
   /**
-   * Signs for `to_local` of our commitment, or for the output of an HTLC transaction on it. The key is the delayed
-   * payment key at the commitment's point.
+   * Signs a spend of our commitment's `to_local` output, or of the output of our second-stage HTLC transaction. Uses
+   * the delayed payment key derived from `perCommitmentPoint`.
    */
   signDelayedOutput(sighash: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array;
   /**
-   * Signs for `to_remote` of the peer's commitment, with the key of the payment basepoint itself
-   * (`option_static_remotekey`).
+   * Signs a spend of the `to_remote` output on the peer's commitment. Uses the payment basepoint's key without a
+   * per-commitment tweak (`option_static_remotekey`).
    */
   signToRemote(sighash: Uint8Array): Uint8Array;
-  /** Signs for an HTLC's output on the peer's commitment, with the HTLC key at that commitment's point. */
+  /** Signs a spend of an HTLC output on the peer's commitment. Uses our HTLC key derived from `perCommitmentPoint`. */
   signRemoteCommitmentHtlc(sighash: Uint8Array, perCommitmentPoint: Uint8Array): Uint8Array;
-  /** Signs our HTLC transaction on our own commitment. Refuses a revoked commitment. */
+  /** Signs an HTLC-success or HTLC-timeout transaction for our own commitment. Throws if the commitment is revoked. */
   signLocalHtlcTransaction(sighash: Uint8Array, commitmentNumber: number, lowestUnrevoked: number): Uint8Array;
   /**
-   * Signs for an output of a revoked commitment, or of an HTLC transaction on it. The key needs the secret that the
-   * peer revealed.
+   * Signs a penalty spend. The output may belong to the peer's revoked commitment, or to one of that commitment's HTLC
+   * transactions. The revocation key is derived from the `perCommitmentSecret` that the peer revealed.
    */
   signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
   /**
-   * Returns the revocation basepoint secret, for the owner's own watchtower. Its derivation is hardened, so it reveals
-   * no other key. It can spend only outputs of the peer's commitments, and only with the peer's per-commitment secret.
+   * Returns the revocation basepoint secret, for use by a watchtower that the node's owner runs. The secret has a
+   * hardened derivation path, so it reveals no other key. Whoever holds it can spend only outputs of the peer's
+   * commitments, and needs the peer's per-commitment secret to do so.
    */
   revocationBasepointSecret(): Uint8Array;
-  /** Signs for our anchor on either commitment, with the funding key. */
+  /** Signs a spend of our anchor output, on our commitment or the peer's. Uses the funding key. */
   signAnchor(sighash: Uint8Array): Uint8Array;
 }
 
 /**
- * Signs for stream channels, which share the index sequence of Lightning channels but have separate keys.
+ * Signs with the keys of stream channels. Stream channels and Lightning channels take their `channelIndex` from the
+ * same counter, but have separate keys.
  *
- * Each channel's payee key derives from a base point and a salt, as in `derivePublicKey`. So a merchant's app can
- * create a new key for each customer without holding a secret.
+ * A stream channel's payee key is derived from the public `payeePoint` and a salt, as in `derivePublicKey`. A
+ * merchant's app can therefore create a new public key for each customer without holding any secret.
  */
 export interface StreamSigner {
   readonly payeePoint: Uint8Array;
-  /** Signs as payee, with the key of this salt. */
+  /** Signs a closing transaction as the payee, using the key derived from `payeeSalt`. */
   signClosing(sighash: Uint8Array, payeeSalt: Uint8Array): Uint8Array;
-  /** Returns the payer's public keys of a channel. */
+  /** Returns our public keys for a stream channel in which we are the payer. */
   payerKeys(channelIndex: number): { readonly payerKey: Uint8Array; readonly refundKey: Uint8Array };
   /**
    * Returns the secret key that signs payments of one channel. The key may be given to a web page or a program. Its
@@ -198,20 +206,22 @@ export interface StreamSigner {
 }
 
 /**
- * Identifies a BOLT 12 key: either the node key, or a derived key that cannot be linked to it. `metadata` is public and
- * random. It is `offer_metadata` for an issuer's key, and `invreq_metadata` for a payer's key. So an invoice's keys can
- * be recovered from the seed and the invoice.
+ * Identifies a BOLT 12 key: either the node key, or a derived key that cannot be linked to the node key.
+ *
+ * A derived key is computed from the seed and `metadata`, a public random value. That value is `offer_metadata` for an
+ * issuer's key, and `invreq_metadata` for a payer's key. An invoice repeats these fields, so the seed and the invoice
+ * are enough to recover our key.
  */
 export type OfferKey = 'node' | { readonly role: 'issuer' | 'payer'; readonly metadata: Uint8Array };
 
 /** Signs invoice requests and invoices (BOLT 12, "Signature Calculation"). */
 export interface OfferSigner {
   publicKey(key: OfferKey): Uint8Array;
-  /** Returns a signature of BIP 340. `hash` is the tagged hash of a Merkle root. */
+  /** Returns a BIP 340 Schnorr signature. `hash` is the tagged hash of the message's Merkle root. */
   sign(hash: Uint8Array, key: OfferKey): Uint8Array;
 }
 
-/** Chooses a key of BIP84's account 0. Chain 0 is for receiving, 1 for change. */
+/** Identifies a key in BIP84 account 0. Chain 0 is for receiving addresses, and chain 1 is for change. */
 export interface AddressPath {
   readonly chain: 0 | 1;
   readonly index: number;

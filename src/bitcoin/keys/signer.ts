@@ -25,7 +25,9 @@ export type {
 
 /**
  * Creates the signer from a 64-byte BIP39 seed (`seedFromMnemonic`). Only the signer holds the node's secrets.
- * `network` is the chain's name as bitcoind has it ('main', 'regtest', …), since mainnet has keys of its own.
+ *
+ * `network` is bitcoind's name for the chain ('main', 'regtest', …). It is needed because mainnet and test networks use
+ * different keys.
  */
 export function createSigner(seed: Uint8Array, network: string): Signer {
   const tree = keyTree(seed, network === 'main');

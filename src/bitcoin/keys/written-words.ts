@@ -5,19 +5,22 @@ import { KeysError } from './errors.ts';
 
 const COUNT = 24;
 /**
- * Matches the note "birth height N". "Birth" and "height" are both BIP 39 words, so they could also appear in a
- * numbered mnemonic. To tell the two cases apart, N must have at least five digits.
+ * Matches the note "birth height N". "Birth" and "height" are both BIP 39 words, so a mnemonic written as a numbered
+ * list could also contain these two words followed by a number. To avoid matching such a list, we require N to have at
+ * least five digits.
  */
 const BIRTH_HEIGHT =
   /birth[ _-]?height[ \t:=]{0,8}([0-9]{2,3}[,.' ]?[0-9]{3}|[0-9][,.' ]?[0-9]{3}[,.' ]?[0-9]{3})(?![0-9])/;
 const known = new Set(wordlist);
-/** BIP 39: the first four letters tell all words apart, so many people write only these. */
+/** Looks up a word by its first four letters. These identify a BIP 39 word uniquely, so many people omit the rest. */
 const byPrefix = new Map(wordlist.map((word) => [word.slice(0, 4), word]));
 
 /**
- * Returns the mnemonic in a text. Throws `KeysError` (`invalid_mnemonic`) unless there is exactly one. The error never
- * quotes the text, which may be the seed. It may suggest a correction for one misspelt word, since one word out of 24
- * is of no use to an attacker.
+ * Returns the mnemonic found in `text`. Throws `KeysError` (`invalid_mnemonic`) unless the text contains exactly one
+ * valid mnemonic.
+ *
+ * The error message never quotes the text, which may contain the seed. The message may suggest a correction for one
+ * misspelt word. That is safe, because one word out of 24 is of no use to an attacker.
  */
 export function wordsIn(text: string): string {
   const plain = plainOf(text).replace(BIRTH_HEIGHT, '\n');
@@ -34,7 +37,7 @@ export function wordsIn(text: string): string {
   throw invalid(faultIn(first));
 }
 
-/** Returns the note that goes with the words of a new seed. */
+/** Returns the "birth height" note, to be written down together with a new mnemonic. */
 export const birthNote = (height: number): string => `birth height ${height}`;
 
 /** Returns the height from a "birth height" note in the text, if any. */
@@ -54,7 +57,10 @@ const invalid = (message: string): KeysError => new KeysError('invalid_mnemonic'
 
 const complete = (word: string): string => (known.has(word) ? word : (byPrefix.get(word) ?? word));
 
-/** Splits the text into non-empty lines of words. A colon also ends a line, since it follows a title or a number. */
+/**
+ * Splits the text into lines of words, and drops empty lines. A colon counts as a line break, which separates a label
+ * such as "My seed:" or "1:" from the words after it.
+ */
 function linesOf(text: string): string[][] {
   return text
     .split(/[\r\n:]/)
@@ -63,20 +69,23 @@ function linesOf(text: string): string[][] {
 }
 
 /**
- * Returns the words in the order of their numbering, if they are numbered from 1 to 24. Reading a two-column list line
- * by line would give the wrong order.
+ * If the words are numbered from 1 to 24, returns them sorted by number. We follow the numbers because the list may
+ * have two columns, in which case reading line by line would give the wrong order.
  */
 function numberedWords(text: string): string[] | undefined {
   const found = Array.from({ length: COUNT }, (): string[] => []);
   for (const [, number, word = ''] of text.matchAll(/(?<![\p{L}\p{N}])([0-9]{1,2})[^\p{L}\p{N}]{0,8}(\p{L}+)/gu)) {
     found[Number(number) - 1]?.push(complete(word));
   }
-  // A title such as "24 words" has a number too.
+  // A number may occur more than once, for example in the title "24 words". In that case, keep only BIP 39 words.
   const words = found.map((all) => (all.length === 1 ? all : all.filter((word) => known.has(word))));
   return words.every(({ length }) => length === 1) ? words.flat() : undefined;
 }
 
-/** Returns each run of whole lines that has exactly 24 words. This skips titles and notes. */
+/**
+ * Returns every group of consecutive lines with exactly 24 words in total. Trying all such groups finds the mnemonic
+ * even if titles or notes surround it.
+ */
 function groupsOfLines(lines: readonly string[][]): string[][] {
   return lines.flatMap((_, start) => {
     const words: string[] = [];
@@ -102,7 +111,7 @@ const MAX_DISTANCE = 2;
 const MAX_LETTERS = 16;
 const MAX_SUGGESTIONS = 3;
 
-/** Returns the words of a list that are closest to a misspelt one, or none if all are too different. */
+/** Returns the words in `list` that are most similar to `misspelt`. The result is empty if no word is close enough. */
 function similarWords(misspelt: string, list: readonly string[]): readonly string[] {
   if (misspelt.length > MAX_LETTERS) return [];
   const distances = list.map((word) => ({ word, distance: distanceBetween(misspelt, word) }));
@@ -112,7 +121,10 @@ function similarWords(misspelt: string, list: readonly string[]): readonly strin
   return closest.slice(0, MAX_SUGGESTIONS).map(({ word }) => word);
 }
 
-/** Counts the letters to add, remove, replace or swap with their neighbour (optimal string alignment). */
+/**
+ * Returns the edit distance between two words (optimal string alignment). One edit inserts, deletes or replaces a
+ * letter, or swaps two adjacent letters.
+ */
 function distanceBetween(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, index) => index);

@@ -19,24 +19,30 @@ export interface WalletAddress {
   /** The address's index on its BIP84 chain. */
   readonly index: number;
   /**
-   * Present if the address was given out before. We reuse an address when a restore from the seed would not find a new
-   * one.
+   * Set if this address was already given out earlier. We reuse an address when a fresh address would lie beyond the
+   * gap limit, where a restore from the seed would miss it.
    */
   readonly isReused?: true;
 }
 
-/** The wallet's P2WPKH addresses, on BIP84's two chains: which were given out, and which are watched. */
+/**
+ * Tracks which of the wallet's P2WPKH addresses were given out, and which are watched for payments. Here, `chain` means
+ * a BIP84 derivation chain: 0 for receiving, 1 for change.
+ */
 export class AddressBook {
   readonly #store: AddressStore;
   readonly #signer: OnchainSigner;
   readonly #network: Network;
   readonly #gapLimit: number;
-  /** Caches the range of addresses that may be given out on each chain, since computing it scans all payments. */
+  /**
+   * For each BIP84 chain, the range of address indexes that are safe to give out. The ranges are cached because
+   * computing them requires a scan of all received payments.
+   */
   readonly #safe: [IndexRange, IndexRange] = [
     safeRange([], gapOfChain(0, RESTORE_GAP)),
     safeRange([], gapOfChain(1, RESTORE_GAP)),
   ];
-  /** Caches each chain's scripts by index. `watched` extends the cache. */
+  /** The watched scripts of each BIP84 chain, by address index. The `watched` method adds new scripts to this cache. */
   readonly #scripts: [Uint8Array[], Uint8Array[]] = [[], []];
 
   /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
@@ -48,8 +54,8 @@ export class AddressBook {
   }
 
   /**
-   * Marks the chain's next address as given out, and returns it. If a restore from the seed might not find a new
-   * address, reuses an unpaid address instead.
+   * Returns the next fresh address on `chain`, and marks it as given out. If that address would lie beyond the gap
+   * limit of a restore from the seed, returns an earlier, still unpaid address instead.
    */
   next(chain: 0 | 1): WalletAddress {
     const index = this.#store.nextIndex(chain);
@@ -64,9 +70,9 @@ export class AddressBook {
   }
 
   /**
-   * Returns the change address to which channels pay out. The address changes only after a payment to it confirms.
-   * Otherwise repeated RBF attempts would leave a gap of unused addresses, and a restore from the seed would not look
-   * beyond that gap.
+   * Returns the change address that receives our funds from closed channels. We keep returning the same address until a
+   * payment to it confirms. If every RBF attempt took a fresh address, the replaced attempts would leave a gap of
+   * unused addresses. A restore from the seed could then miss the funds beyond that gap.
    */
   payout(): WalletAddress {
     const index = this.#store.payoutIndex();
@@ -81,7 +87,9 @@ export class AddressBook {
     return index >= this.#store.nextIndex(chain) && this.#giveOut({ chain, index });
   }
 
-  /** Watches the addresses that the gap limit asks for. Returns true if this extends the set of watched addresses. */
+  /**
+   * Watches all addresses up to the gap limit beyond `nextIndex`. Returns true if any of them were not watched before.
+   */
   watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
     const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
     const watched = this.#store.watchedCount(chain);
@@ -91,8 +99,8 @@ export class AddressBook {
   }
 
   /**
-   * Permanently watches `gap` unused addresses. The wallet that is being restored may have given them out before it was
-   * lost, so they may be paid at any time.
+   * Permanently raises the number of watched unused addresses to `gap`, for a wallet restored from its seed. The
+   * original wallet may have given out those addresses, so payments to them could arrive at any time.
    */
   watchForRestore(gap: number): void {
     this.#store.widenRestoreGap(gap);
@@ -100,8 +108,8 @@ export class AddressBook {
   }
 
   /**
-   * Returns the gap limit with which a restore finds every address that was given out. Returns undefined if
-   * `RESTORE_GAP` is enough.
+   * Returns the gap limit needed for a restore from the seed to find every receiving address given out so far. Returns
+   * undefined if the default, `RESTORE_GAP`, is enough.
    */
   widerGapNeeded(): number | undefined {
     const last = this.#store.nextIndex(0) - 1;
@@ -109,7 +117,7 @@ export class AddressBook {
     return gap > RESTORE_GAP ? gap : undefined;
   }
 
-  /** Returns the scripts of all watched addresses. Only new ones are read from the database. */
+  /** Returns the scripts of all watched addresses. Reads only the scripts that are not cached yet from the database. */
   watched(): Uint8Array[] {
     for (const chain of [0, 1] as const) {
       const known = this.#scripts[chain];
@@ -119,7 +127,7 @@ export class AddressBook {
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {
-    // Only P2WPKH scripts can be ours, so most outputs of a block need no query.
+    // All our scripts are P2WPKH. Checking the script type first saves a database query for most outputs in a block.
     return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
   }
 
@@ -137,7 +145,10 @@ export class AddressBook {
     return this.watchGap(chain, index + 1);
   }
 
-  /** Cycles through the addresses that a restore would find, so that each address is reused as late as possible. */
+  /**
+   * Picks an address to give out again. Goes round-robin through the addresses within the gap limit of a restore, so
+   * that as much time as possible passes between two uses of the same address.
+   */
   #reuse(chain: 0 | 1): WalletAddress {
     const { first, end } = this.#safe[chain];
     let index = this.#store.reusedIndex(chain);

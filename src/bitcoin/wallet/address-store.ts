@@ -4,11 +4,11 @@ import type { AddressPath } from '../keys/signer-api.ts';
 const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
 const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
 
-/** Stores which of the wallet's addresses are watched and which were given out. It contains no policy. */
+/** Stores which addresses are watched and which were given out. The rules for choosing them are in `AddressBook`. */
 export class AddressStore {
   readonly #database: Database;
 
-  /** `WalletStore` makes the tables. */
+  /** The tables must already exist. `WalletStore` creates them. */
   constructor(database: Database) {
     this.#database = database;
   }
@@ -31,7 +31,7 @@ export class AddressStore {
     this.#database.run(`UPDATE wallet_state SET ${REUSED_COLUMN[chain]} = ?`, index);
   }
 
-  /** Returns the widest gap with which the wallet was restored, or 0. */
+  /** Returns the largest gap limit ever used to restore this wallet, or 0 if it was never restored. */
   restoreGap(): number {
     return this.#database.get<{ gap: number }>('SELECT restore_gap AS gap FROM wallet_state')?.gap ?? 0;
   }
@@ -41,7 +41,8 @@ export class AddressStore {
   }
 
   /**
-   * Returns the indexes of the addresses whose payments have at least `confirmations` confirmations, in block order.
+   * Returns the address index of each payment received on `chain`, in block order. Skips payments with fewer than the
+   * given number of `confirmations`.
    */
   paidIndexes(chain: 0 | 1, confirmations: number): number[] {
     return this.#database
@@ -55,7 +56,7 @@ export class AddressStore {
       .map((row) => row.address_index);
   }
 
-  /** Returns how many of a chain's scripts are watched, from index 0 on. */
+  /** Returns the number of watched scripts on `chain`. Their indexes are consecutive and start at 0. */
   watchedCount(chain: 0 | 1): number {
     const sql = 'SELECT MAX(address_index) AS last FROM wallet_scripts WHERE chain = ?';
     return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
@@ -76,7 +77,7 @@ export class AddressStore {
     );
   }
 
-  /** Returns the address that a script belongs to, if it is one of ours. */
+  /** Returns the derivation path of `script`, or undefined if the script is not ours. */
   pathOf(script: Uint8Array): AddressPath | undefined {
     return this.#database.get<{ chain: 0 | 1; index: number }>(
       'SELECT chain, address_index AS "index" FROM wallet_scripts WHERE script = ?',
@@ -92,7 +93,7 @@ export class AddressStore {
     )?.script;
   }
 
-  /** Returns the index of the change address that is kept for channels' payouts, if there is one. */
+  /** Returns the index of the change address set aside for funds from closed channels, if there is one. */
   payoutIndex(): number | undefined {
     const row = this.#database.get<{ payout_index: number | null }>('SELECT payout_index FROM wallet_state');
     return row?.payout_index ?? undefined;

@@ -12,7 +12,8 @@ const NETWORKS: Readonly<Record<string, Network>> = {
 };
 
 /**
- * Returns the address prefixes of a network by its name in `getblockchaininfo`. Throws `WalletError` `unknown_network`.
+ * Returns a network's address prefixes. `name` is the chain name reported by `getblockchaininfo`. For any other name,
+ * throws a `WalletError` with the code `unknown_network`.
  */
 export function bitcoinNetwork(name: string): Network {
   const network = NETWORKS[name];
@@ -23,9 +24,10 @@ export function bitcoinNetwork(name: string): Network {
 }
 
 /**
- * Returns the output script of a P2PKH, P2SH, P2WPKH, P2WSH or P2TR address. Throws `WalletError` `invalid_address` for
- * any other address, also for one of another network. Later witness versions have no rules yet, so anyone could take
- * what is sent there.
+ * Returns the output script of a P2PKH, P2SH, P2WPKH, P2WSH or P2TR address. If the address has another type or belongs
+ * to another network, throws a `WalletError` with the code `invalid_address`.
+ *
+ * We reject witness versions above 1 because they have no consensus rules yet, so anyone could spend such an output.
  */
 export function addressToScript(text: string, network: Network): Uint8Array {
   const output = decode(text, network);
@@ -61,7 +63,7 @@ function decode(text: string, network: Network): Uint8Array | undefined {
 
 function witnessScript(version: number, program: Uint8Array): Uint8Array | undefined {
   if (version === 0 && (program.length === 20 || program.length === 32)) return script.compile([opcodes.OP_0, program]);
-  // BIP 341: an output can never be spent if its key is not a point of the curve.
+  // Reject a taproot key that is not a point on the curve, since the output could never be spent (BIP 341).
   const isPoint = version === 1 && program.length === 32 && secp256k1.isPublicKey(concat([Uint8Array.of(2), program]));
   return isPoint ? script.compile([opcodes.OP_1, program]) : undefined;
 }

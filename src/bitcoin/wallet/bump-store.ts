@@ -4,7 +4,7 @@ import type { Database } from '../../common/storage/database.ts';
 import type { Replaceable } from './records.ts';
 import type { CpfpTransaction } from './types.ts';
 
-/** A transaction whose inputs are all the wallet's. */
+/** A transaction that spends only the wallet's own UTXOs. */
 export interface OwnTransaction {
   readonly transaction: Transaction;
   readonly weight: number;
@@ -12,18 +12,21 @@ export interface OwnTransaction {
 }
 
 /**
- * Provides the data for fee bumps: unconfirmed transactions, their ancestors, and which transactions may be replaced.
- * It contains no policy.
+ * Database access for fee bumps. It looks up unconfirmed transactions and their ancestors, and records which
+ * transactions are replaceable. The fee-bumping rules are in `FeeBumper`.
  */
 export class BumpStore {
   readonly #database: Database;
 
-  /** `WalletStore` makes the tables. */
+  /** The tables must already exist. `WalletStore` creates them. */
   constructor(database: Database) {
     this.#database = database;
   }
 
-  /** Returns undefined if the wallet lacks the full transaction, or if some inputs belong to others. */
+  /**
+   * Returns a transaction with its weight and fee. Returns undefined if the raw transaction is not stored, or if any of
+   * its inputs is not ours.
+   */
   ownTransaction(txid: DisplayTxid): OwnTransaction | undefined {
     const row = this.#database.get<{ raw: Uint8Array; fee_sat: Sat }>(
       'SELECT raw, fee_sat FROM wallet_transactions WHERE txid = ? AND raw IS NOT NULL AND fee_sat IS NOT NULL',
@@ -47,7 +50,7 @@ export class BumpStore {
     );
   }
 
-  /** Returns the txids of the transaction's unconfirmed children that can still confirm. */
+  /** Returns the txids of the transaction's unconfirmed children. Omits children that were replaced or double-spent. */
   children(txid: DisplayTxid): string[] {
     return this.#txids(
       `SELECT DISTINCT i.txid FROM wallet_inputs i JOIN wallet_transactions t ON t.txid = i.txid
@@ -57,9 +60,12 @@ export class BumpStore {
   }
 
   /**
-   * Returns a CPFP transaction for the parent `txid`. The result is confirmed at `blockHeight`, or unconfirmed if
-   * `blockHeight` is undefined. Any such child must be a CPFP transaction, since the wallet creates no other child
-   * while this parent is unconfirmed.
+   * Returns our CPFP transaction for the closing transaction `txid`, if any. `blockHeight` is the closing transaction's
+   * confirmation height, and we look for a child in the same block. If `blockHeight` is undefined, we look for an
+   * unconfirmed child.
+   *
+   * Either way, the child was created while its parent was unconfirmed. It must be a CPFP transaction, because the
+   * wallet spends an unconfirmed closing transaction for no other purpose.
    */
   cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(
@@ -73,8 +79,9 @@ export class BumpStore {
   }
 
   /**
-   * Returns the total fee of this transaction's CPFP transactions, confirmed or not. We recognise a CPFP transaction by
-   * two properties: its only output is change, and it was created before its parent confirmed.
+   * Returns the total fee of all CPFP transactions for the parent `txid`, whether or not they are confirmed. A child
+   * counts as a CPFP transaction if its only output is change, and its locktime shows that it was created before the
+   * parent confirmed.
    */
   childFeeSat(txid: DisplayTxid): Sat {
     const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(

@@ -22,15 +22,15 @@ export interface Selection {
  */
 export const INPUT_WEIGHT = 4 * 41 + (1 + 1 + 72 + 1 + 33);
 export const P2WPKH_SCRIPT_LENGTH = 22;
-/** Bitcoin Core's MAX_STANDARD_TX_WEIGHT. Nodes relay no larger transaction. */
+/** Bitcoin Core's MAX_STANDARD_TX_WEIGHT. Nodes do not relay transactions above this weight. */
 const MAX_WEIGHT = 400_000;
-/** BOLT 3, "Dust Limits": the limit of P2WPKH, which our change pays to. */
+/** The dust limit of our change outputs, which are P2WPKH (BOLT 3, "Dust Limits"). */
 export const CHANGE_DUST_SAT = 294n;
 
 /** Returns the maximum weight of a transaction with P2WPKH inputs and with output scripts of these lengths. */
 export function transactionWeight(inputCount: number, scriptLengths: readonly number[]): number {
   const outputs = scriptLengths.reduce((sum, length) => sum + outputWeight(length), 0);
-  // These are the version and the lock time, the two counts, and the segwit marker and flag.
+  // The weight of the version, the locktime, the input and output counts, and the segwit marker and flag.
   const rest = 4 * (8 + countSize(inputCount) + countSize(scriptLengths.length)) + 2;
   return rest + inputCount * INPUT_WEIGHT + outputs;
 }
@@ -41,8 +41,8 @@ export function feeFor(weight: number, feeratePerKw: number): Sat {
 }
 
 /**
- * Returns the dust limit of Bitcoin Core's default policy: an output is dust if spending it at 3 sat per byte costs
- * more than a third of its value. BOLT 3's "Dust Limits" has the same figures.
+ * Returns the dust limit for `script` under Bitcoin Core's default policy. An output is dust if it is worth less than
+ * the fee for creating and spending it at 3 sat/vB. BOLT 3's "Dust Limits" has the same figures.
  */
 export function dustLimit(script: Uint8Array): Sat {
   const [version, programLength] = script;
@@ -57,14 +57,16 @@ export function dustLimit(script: Uint8Array): Sat {
 }
 
 /**
- * Selects UTXOs for the payments and their fee. Throws `WalletError` `insufficient_funds` (details `neededSat`,
- * `availableSat`), `transaction_too_large`, or `invalid_amount` for amounts that cannot be counted exactly.
+ * Selects UTXOs to cover the payments and the fee. Throws a `WalletError` with one of these codes:
+ * - `insufficient_funds`, with `neededSat` and `availableSat` in its details
+ * - `transaction_too_large`
+ * - `invalid_amount`, if an amount is too large for exact arithmetic with JavaScript numbers
  */
 export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[], feeratePerKw: number): Selection {
   const lengths = payments.map(({ script }) => script.length);
   const amountSat = sumOf(payments);
-  // coinselect needs integers. We pass sizes in weight units and values in msat, which makes the feerate an integer
-  // too.
+  // coinselect needs an integer feerate. We pass sizes in weight units and values in msat, because the feerate in msat
+  // per weight unit is exactly the integer `feeratePerKw`.
   const { inputs } = coinSelect(
     utxos.map((utxo) => ({ utxo, value: toMsatNumber(utxo.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
     payments.map((payment, index) => ({
@@ -79,7 +81,8 @@ export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[]
   if (inputs === undefined) throw insufficientFunds(utxos, amountSat, lengths, feeratePerKw);
   const max = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
   if (inputs.length > max) {
-    // To avoid change, coinselect may select many small UTXOs where fewer large ones would fit.
+    // There are too many inputs. coinselect may have picked many small UTXOs just to avoid a change output, so retry
+    // with only the largest UTXOs if they cover the payments.
     const largest = largestFirst(utxos).slice(0, max);
     if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectUtxos(largest, payments, feeratePerKw);
   }
@@ -92,8 +95,9 @@ export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[]
 }
 
 /**
- * Selects all UTXOs that are worth their own fee, and pays them to one script. `keptSat` is left as change: 0, or an
- * amount above dust. Throws as `selectUtxos` does.
+ * Selects UTXOs to send the whole balance to `script`, skipping any UTXO that costs more to spend than it is worth.
+ * `keptSat` stays in the wallet as change, and must be either 0 or above the dust limit. Throws the same errors as
+ * `selectUtxos`.
  */
 export function selectAll(utxos: readonly Utxo[], script: Uint8Array, feeratePerKw: number, keptSat: Sat): Selection {
   const worthy = economicalUtxos(utxos, feeratePerKw);
@@ -104,7 +108,7 @@ export function selectAll(utxos: readonly Utxo[], script: Uint8Array, feeratePer
   return { utxos: worthy, feeSat, changeSat: keptSat };
 }
 
-/** Returns the UTXOs that are worth more than the fee of their own input. */
+/** Returns the UTXOs that are worth more than the fee for spending them. */
 export function economicalUtxos(utxos: readonly Utxo[], feeratePerKw: number): Utxo[] {
   const inputFeeSat = feeFor(INPUT_WEIGHT, feeratePerKw);
   return utxos.filter(({ amountSat }) => amountSat > inputFeeSat);
@@ -116,16 +120,20 @@ export const largestFirst = <T extends { readonly amountSat: Sat }>(utxos: reado
 /** Returns the maximum number of inputs in a standard transaction with output scripts of these lengths. */
 export function maxInputs(scriptLengths: readonly number[]): number {
   const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
-  // The varint for the input count grows by two bytes, which may leave no room for the last input.
+  // With this many inputs, the varint for the input count is two bytes longer than assumed above. Drop one input if
+  // that pushes the transaction over the limit.
   return Math.max(0, transactionWeight(count, scriptLengths) > MAX_WEIGHT ? count - 1 : count);
 }
 
-/** Returns the value of the UTXOs minus the fee of a transaction with these outputs and change. It may be negative. */
+/**
+ * Returns the total value of `utxos`, minus the fee for a transaction that spends them. The transaction has one output
+ * per entry of `scriptLengths`, plus a change output. The result may be negative.
+ */
 export function netSat(utxos: readonly Utxo[], scriptLengths: readonly number[], feeratePerKw: number): Sat {
   return sumOf(utxos) - feeFor(transactionWeight(utxos.length, [...scriptLengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
 }
 
-/** Computes the exact fee, and the change if it is worth an output. */
+/** Computes the exact fee and change. Change below the dust limit is added to the fee. */
 function complete(utxos: readonly Utxo[], amountSat: Sat, lengths: readonly number[], feeratePerKw: number): Selection {
   const leftSat = sumOf(utxos) - amountSat;
   const changeFeeSat = feeFor(standardWeight(utxos.length, [...lengths, P2WPKH_SCRIPT_LENGTH]), feeratePerKw);
@@ -142,7 +150,10 @@ function standardWeight(inputCount: number, lengths: readonly number[]): number 
   return relayedWeight(transactionWeight(inputCount, lengths), inputCount);
 }
 
-/** Returns the weight. Throws `WalletError` `transaction_too_large` if nodes would not relay that much. */
+/**
+ * Returns `weight` unchanged if it is within the standardness limit. Otherwise, throws a `WalletError` with the code
+ * `transaction_too_large`.
+ */
 export function relayedWeight(weight: number, inputCount: number): number {
   if (weight <= MAX_WEIGHT) return weight;
   throw new WalletError(
@@ -172,18 +183,22 @@ function outputWeight(scriptLength: number): number {
 }
 
 /**
- * Returns the weight without inputs and outputs. The varint for the input count is sized as if all UTXOs were selected.
+ * Returns the weight of a transaction's common fields, excluding inputs and outputs. The caller passes the number of
+ * all available UTXOs as `inputCount`, so the varint for the input count has its worst-case size.
  */
 function fixedWeight(inputCount: number, outputCount: number): number {
   return transactionWeight(inputCount, []) - inputCount * INPUT_WEIGHT + 4 * (countSize(outputCount) - countSize(0));
 }
 
-/** Returns the size in bytes of Bitcoin's variable-length count. */
+/** Returns the size in bytes of the Bitcoin varint (CompactSize) that encodes `count`. */
 function countSize(count: number): number {
   return count < 0xfd ? 1 : 3;
 }
 
-/** Limits an amount to half of 2^53 msat, about 45,000 bitcoin, so that sums of a few amounts are exact as well. */
+/**
+ * Converts an amount to msat, as a JavaScript number. Throws above 2^52 msat, about 45,000 bitcoin. Numbers are exact
+ * up to 2^53, so this limit leaves headroom for adding amounts.
+ */
 function toMsatNumber(amountSat: Sat): number {
   const msat = toMsat(amountSat);
   if (msat <= 2n ** 52n) return Number(msat);

@@ -1,20 +1,21 @@
 /**
- * The parts of coinselect that the wallet uses, since the package has no types. The caller chooses the units of sizes
- * and values.
+ * The coinselect package has no types, so we declare the parts that the wallet uses. Callers may choose any units for
+ * sizes and values.
  */
 declare module 'coinselect' {
   interface Candidate {
     readonly value: number;
-    /** Only the length counts: an input's size is 41 plus the length. */
+    /** coinselect reads only the script's `length`, and takes the input's size to be `41 + length`. */
     readonly script: { readonly length: number };
   }
   interface Target {
     readonly value: number;
-    /** Only the length counts: an output's size is 9 plus the length. */
+    /** coinselect reads only the script's `length`, and takes the output's size to be `9 + length`. */
     readonly script: { readonly length: number };
   }
   /**
-   * `inputs` is missing if the candidates do not suffice. `fee` is then the fee of a transaction that spends them all.
+   * If the candidates cannot cover the targets, the result has no `inputs`, and its `fee` is the fee for spending all
+   * candidates.
    */
   export default function coinSelect<C extends Candidate>(
     candidates: readonly C[],

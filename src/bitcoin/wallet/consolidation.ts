@@ -1,4 +1,4 @@
-/** Helps a wallet that has more UTXOs than one transaction can spend. */
+/** Handles wallets that have too many UTXOs to spend in one transaction. */
 import type { Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
@@ -18,8 +18,8 @@ import { Singles } from './singles.ts';
 import type { MergeRequest } from './types.ts';
 
 /**
- * Extends a `transaction_too_large` error with the amount that a single transaction can send to these scripts, while
- * leaving `keptSat` in the wallet.
+ * Adds the maximum sendable amount to a `transaction_too_large` error. That amount is the most that a single
+ * transaction can pay to `scripts` while leaving `keptSat` in the wallet.
  */
 export function withSendable(
   error: WalletError,
@@ -34,7 +34,8 @@ export function withSendable(
     maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
   );
   const missingSat = keptSat - (sumOf(utxos) - sumOf(largest));
-  // Change below the dust limit would go to the fee, and leave less than `keptSat` in the wallet.
+  // If the change has to supply part of `keptSat`, make sure that the change is above the dust limit. Dust change would
+  // be added to the fee, leaving less than `keptSat` in the wallet.
   const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
   const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
   if (sendableSat <= 0n) return error;
@@ -43,8 +44,9 @@ export function withSendable(
 }
 
 /**
- * Selects the smallest UTXOs for consolidation into one change output, as many as fit into one transaction. `numLeft`
- * counts the UTXOs that did not fit. Throws `WalletError` `nothing_to_merge`.
+ * Selects UTXOs to consolidate into one change output. Takes the smallest UTXOs first, until the transaction is full.
+ * `numLeft` counts the UTXOs that did not fit. If no consolidation is worthwhile, throws a `WalletError` with the code
+ * `nothing_to_merge`.
  */
 export function selectMerge(
   confirmed: readonly Utxo[],
@@ -74,12 +76,14 @@ export function selectMerge(
 }
 
 /**
- * Excludes enough UTXOs to cover the fee reserve. Only confirmed UTXOs can pay for a force close, and a consolidation
- * at a low feerate may stay unconfirmed for days. The UTXOs must be sorted largest first.
+ * Sets aside enough UTXOs to cover the fee reserve, and returns the rest. `utxos` must be sorted largest first.
+ *
+ * The reserve must stay out of a consolidation, because only confirmed UTXOs can pay for a force close. A consolidation
+ * at a low feerate may stay unconfirmed for days.
  */
 function withoutReserve(utxos: readonly Utxo[], reserveSat: Sat): readonly Utxo[] {
   if (reserveSat <= 0n) return utxos;
-  // Keep the largest UTXOs, since a close at high feerates may need more than the reserve.
+  // Set aside the largest UTXOs, since a force close at high feerates may cost more than the reserve amount.
   let keptSat = 0n;
   const last = utxos.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
   return last < 0 ? [] : utxos.slice(last + 1);

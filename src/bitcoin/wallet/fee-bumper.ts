@@ -49,14 +49,16 @@ export interface FeeBumperOptions {
 /** A fee bump, with the data needed to bump it again by RBF. */
 export type MadeBump = FeeBump & { readonly replaceable: Replaceable };
 
-/** A withdrawal that is to be replaced. */
+/** The original withdrawal that an RBF attempt will replace. */
 interface Old extends OwnTransaction {
   readonly txid: DisplayTxid;
   readonly replaceable: Replaceable;
   readonly utxos: readonly SpendableUtxo[];
 }
 
-/** Builds RBF and CPFP fee bumps. It records nothing, and runs within the caller's database transaction. */
+/**
+ * Builds RBF and CPFP fee bumps, but leaves recording them to the caller. Runs in the caller's database transaction.
+ */
 export class FeeBumper {
   readonly #options: FeeBumperOptions;
 
@@ -74,7 +76,10 @@ export class FeeBumper {
     return bump;
   }
 
-  /** Returns undefined unless the transaction is unconfirmed and all its inputs belong to the wallet. */
+  /**
+   * Describes the package formed by `txid` and its unconfirmed ancestors. Returns undefined unless the transaction is
+   * unconfirmed and we know its fee (see `#paid`).
+   */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
     const { store, bumps } = this.#options;
     const isWaiting = (each: DisplayTxid): boolean => {
@@ -99,7 +104,10 @@ export class FeeBumper {
     };
   }
 
-  /** An automatic fee bump prefers CPFP, so that a withdrawal keeps its txid. A manual fee bump prefers RBF. */
+  /**
+   * Chooses between RBF and CPFP, and builds the fee bump. An automatic bump prefers CPFP, so that a withdrawal keeps
+   * its txid. A manual bump (`isByOwner`) prefers RBF.
+   */
   #bump(txid: DisplayTxid, feeratePerKw: number, isByOwner: boolean): MadeBump {
     const own = this.#waiting(txid);
     const { bumps, utxos } = this.#options;
@@ -109,16 +117,18 @@ export class FeeBumper {
     const [free] = largestFirst((isClose ? utxos.free() : utxos.ownChange()).filter((utxo) => utxo.txid === txid));
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
-      // The funding transaction of a new channel may spend the change. RBF would invalidate that funding transaction.
+      // Refuse RBF while the change output is reserved. A new channel's funding transaction may be spending that
+      // output, and would become invalid if we replaced its parent.
       if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, utxos: this.#walletInputsOf(own.transaction) }, feeratePerKw);
     }
-    // Bump the existing CPFP transaction. A second one would pay for the parent twice.
+    // If a CPFP transaction already exists, bump it. Adding a second CPFP transaction would pay for the parent twice.
     const paying = children.find((child) => this.#onlyPays(child));
     if (paying !== undefined) return this.#bump(paying, feeratePerKw, isByOwner);
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
-    // Fee-bumping the child also raises the package feerate of its parent.
+    // No output is free for CPFP. If a child already spends the change, bump that child instead, which raises the
+    // feerate of the whole package.
     const [child] = children;
     if (child !== undefined && this.#paid(child) === undefined) {
       const why = `the change of ${txid} is spent by ${child}, which also has inputs from outside this wallet (a splice, for example)`;
@@ -131,7 +141,9 @@ export class FeeBumper {
     throw new WalletError('not_bumpable', `${txid} ${isClose ? NOTHING_OF_CLOSE : NO_CHANGE}`, { txid });
   }
 
-  /** Splits one UTXO into several. The fee also brings the UTXO's unconfirmed ancestors up to the feerate. */
+  /**
+   * Splits one UTXO into several. The fee includes enough to raise any unconfirmed ancestors to `feeratePerKw` (CPFP).
+   */
   split({ utxo, pieces, feeratePerKw, minFeeSat }: SplitRequest): PaidTransaction {
     const { store, addresses, signer } = this.#options;
     const output = store.output(utxo);
@@ -184,7 +196,10 @@ export class FeeBumper {
     );
   }
 
-  /** Returns undefined if some inputs belong to others, unless the transaction is a channel's mutual close. */
+  /**
+   * Returns a transaction with its weight and fee, or undefined if we do not know the fee. We know the fee if all
+   * inputs are ours, or if the transaction is an unconfirmed mutual close of one of our channels.
+   */
   #paid(txid: DisplayTxid): OwnTransaction | undefined {
     const close = this.#options.waitingClose(txid);
     return close === undefined
@@ -195,7 +210,8 @@ export class FeeBumper {
   /** Builds a CPFP transaction that spends the parent's change. */
   #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
     const parents = [parent, ...this.#ancestors(change.txid)];
-    // Ancestors with a higher feerate confirm by themselves, so their fees do not help the parent.
+    // Pay enough for the whole package, and also enough for the parent on its own. An ancestor with a higher feerate
+    // can be mined without the parent, so that ancestor's surplus fee does not help the parent.
     const missingSat = maxOf(missingOf(parents, feerate), missingOf([parent], feerate));
     if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
     const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };
@@ -224,7 +240,7 @@ export class FeeBumper {
     const { utxos, outputs, feeOutput, weight } = this.#replacement(old, feeratePerKw);
     const transaction = buildTransaction(utxos, outputs, store.tip().height ?? 0, signer);
     const feeSat = utxos.reduce((sum, utxo) => sum + utxo.amountSat, 0n) - valueOf(transaction);
-    // BIP 125, rules 3 and 4.
+    // An RBF attempt must pay the original's fee, plus the relay fee for its own weight (BIP 125, rules 3 and 4).
     const minFeeSat = old.feeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
     if (feeSat < minFeeSat) throw tooLow(old.txid, this.#minFeerate(old.txid, minFeeSat, weight));
     const place = transaction.outs.findIndex(
@@ -278,8 +294,8 @@ export class FeeBumper {
   }
 
   /**
-   * Returns the lowest target feerate at which an RBF attempt would pay `feeSat`. That fee includes whatever the
-   * unconfirmed ancestors lack to reach the feerate.
+   * Returns the lowest target feerate at which an RBF attempt would pay a fee of `feeSat`. The attempt pays for its own
+   * weight, and also for raising its unconfirmed ancestors to the target feerate.
    */
   #minFeerate(txid: DisplayTxid, feeSat: Sat, weight: number): number {
     const ancestors = this.#ancestors(txid);
@@ -288,7 +304,7 @@ export class FeeBumper {
     return missingOf(ancestors, together) > 0n ? together : alone;
   }
 
-  /** Returns the unconfirmed ancestors whose fees the wallet knows. */
+  /** Returns the transaction's unconfirmed ancestors. Omits an ancestor if we do not know its fee. */
   #ancestors(txid: DisplayTxid): Paid[] {
     return this.#options.bumps.unconfirmedAncestors(txid).flatMap((ancestor) => this.#paid(ancestor) ?? []);
   }

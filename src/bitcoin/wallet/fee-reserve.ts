@@ -7,21 +7,27 @@ import type { FeeReserve } from './types.ts';
 
 export const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
-/** The target number of UTXOs in the wallet, and the usual amount of a reserve UTXO that is split off the change. */
+/**
+ * We aim to keep `RESERVE_UTXOS` UTXOs in the wallet. To get there, we split extra outputs off a transaction's change,
+ * usually of `USUAL_UTXO_SAT` each.
+ */
 const RESERVE_UTXOS = 3;
 const USUAL_UTXO_SAT = 50_000n;
 /**
- * The maximum number of wallet inputs in a CPFP transaction. For a zero-fee commitment, the size limit is 1,000 vB (BIP
- * 431, rule 5). For an anchor commitment, it is the 10,000 vB of Bitcoin Core's CPFP carve-out.
+ * The maximum number of wallet inputs in a CPFP transaction. It follows from the size limit on that transaction:
+ * - 1,000 vB for the child of a zero-fee commitment (BIP 431, rule 5)
+ * - 10,000 vB for the child of an anchor commitment (Bitcoin Core's CPFP carve-out)
  */
 export const MAX_FEE_INPUTS: Readonly<Record<ChannelFormat, number>> = { anchors: 140, zero_fee: 12 };
 
 type Amount = { readonly amountSat: Sat };
 
 /**
- * Returns how much the wallet keeps for channels with anchors, in satoshis. Their commitments pay little, and their
- * HTLC transactions pay no fee (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"), so the wallet must fee-bump them
- * to meet deadlines. The amounts are lnd's.
+ * Returns the fee reserve for this many anchor channels, in satoshis. We use the same amounts as lnd.
+ *
+ * An anchor channel's commitment pays only a low fee, and its HTLC transactions pay none
+ * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). The wallet needs the reserve to fee-bump these transactions
+ * before their deadlines.
  */
 export function feeReserveSat(anchorChannels: number): Sat {
   const wantedSat = RESERVE_PER_CHANNEL_SAT * BigInt(anchorChannels);
@@ -29,8 +35,10 @@ export function feeReserveSat(anchorChannels: number): Sat {
 }
 
 /**
- * Returns how much the `maxInputs` largest UTXOs can pay in fees. The reserve already includes the cost of a few
- * inputs, and the cost of each further input is deducted. So tiny UTXOs, which anybody can send us, add almost nothing.
+ * Returns how much the `maxInputs` largest UTXOs can contribute to fees.
+ *
+ * We deduct the cost of spending each UTXO, so tiny UTXOs, which anybody can send us, add almost nothing. The first
+ * `RESERVE_UTXOS` inputs are exempt from the deduction, because the required reserve already includes their cost.
  */
 export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, maxInputs: number): Sat {
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
@@ -39,14 +47,17 @@ export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, max
   return sumOf(usable) - inputSat * BigInt(Math.max(usable.length - RESERVE_UTXOS, 0));
 }
 
-/** Returns the maximum number of fee inputs that works for all of these commitment formats. */
+/** Returns the strictest `MAX_FEE_INPUTS` limit among these commitment formats. */
 export const maxFeeInputs = (formats: readonly ChannelFormat[]): number =>
   MAX_FEE_INPUTS[formats.includes('zero_fee') ? 'zero_fee' : 'anchors'];
 
 /**
- * Returns the amounts of the extra reserve UTXOs to split off `changeSat`. With several UTXOs, channels can close in
- * parallel, and the next payment need not make the whole reserve unconfirmed. `left` lists the UTXOs that the
- * transaction does not spend. The result has at least `minCount` entries if the change is large enough.
+ * Returns the amounts of the extra outputs to split off a transaction's change, so that the fee reserve is spread over
+ * several UTXOs. Having several UTXOs lets us fee-bump channel closes in parallel. It also keeps the next payment from
+ * turning the whole reserve into unconfirmed change.
+ *
+ * `left` lists the wallet UTXOs that the transaction does not spend. The result has at least `minCount` entries if
+ * `changeSat` is large enough.
  */
 export function reserveUtxos(
   reserveSat: Sat,

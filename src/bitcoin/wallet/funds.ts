@@ -30,7 +30,7 @@ export interface Shortage {
   readonly needsChange?: boolean;
 }
 
-/** `weight` is the largest weight of the signed transaction. */
+/** `weight` is an upper bound on the transaction's weight after signing. */
 export type AddedFunds = Selection & { readonly weight: number };
 
 /** Builds a transaction whose fee is paid from the UTXOs in `confirmed`: see `SweepWallet.addFunds`. */
@@ -53,8 +53,9 @@ export function withFunds(
 }
 
 /**
- * Like `selectFunds`, but keeps each amount of `singlesSat` available in a single UTXO. If such a UTXO must be spent,
- * only its excess pays the fee, and the reserved amount returns as change.
+ * Like `selectFunds`, but protects the reserved amounts in `singlesSat`. Each of these amounts must remain available
+ * within a single UTXO. If we have to spend such a UTXO, only the value above the reserved amount goes toward the fee.
+ * The reserved amount comes back as change.
  */
 function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utxo[], others: Utxo[]): AddedFunds {
   const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
@@ -68,12 +69,14 @@ function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utx
 }
 
 /**
- * Selects UTXOs to add, or none if the inputs suffice.
+ * Selects the UTXOs to add to a transaction. Selects none if the existing inputs suffice.
  *
- * The UTXOs in `first` are used first, in order, followed by as few of `others` as possible. UTXOs that are not worth
- * their fee are left out. The transaction has change if the change is not dust, and always if it has no other output.
+ * Takes UTXOs from `first` in order, and then as few as possible from `others`. Skips any UTXO that costs more to spend
+ * than it is worth. Dust change is added to the fee. However, if the transaction has no other output, we add UTXOs
+ * until the change reaches the dust limit.
  *
- * Throws `WalletError` `insufficient_funds` (details `neededSat`, `availableSat`) and `transaction_too_large`.
+ * Throws a `WalletError` with the code `transaction_too_large` or `insufficient_funds` (details: `neededSat`,
+ * `availableSat`).
  */
 export function selectFunds(shortage: Shortage, first: readonly Utxo[], others: readonly Utxo[]): AddedFunds {
   const inputFeeSat = feeFor(INPUT_WEIGHT, shortage.feeratePerKw);

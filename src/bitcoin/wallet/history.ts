@@ -2,7 +2,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
 import type { Outpoint } from './records.ts';
 
-/** A transaction as the wallet's history shows it. */
+/** One transaction in the wallet's history. */
 export interface Movement {
   readonly txid: DisplayTxid;
   /** Undefined while the transaction is unconfirmed. */
@@ -13,9 +13,9 @@ export interface Movement {
   readonly receivedSat: Sat;
   /** The total of the wallet UTXOs that the transaction spends. */
   readonly spentSat: Sat;
-  /** Known if all inputs are the wallet's. */
+  /** The fee. It is known only if all inputs belong to the wallet. */
   readonly feeSat: Sat | undefined;
-  /** The owner's name for the transaction. */
+  /** The label that the node's owner gave to the transaction. */
   readonly label: string | undefined;
 }
 
@@ -47,7 +47,10 @@ interface MovementRow {
   readonly label: string | null;
 }
 
-/** Unconfirmed transactions count as later than every block. The index `wallet_history` has this expression too. */
+/**
+ * The sort key of the history, which treats unconfirmed transactions as newer than any block. It must match the
+ * expression in the `wallet_history` index.
+ */
 const HEIGHT = 'COALESCE(t.block_height, 2147483647)';
 
 /**
@@ -111,7 +114,8 @@ export class WalletHistory {
   }
 
   /**
-   * Returns the amount that each confirmed transaction paid to cold storage, even if it does not involve the wallet.
+   * Returns the amount that each confirmed transaction paid to cold storage. This includes transactions that neither
+   * spend from nor pay to the node's own wallet.
    */
   paidToCold(): Map<DisplayTxid, Sat> {
     const sql = 'SELECT txid, SUM(amount_sat) AS paid_sat FROM wallet_cold_outputs GROUP BY txid';
@@ -120,7 +124,8 @@ export class WalletHistory {
   }
 
   /**
-   * Returns the wallet transaction that spends an output, preferring a confirmed spend. The output need not be ours.
+   * Returns the txid of the wallet transaction that spends this outpoint. If there are several, prefers a confirmed
+   * transaction. The outpoint itself need not belong to the wallet.
    */
   spenderOf({ txid, outputIndex }: Outpoint): DisplayTxid | undefined {
     const sql = `SELECT txid FROM wallet_inputs JOIN wallet_transactions t USING (txid)
@@ -145,7 +150,7 @@ export class WalletHistory {
     return true;
   }
 
-  /** Gives a transaction the label of the one that it replaces. */
+  /** Copies the label of a replaced transaction (`from`) to its replacement (`to`). */
   copyLabel(from: DisplayTxid, to: DisplayTxid): void {
     this.#database.run(
       'INSERT OR REPLACE INTO wallet_labels (txid, label) SELECT ?, label FROM wallet_labels WHERE txid = ?',

@@ -35,8 +35,8 @@ export class Ledger {
   }
 
   /**
-   * Adds an unconfirmed transaction if it spends from or pays to the wallet. It displaces any unconfirmed transactions
-   * that conflict with it. Idempotent.
+   * Adds an unconfirmed transaction if it spends from or pays to the wallet. The new transaction takes precedence over
+   * any conflicting unconfirmed transactions. Idempotent.
    */
   addUnconfirmed(transaction: Transaction): void {
     const txid = transaction.getId();
@@ -58,14 +58,14 @@ export class Ledger {
     this.#expect(block.height, block.previousHash, 1);
     // Usually the wallet has no unconfirmed transaction, so we can skip checking the block for conflicts.
     const hasUnconfirmed = this.#store.hasUnconfirmed();
-    // The block is scanned again if an address came into use. More addresses are then watched, and this very block may
-    // pay to one of them.
+    // A payment to a fresh address can make us watch further addresses, and the same block may pay to those too. Rescan
+    // the block until the set of watched addresses stops growing.
     while (this.#scan(block, hasUnconfirmed));
     if (hasUnconfirmed) this.#resolveConflicts();
     this.#store.setTip(block.height, block.hash);
   }
 
-  /** Returns true if this extends the set of watched addresses. */
+  /** Records the block's wallet transactions. Returns true if that extended the set of watched addresses. */
   #scan(block: Block, mayConflict: boolean): boolean {
     let grew = false;
     for (const [position, transaction] of block.transactions.entries()) {
@@ -98,10 +98,14 @@ export class Ledger {
     );
   }
 
-  /** Invalidates all transactions that conflict with this confirmed transaction, and their descendants. */
+  /**
+   * Invalidates each unconfirmed transaction that shares an input with the confirmed `transaction`. The descendants of
+   * an invalidated transaction are invalidated too.
+   */
   #markConflicts(transaction: Transaction, height: number): void {
     const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
-    // Computing a txid hashes the whole transaction, so do it only if there is a possible conflict.
+    // A transaction does not conflict with itself. Compute its txid only if there are rivals, since hashing every
+    // transaction in the block would be slow.
     if (rivals.size > 0) rivals.delete(transaction.getId());
     for (const rival of rivals) {
       for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
@@ -109,9 +113,12 @@ export class Ledger {
   }
 
   /**
-   * Resolves conflicts among unconfirmed transactions, such as a sweep and its RBF attempt after a reorg. The winner is
-   * the transaction that was most recently recorded or reorged out, since miners have that version. The losers and
-   * their descendants stay stored, in case the winner is replaced or removed.
+   * Resolves conflicts among unconfirmed transactions. For example, a reorg can leave both a sweep and its RBF attempt
+   * unconfirmed.
+   *
+   * The transaction that became unconfirmed most recently wins, whether we just recorded it or a reorg removed it from
+   * the chain. That is the version in the miners' mempools. The losers and their descendants stay in the database, in
+   * case the winner is later replaced or removed.
    */
   #resolveConflicts(): void {
     this.#store.replaceDisplaced();

@@ -6,23 +6,24 @@ import type { Chain } from '../chain/chain.ts';
 import { WalletError } from './errors.ts';
 
 /**
- * `tx_add_input` has room for a transaction of this size beside its other fields (BOLT 1, "Lightning Message Format").
+ * The size limit for `prevtx`. It leaves room for the other fields of `tx_add_input` within the maximum message size
+ * (BOLT 1, "Lightning Message Format").
  */
 const MAX_BYTES = 65_000;
 
 /**
- * Stores the transactions that created the wallet's UTXOs. Interactive transaction construction sends them to the peer
- * as `prevtx` (BOLT 2, "The tx_add_input Message").
+ * Stores the transactions that created the wallet's UTXOs. When we add a UTXO to an interactive transaction, we must
+ * send its parent transaction to the peer as `prevtx` (BOLT 2, "The tx_add_input Message").
  */
 export class Parents {
   readonly #database: Database;
 
-  /** `WalletStore` makes the tables. */
+  /** The tables must already exist. `WalletStore` creates them. */
   constructor(database: Database) {
     this.#database = database;
   }
 
-  /** Stores a third party's transaction that pays the wallet. The wallet's own transactions are already stored. */
+  /** Stores a transaction in which a third party pays the wallet. `WalletStore` already keeps our own transactions. */
   keep(transaction: Transaction): void {
     const raw = withoutWitnesses(transaction);
     if (raw.length > MAX_BYTES) return;
@@ -30,8 +31,9 @@ export class Parents {
   }
 
   /**
-   * Returns the transaction that created a wallet UTXO. If it is not stored, it is read from its block. Rejects with
-   * `WalletError` `transaction_too_large`, or with the chain backend's error.
+   * Returns the transaction that created a wallet UTXO. If we have not stored the transaction, fetches its block from
+   * the chain backend. Rejects with a `WalletError` (`transaction_too_large` or `unknown_transaction`), or with the
+   * backend's error.
    */
   async find(hash: Txid, chain: Pick<Chain, 'blockAt' | 'follow'>): Promise<Uint8Array> {
     const txid = displayTxid(hash);

@@ -10,7 +10,7 @@ export interface Utxo extends AddressPath {
   /** Undefined while the output is unconfirmed. */
   readonly blockHeight: number | undefined;
   readonly isCoinbase: boolean;
-  /** The reference under which the output is reserved. */
+  /** Identifies the reservation that locks this output. Undefined if the output is not reserved. */
   readonly reference: string | undefined;
 }
 
@@ -38,7 +38,10 @@ export interface StoredTransaction {
 
 /** Marks a transaction as replaceable by RBF, and says which output pays the higher fee. */
 export interface Replaceable {
-  /** The output from which the fee is taken, if there is one: the change, or the payment if everything was sent. */
+  /**
+   * The index of the output that is reduced to pay a higher fee, if any. This is normally the change output. If the
+   * transaction sends the whole balance (`sendsAll`), it is the payment output.
+   */
   readonly feeOutput: number | undefined;
   readonly sendsAll: boolean;
   /** True if the transaction is itself an RBF attempt or a CPFP transaction. */

@@ -2,12 +2,13 @@ import { perVbyte } from '../../common/feerates.ts';
 import type { Chain } from '../chain/chain.ts';
 import { WalletError } from './errors.ts';
 
-/** A tenth of a sat/vB, the step in which `perVbyte` rounds down. */
+/** 0.1 sat/vB, expressed in sat/kw. `perVbyte` rounds a feerate down to a multiple of this value for display. */
 const SHOWN_STEP_PER_KW = 25;
 
 /**
- * Rejects with `WalletError` `invalid_feerate` if the owner of a light node requests a feerate that its Bitcoin peers
- * do not relay. bitcoind would return an error for such a transaction, but peers drop it silently.
+ * On a light node, checks that the requested feerate is high enough for our Bitcoin peers to relay the transaction. If
+ * not, rejects with a `WalletError` with the code `invalid_feerate`. Only a light node needs this check: bitcoind
+ * returns an error if the feerate is too low, whereas peers drop the transaction silently.
  */
 export async function checkRelayed(
   chain: Pick<Chain, 'floorFeeratePerKw' | 'light'>,

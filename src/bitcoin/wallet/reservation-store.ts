@@ -1,11 +1,11 @@
 import type { Database } from '../../common/storage/database.ts';
 import type { Outpoint } from './records.ts';
 
-/** Stores the UTXO reservations of transactions under construction. It contains no policy. */
+/** Stores which UTXOs are reserved for transactions under construction. Callers decide what to reserve. */
 export class ReservationStore {
   readonly #database: Database;
 
-  /** `WalletStore` makes the tables. */
+  /** The tables must already exist. `WalletStore` creates them. */
   constructor(database: Database) {
     this.#database = database;
   }
@@ -21,15 +21,17 @@ export class ReservationStore {
     );
   }
 
-  /** Frees one output, whatever reference reserved it. */
+  /** Frees one output, regardless of which reservation holds it. */
   unreserve({ txid, outputIndex }: Outpoint): void {
     this.#database.run('DELETE FROM wallet_reservations WHERE txid = ? AND output_index = ?', txid, outputIndex);
   }
 
   /**
-   * Frees the UTXOs that are reserved under a reference. A change address is given out again if only this reservation
-   * used it. Otherwise abandoned transactions would leave a gap of unused addresses, and a restore from the seed would
-   * not look beyond that gap.
+   * Frees the UTXOs reserved under `reference`.
+   *
+   * Also rewinds the next change index, so that the reservation's change address is given out again if nothing else
+   * uses it. Otherwise, abandoned transactions would leave a gap of unused addresses, and a restore from the seed could
+   * miss the funds beyond that gap.
    */
   release(reference: string): void {
     this.#database.run('DELETE FROM wallet_reservations WHERE reference = ?', reference);

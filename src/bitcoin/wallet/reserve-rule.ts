@@ -16,7 +16,7 @@ import { without, type UtxoSet } from './utxo-set.ts';
 /** The effect of a new transaction on the wallet's UTXOs. */
 export interface Spending {
   readonly utxos: readonly Outpoint[];
-  /** The transaction pays this back to the wallet. */
+  /** The amount that the transaction pays back to the wallet. */
   readonly changeSat: Sat;
   readonly feeratePerKw: number;
 }
@@ -27,19 +27,20 @@ type ReserveOptions = Pick<
 >;
 
 /**
- * Checks that wallet transactions preserve the fee reserve. `leftSat` checks every payment, funding transaction and
- * splice. `sparesHtlcs` is an extra check for splices, and `checkBump` checks fee bumps.
+ * Checks that wallet transactions preserve the fee reserve. `leftSat` is used for every payment, funding transaction
+ * and splice. `sparesHtlcs` is an extra check for splices, and `checkBump` checks fee bumps.
  *
- * The reserve consists of confirmed UTXOs. If a new transaction spends some of them, the reserve must be complete again
- * by the time that transaction confirms. The new transaction's change counts, so a wallet with a single UTXO can still
- * pay. Change from a transaction with a lower feerate does not count, since such a transaction may be evicted or stay
- * unconfirmed for weeks.
+ * The reserve consists of confirmed UTXOs. A new transaction may spend them, provided that the wallet has the full
+ * reserve again by the time the transaction confirms. Unconfirmed change is treated as follows:
+ * - The new transaction's own change counts toward the reserve. This lets a wallet with a single UTXO make payments.
+ * - An earlier transaction's change does not count if that transaction pays a lower feerate than the new one. Such a
+ *   transaction may be evicted, or stay unconfirmed for weeks.
  */
 export class ReserveRule {
   readonly #utxoSet: UtxoSet;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
-  /** Cached until the next write, since the check of every HTLC needs the UTXOs. */
+  /** The result of `utxos`, cached until the wallet's next write because we check the reserve for every HTLC. */
   #utxos: readonly Utxo[] | undefined;
 
   constructor(utxos: UtxoSet, bumps: BumpStore, options: ReserveOptions) {
@@ -52,18 +53,23 @@ export class ReserveRule {
     return this.#options.reserveSat?.() ?? 0n;
   }
 
-  /** Returns the funds needed to enforce the HTLCs in flight, or undefined if the wallet serves no channels. */
+  /**
+   * Returns the funds needed to enforce the in-flight HTLCs on chain. Returns undefined for a standalone wallet, which
+   * has no channels to protect.
+   */
   enforcement(heldSat?: HeldSat): Enforcement | undefined {
     return this.#options.enforcement?.(heldSat);
   }
 
-  /** Returns the part of the reserve that the HTLCs in flight need, optionally excluding one channel. */
+  /**
+   * Returns how much of the reserve is needed for in-flight HTLCs. Ignores the HTLCs of channel `exceptChannelIndex`.
+   */
   htlcNeedSat(exceptChannelIndex: number = -1): Sat {
     const { neededSat = 0n, shares } = this.enforcement() ?? {};
     return neededSat - (shares?.get(exceptChannelIndex)?.neededSat ?? 0n);
   }
 
-  /** Returns the free confirmed UTXOs that one transaction could spend for its fee. */
+  /** Returns the largest confirmed, unreserved UTXOs, up to the maximum number of inputs in one CPFP transaction. */
   utxos(): readonly Utxo[] {
     const utxos = this.#utxos ?? largestFirst(this.#utxoSet.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
     // Do not cache inside a database transaction, which may still spend the UTXOs or be rolled back.
@@ -71,7 +77,7 @@ export class ReserveRule {
     return utxos;
   }
 
-  /** Returns what the free confirmed UTXOs can pay in fees. */
+  /** Returns how much the confirmed, unreserved UTXOs can pay in fees. */
   availableSat(): Sat {
     return this.worthSat(this.utxos());
   }
@@ -82,12 +88,16 @@ export class ReserveRule {
   }
 
   /**
-   * Returns the amount that these UTXOs can pay in fees. Zero-fee channels need each amount of `singlesSat` in a single
-   * UTXO. If these UTXOs do not meet that need, only the largest UTXO is counted, which makes every reserve check fail.
+   * Returns how much `utxos` can pay in fees.
+   *
+   * `singlesSat` lists the reserves of zero-fee channels, and each of these reserves must fit within a single UTXO. If
+   * they do not all fit, we count only the largest UTXO. The result is then below the required reserve, so the caller's
+   * reserve check fails.
    */
   worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
-    // Most wallets have so few UTXOs that the formats of the channels do not matter.
+    // The input limit depends on our channels' commitment formats. Look it up only if there are more UTXOs than the
+    // strictest limit allows, which is rare.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
     return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }
@@ -97,7 +107,9 @@ export class ReserveRule {
     return this.worthSat([...without(this.#utxoSet.confirmed(), utxos), { amountSat: changeSat }], singlesSat);
   }
 
-  /** Returns the smallest confirmed UTXOs that cover the reserve. Coin selection avoids them if possible. */
+  /**
+   * Picks confirmed UTXOs to cover the reserve, preferring small ones. Coin selection tries not to spend these UTXOs.
+   */
   keptUtxos(): Utxo[] {
     const reserveSat = this.neededSat();
     const singlesSat = this.singlesSat();
@@ -111,8 +123,9 @@ export class ReserveRule {
   }
 
   /**
-   * Returns true if a splice of this channel can spend these UTXOs and still leave the HTLC reserve of all other
-   * channels. The splice's change does not count, since the peer can prevent a splice from confirming.
+   * Returns true if a splice of channel `channelIndex` may spend `utxos`. The remaining UTXOs must still cover the HTLC
+   * reserve of all other channels. The splice's change does not count toward that reserve, since the peer can prevent
+   * the splice from confirming.
    */
   sparesHtlcs(utxos: readonly Outpoint[], channelIndex: number): boolean {
     const others = [...(this.enforcement()?.shares ?? [])].filter(([index]) => index !== channelIndex);
@@ -124,8 +137,9 @@ export class ReserveRule {
   leftSat({ utxos, changeSat, feeratePerKw }: Spending): Sat {
     const confirmed = this.#utxoSet.confirmed();
     const left = without(confirmed, utxos);
-    // If the transaction spends no confirmed UTXO, the confirmed reserve is untouched. All unconfirmed change then
-    // counts, whatever its feerate.
+    // Decides whether an unconfirmed output counts toward the reserve. Normally, its transaction must pay at least the
+    // new transaction's feerate. If the new transaction spends no confirmed UTXO, it cannot reduce the confirmed
+    // reserve, so any feerate is accepted.
     const isTimely = ({ txid }: Outpoint): boolean =>
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#utxoSet.ownChange(), utxos).filter(isTimely);
@@ -133,15 +147,17 @@ export class ReserveRule {
     return this.worthSat([...left, ...change, ...own], this.singlesSat());
   }
 
-  /** Returns the amounts that the HTLCs in zero-fee channels need in single UTXOs. */
+  /** Returns the HTLC reserves of the zero-fee channels. Each amount must be available within a single UTXO. */
   singlesSat(): readonly Sat[] {
     return this.enforcement()?.singlesSat ?? [];
   }
 
   /**
-   * Throws `WalletError` `fee_reserve` if a fee bump spends confirmed UTXOs that HTLCs in flight may need. The bump's
-   * own change counts as remaining. A bump may use the part of the reserve that no HTLC needs, since the reserve may be
-   * tied up in the very transaction being bumped.
+   * Checks that a fee bump leaves enough funds to claim the in-flight HTLCs. If not, throws a `WalletError` with the
+   * code `fee_reserve`. The funds counted are the remaining confirmed UTXOs, plus the bump's own change.
+   *
+   * Only the HTLCs' share of the reserve is protected. A bump is allowed to use the rest, because the reserve may be
+   * stuck in the unconfirmed change of the very transaction being bumped.
    */
   checkBump({ ins }: Transaction, changeSat: Sat): void {
     const utxos = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
@@ -155,7 +171,10 @@ export class ReserveRule {
     throw new WalletError('fee_reserve', message, { reserveSat, sendableSat: 0n });
   }
 
-  /** Extends an insufficient-funds error with any change that becomes spendable when a dual-funded channel confirms. */
+  /**
+   * Adds a hint to an error about insufficient funds. The hint says how much change will become spendable once our
+   * pending dual-funded channels confirm.
+   */
   explained(error: WalletError): WalletError {
     const isShort = error.code === 'insufficient_funds' || error.code === 'fee_reserve';
     const awaitedChangeSat = isShort ? (this.#options.awaitedChangeSat?.() ?? 0n) : 0n;

@@ -1,21 +1,22 @@
 /**
- * Computes which addresses a restore from the seed finds. A restore reads the blocks in order, and watches a gap of
- * addresses beyond the last paid address so far (BIP44, "Address gap limit"). The wallet gives out no address beyond
- * that.
+ * Computes which addresses would be found if the wallet were restored from its seed. A restore scans the blocks in
+ * order. At each point, it watches a fixed number of addresses beyond the last address that has received a payment
+ * (BIP44, "Address gap limit"). The wallet never gives out an address that a restore would miss.
  */
 
-/** The number of receive addresses that a restore watches beyond the last paid address. */
+/** The gap limit of a restore: how many receiving addresses it watches beyond the last address with a payment. */
 export const RESTORE_GAP = 20_000;
 
 /**
- * A payment needs this many confirmations before it extends the range of addresses that may be given out. Otherwise a
- * reorg could move this payment after a payment to one of the new addresses. A restore would then miss the payment to
- * the new address.
+ * A received payment moves the gap limit forward, which lets us give out further addresses. We wait until that payment
+ * has this many confirmations. Otherwise, a reorg could reorder the payments so that one of the further addresses is
+ * paid first. A restore would not be watching that address yet, and would miss its funds.
  */
 export const SETTLED_CONFIRMATIONS = 6;
 
 /**
- * Returns the gap limit of a BIP44 chain. The change chain needs only a tenth, since nearly all its addresses get paid.
+ * Returns the gap limit for receiving addresses (chain 0) or change addresses (chain 1). Change needs only a tenth of
+ * `gap`, since nearly every change address receives a payment.
  */
 export const gapOfChain = (chain: 0 | 1, gap: number): number => (chain === 0 ? gap : Math.ceil(gap / 10));
 
@@ -26,16 +27,21 @@ export interface IndexRange {
 }
 
 /**
- * Returns the address indexes that may be given out, given the indexes `paid` in order of payment. The range covers
- * half of the gap limit. The other half is a margin for deep reorgs, and for older wallets that gave out addresses
- * without a limit.
+ * Returns the range of address indexes that are safe to give out. `paid` lists the address index of each received
+ * payment, oldest first.
+ *
+ * The range spans only half of the gap limit. The other half is a safety margin, both for deep reorgs and for older
+ * wallets that gave out addresses without a limit.
  */
 export function safeRange(paid: readonly number[], gap: number): IndexRange {
   const first = paid.reduce((next, index) => (index >= next && index < next + gap ? index + 1 : next), 0);
   return { first, end: first + Math.ceil(gap / 2) };
 }
 
-/** Returns the smallest gap with which a restore finds payments to these indexes, in this order. */
+/**
+ * Returns the smallest gap limit that lets a restore find all the given payments. `indexes` lists the address index of
+ * each payment, oldest first.
+ */
 export function gapToFind(indexes: readonly number[]): number {
   let [next, gap] = [0, 0];
   for (const index of indexes) {

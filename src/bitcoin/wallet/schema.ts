@@ -3,8 +3,8 @@ import type { Migration } from '../../common/storage/database.ts';
 /**
  * The wallet's tables. Txids are hex in display order.
  *
- * An output counts as spent while a transaction without a `conflict_height` has it as an input. Reorgs can change this,
- * so triggers derive `is_spent` from the other tables.
+ * An output counts as spent if it has a spending transaction whose `conflict_height` is NULL. A reorg can make an
+ * output spent or unspent, so triggers keep `is_spent` in sync with the other tables.
  */
 export const walletMigrations: readonly Migration[] = [
   {

@@ -1,4 +1,7 @@
-/** A zero-fee channel needs its fee reserve in a single UTXO. This module finds a UTXO for each such amount. */
+/**
+ * The fee reserve of a zero-fee channel must be available within a single UTXO. The code calls such a reserve amount a
+ * "single". This module assigns each single to a UTXO.
+ */
 import type { Sat } from '../../../protocols/units.ts';
 import { largestFirst } from './coin-selection.ts';
 
@@ -25,7 +28,7 @@ export class Singles {
   }
 }
 
-/** Tells whether each of these amounts can be paid from a single UTXO. One UTXO may pay several. */
+/** Returns true if each amount in `singlesSat` fits within a single UTXO. Several amounts may share a large UTXO. */
 export function paysSingles(utxos: readonly Amount[], singlesSat: readonly Sat[]): boolean {
   const singles = new Singles(utxos);
   return singlesSat.every((amountSat) => singles.keep(amountSat));

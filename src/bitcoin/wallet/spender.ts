@@ -63,7 +63,8 @@ export class Spender {
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
     const { amountsSat, feeSat } = this.#reserveUtxos(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
-    // The fee for the extra outputs must not come out of the reserve.
+    // Do not split the change into extra UTXOs if the added fee would cut into the reserve, or if the change is too
+    // small.
     if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
@@ -73,7 +74,7 @@ export class Spender {
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     this.#check([], feeratePerKw, reference);
     const confirmed = this.#options.utxos.confirmed();
-    // All confirmed UTXOs are spent, so the change must cover the whole reserve.
+    // This transaction spends all confirmed UTXOs, so its change must cover the whole reserve.
     const reserveSat = this.#options.reserve.neededSat();
     const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
     const selection = this.#namingSendable([script], feeratePerKw, () =>
@@ -94,8 +95,9 @@ export class Spender {
   }
 
   /**
-   * Runs a coin selection and adds advice to its errors: the sendable amount if the transaction is too large, or the
-   * expected change if funds are insufficient.
+   * Runs the coin selection `select`, and adds advice to its errors:
+   * - If the transaction is too large, the error says how much can be sent in one transaction.
+   * - If funds are insufficient, the error mentions any change expected from pending dual-funded channels.
    */
   #namingSendable(scripts: readonly Uint8Array[], feeratePerKw: number, select: () => Selection): Selection {
     try {
@@ -113,7 +115,8 @@ export class Spender {
       return selectAll(utxos, script, feerate, keptSat);
     } catch (error) {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      // This call throws if the UTXOs are insufficient even without the reserve. Otherwise the reserve is the cause.
+      // Retry without the reserve to find out which error to report. If the retry also throws, the wallet simply lacks
+      // funds. If it succeeds, the reserve is what blocks the payment.
       selectAll(utxos, script, feerate, 0n);
       throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
@@ -138,7 +141,10 @@ export class Spender {
     }
   }
 
-  /** Selects UTXOs so that the reserve stays confirmed if possible, since unconfirmed change cannot fund a fee bump. */
+  /**
+   * Selects UTXOs, trying to leave enough confirmed UTXOs unspent to cover the reserve. A reserve that comes back as
+   * change cannot fund a fee bump until the change confirms.
+   */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const confirmed = this.#options.utxos.confirmed();
     const { reserve } = this.#options;
@@ -154,8 +160,8 @@ export class Spender {
   }
 
   /**
-   * Zero-fee channels need their reserves in single UTXOs. If the usual selection breaks this rule, adds inputs so that
-   * the change covers those reserves.
+   * Selects UTXOs so that each zero-fee channel's reserve still fits within a single UTXO afterwards. If the usual
+   * selection does not achieve that, tries again with a change output large enough for all those reserves.
    */
   #keepingSingles(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const usual = this.#sparingReserve(outputs, feeratePerKw, isZeroConf);
@@ -193,7 +199,8 @@ export class Spender {
   }
 
   /**
-   * Returns the surplus over the reserve after a selection. Throws `WalletError` `fee_reserve` if there is a deficit.
+   * Returns how much the wallet would have in excess of the reserve after spending `selection`. If the wallet would
+   * fall short of the reserve, throws a `WalletError` with the code `fee_reserve`.
    */
   #spareSat(outputs: readonly Payment[], selection: Selection, feeratePerKw: number): Sat {
     const { utxos, reserve } = this.#options;
@@ -203,8 +210,8 @@ export class Spender {
     const lengths = outputs.map(({ script }) => script.length);
     const isWithChange = selection.utxos.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
-    // Our change does not count towards the reserve if it depends on an unconfirmed parent with a lower feerate. In
-    // that case, compute the sendable amount from the confirmed UTXOs alone.
+    // The new transaction's change does not count toward the reserve if the transaction has an unconfirmed parent with
+    // a lower feerate. In that case, compute the sendable amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
@@ -231,7 +238,10 @@ export class Spender {
     return isPossible ? { amountsSat, feeSat } : { amountsSat: [], feeSat: 0n };
   }
 
-  /** `reserveSat` lists the amounts of extra reserve UTXOs, which are split off the selection's change. */
+  /**
+   * Builds and signs the transaction, and reserves its inputs. Each amount in `reserveSat` is split off the change as
+   * an extra output for the fee reserve.
+   */
   #complete(
     payments: readonly Payment[],
     selection: Selection,
@@ -262,13 +272,13 @@ export class Spender {
   }
 }
 
-/** Throws `WalletError` `invalid_feerate`. */
+/** Throws a `WalletError` with the code `invalid_feerate` if the feerate is not valid. */
 export function checkFeerate(feeratePerKw: number): void {
   const problem = feerateProblem(feeratePerKw);
   if (problem !== undefined) throw new WalletError('invalid_feerate', problem, { feeratePerKw });
 }
 
-/** Returns the index of each payment's output. Equal payments get different ones. */
+/** Returns the index of each payment's output in `transaction`. Identical payments get distinct indexes. */
 function placesOf(payments: readonly Payment[], transaction: Transaction): number[] {
   const taken = new Set<number>();
   return payments.map(({ script, amountSat }) => {

@@ -20,7 +20,9 @@ const UTXO_COLUMNS = 'txid, output_index, amount_sat, chain, address_index, bloc
 const DISPLACED = -1;
 const NEXT_ARRIVAL = '(SELECT COALESCE(MAX(arrival), 0) + 1 FROM wallet_transactions)';
 
-/** Stores the wallet's transactions and UTXOs. It contains no policy. */
+/**
+ * Stores the wallet's transactions and UTXOs. This class only accesses the database, and leaves decisions to callers.
+ */
 export class WalletStore {
   readonly #database: Database;
 
@@ -56,7 +58,7 @@ export class WalletStore {
     return row && { amountSat: row.amount_sat, chain: row.chain, index: row.address_index };
   }
 
-  /** Returns our outputs of a transaction, spent or not. */
+  /** Returns the outputs of `txid` that pay the wallet, whether spent or not. */
   outputsOf(txid: DisplayTxid): StoredTransaction['outputs'] {
     const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? ORDER BY output_index';
     return this.#database
@@ -118,7 +120,10 @@ export class WalletStore {
     }
   }
 
-  /** Marks a known unconfirmed transaction as the latest, since it is broadcast again. */
+  /**
+   * Marks a stored unconfirmed transaction as the most recent arrival, so that it wins over conflicting unconfirmed
+   * transactions. Called when we broadcast the transaction again.
+   */
   setArrived(txid: DisplayTxid): void {
     this.#database.run(
       `UPDATE wallet_transactions SET arrival = ${NEXT_ARRIVAL} WHERE txid = ? AND block_height IS NULL`,
@@ -126,12 +131,15 @@ export class WalletStore {
     );
   }
 
-  /** Permanently notes that the node recorded the transaction before it was broadcast. */
+  /** Permanently marks a txid as one that the node recorded for broadcast, as opposed to one first seen in a block. */
   setRecorded(txid: DisplayTxid): void {
     this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
   }
 
-  /** Returns the transaction's block and conflict, or undefined if the wallet does not know the transaction. */
+  /**
+   * Returns the transaction's confirmation height, and whether it was replaced or double-spent (`conflicted`). Returns
+   * undefined for an unknown transaction.
+   */
   transaction(
     txid: DisplayTxid,
   ): { readonly blockHeight: number | undefined; readonly conflicted: boolean } | undefined {
@@ -144,7 +152,7 @@ export class WalletStore {
       : { blockHeight: row.block_height ?? undefined, conflicted: row.conflict_height !== null };
   }
 
-  /** Returns the height at which a double spend of the transaction's inputs confirmed, if any. */
+  /** If a confirmed transaction has double-spent `txid`, returns the block height of the double spend. */
   conflictHeight(txid: DisplayTxid): number | undefined {
     return this.#database.get<{ conflict_height: number }>(
       'SELECT conflict_height FROM wallet_transactions WHERE txid = ? AND conflict_height > 0',
@@ -157,7 +165,7 @@ export class WalletStore {
     return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
   }
 
-  /** Returns true if a reorg has made an incoming payment from a third party unconfirmed again. */
+  /** Returns true if a payment from a third party has lost its confirmation in a reorg, and is still unconfirmed. */
   hasForeignUnconfirmed(): boolean {
     const sql = `SELECT 1 FROM wallet_transactions WHERE block_height IS NULL AND conflict_height IS NULL
                  AND fee_sat IS NULL AND txid NOT IN (SELECT txid FROM wallet_recorded) LIMIT 1`;
@@ -201,8 +209,8 @@ export class WalletStore {
   }
 
   /**
-   * Marks an unconfirmed transaction as in conflict with a block of this height. If it already conflicts with another
-   * block, the stored height is kept.
+   * Records that the unconfirmed transaction `txid` was double-spent in the block at `height`. Does nothing if a
+   * confirmed double spend is already recorded for `txid`.
    */
   setConflict(txid: DisplayTxid, height: number): void {
     this.#database.run(
@@ -228,8 +236,8 @@ export class WalletStore {
   }
 
   /**
-   * Returns the pairs of unconfirmed transactions that spend the same output and are not yet marked as conflicted,
-   * latest first.
+   * Returns each pair of unconfirmed transactions that spend the same output. Ignores transactions already marked as
+   * conflicted. In each pair, `standing` is newer than `rival`. The pairs are sorted by `standing`, newest first.
    */
   conflicts(): { readonly standing: string; readonly rival: string }[] {
     return this.#database.all(
@@ -246,7 +254,8 @@ export class WalletStore {
   }
 
   /**
-   * Undoes a block, except for its coinbase, which the caller deletes. Its other transactions are unconfirmed again.
+   * Undoes the block at `height`, making its transactions unconfirmed again. The caller must delete the block's
+   * coinbase transaction.
    */
   disconnect(height: number): void {
     this.#database.run(
@@ -265,7 +274,10 @@ export class WalletStore {
     this.#database.run('DELETE FROM wallet_transactions WHERE txid = ?', txid);
   }
 
-  /** Returns the unconfirmed transactions that are stored in full, parents before children. */
+  /**
+   * Returns the raw bytes of the unconfirmed transactions, parents before children. Skips a transaction if it is
+   * conflicted or its bytes are not stored.
+   */
   unconfirmedRaw(): Uint8Array[] {
     return this.#database
       .all<{ raw: Uint8Array }>(

@@ -10,7 +10,7 @@ import type { OnchainSigner } from '../keys/signer-api.ts';
 import type { Payment } from './coin-selection.ts';
 import type { Outpoint, OwnOutput } from './records.ts';
 
-/** BIP 125: this sequence allows a replacement that pays more. */
+/** The `nSequence` value that signals opt-in RBF (BIP 125). */
 export const REPLACEABLE = 0xfffffffd;
 
 /** A wallet output, with the data needed to sign for it. */
@@ -54,8 +54,8 @@ export function unsignedTransaction(
 }
 
 /**
- * Adds the witnesses of the wallet's inputs: P2WPKH (BIP 143), SIGHASH_ALL. `utxos` has the UTXO of each input, or
- * undefined where the input belongs to others.
+ * Signs the wallet's P2WPKH inputs with SIGHASH_ALL (BIP 143), and sets their witnesses. `utxos[i]` is the UTXO spent
+ * by input `i`, or undefined if that input is not ours.
  */
 export function signInputs(
   transaction: Transaction,
@@ -73,7 +73,7 @@ export function signInputs(
   }
 }
 
-/** BIP 143: the script code of a P2WPKH output is that of P2PKH. */
+/** BIP 143: the `scriptCode` for a P2WPKH output is the P2PKH script with the same key hash. */
 const scriptCodeOf = (p2wpkh: Uint8Array): Uint8Array =>
   Uint8Array.of(opcodes.OP_DUP, opcodes.OP_HASH160, ...p2wpkh.subarray(1), opcodes.OP_EQUALVERIFY, opcodes.OP_CHECKSIG);
 

@@ -22,7 +22,7 @@ export interface WalletBalance {
 /** The amount that is reserved for the fees of force closes. */
 export interface FeeReserve {
   readonly neededSat: Sat;
-  /** The amount that the free confirmed UTXOs can pay in fees now: see `worthForFees`. */
+  /** How much the confirmed, unreserved UTXOs can pay in fees right now (see `worthForFees`). */
   readonly availableSat: Sat;
 }
 
@@ -61,13 +61,16 @@ export interface FundingRequest {
   readonly feeratePerKw: number;
   /** Set for the funding transaction of a zero-conf channel, which needs a change output for CPFP. */
   readonly needsChange?: boolean;
-  /** Names the reservation. No other present reservation may have the same name. */
+  /** A name for the UTXO reservation. It must be unique among the current reservations. */
   readonly reference: string;
 }
 
 export interface SendRequest {
   readonly address: string;
-  /** `all` means every free confirmed UTXO that is worth its fee, minus the fee and the fee reserve. */
+  /**
+   * The amount to send. `all` sends the value of all confirmed, unreserved UTXOs, minus the transaction fee and the fee
+   * reserve. UTXOs that cost more to spend than they are worth are left out.
+   */
   readonly amountSat: Sat | 'all';
   readonly feeratePerKw: number;
   readonly reference: string;
@@ -80,7 +83,7 @@ export interface MergeRequest {
   readonly reference: string;
 }
 
-/** The only output of a merge is its change. */
+/** A UTXO consolidation transaction. Its only output is a change output. */
 export interface Merge extends FundedTransaction {
   /** The number of eligible UTXOs that did not fit into the transaction. */
   readonly numLeft: number;
@@ -92,7 +95,10 @@ export interface PaidTransaction {
   readonly feeSat: Sat;
 }
 
-/** Marks a fee bump as needed to meet a deadline. Such a bump may use the whole reserve, up to its budget. */
+/**
+ * Marks a fee bump as necessary to meet a deadline. An urgent bump may spend any part of the fee reserve, but its fee
+ * must not exceed `budgetSat`.
+ */
 export interface Urgency {
   readonly budgetSat: Sat;
 }
@@ -101,7 +107,7 @@ export interface Urgency {
 export interface WaitingPackage {
   readonly weight: number;
   readonly feeSat: Sat;
-  /** The transaction's effective feerate, including CPFP by its best descendant. */
+  /** The transaction's effective feerate. If descendants raise it by CPFP, this is the highest such package feerate. */
   readonly feeratePerKw: number;
   readonly numAncestors: number;
   /** The unconfirmed ancestors whose own parents are all confirmed. */
@@ -112,7 +118,7 @@ export interface WaitingPackage {
 export interface FeeBump {
   /** `replacement` replaces `bumpedTxid` by RBF (BIP 125). `child` spends the change of `bumpedTxid` for CPFP. */
   readonly kind: 'replacement' | 'child';
-  /** The transaction that the caller named, or the last of its descendants. */
+  /** The transaction that was actually bumped: either the requested transaction or its last descendant. */
   readonly bumpedTxid: DisplayTxid;
   readonly transaction: Transaction;
   readonly txid: DisplayTxid;
@@ -124,36 +130,43 @@ export interface FeeBump {
 export interface WalletOptions {
   readonly database: Database;
   readonly signer: OnchainSigner;
-  /** The chain's name, in bitcoind's words. */
+  /** bitcoind's name for the chain, such as 'main' or 'regtest'. */
   readonly network: string;
-  /** The number of addresses to watch beyond those given out, on both the receive and the change chain (BIP44: 20). */
+  /**
+   * How many addresses to watch beyond the last one given out. Applies to both receiving and change addresses. BIP44
+   * uses 20.
+   */
   readonly gapLimit?: number;
   /** Returns the fee reserve for channels, which payments must leave in the wallet. The default is 0. */
   readonly reserveSat?: () => Sat;
   /** Returns the funds needed to enforce the HTLCs in flight. By default no HTLCs are assumed. */
   readonly enforcement?: (heldSat?: HeldSat) => Enforcement;
-  /** Returns the maximum number of fee inputs that works for all of the node's channels: see `maxFeeInputs`. */
+  /**
+   * Returns the strictest limit on wallet inputs in a CPFP transaction, across all our channels (see `maxFeeInputs`).
+   */
   readonly maxFeeInputs?: () => number;
   /** Returns the txids of our unconfirmed zero-conf funding transactions. By default there are none. */
   readonly zeroConfFundingTxids?: () => readonly DisplayTxid[];
   /**
-   * Returns the UTXOs that a peer can still spend by broadcasting a transaction that we have signed. By default there
-   * are none.
+   * Returns the wallet UTXOs that a peer could still spend, because the peer holds a transaction with our signatures
+   * for them. By default there are none.
    */
   readonly contestedUtxos?: () => readonly Outpoint[];
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
-  /** Returns the feerate that the reserve is sized for. The default is 0, at which every UTXO is economical. */
+  /**
+   * Returns the feerate assumed in calculating the reserve. The default is 0, at which every UTXO is worth spending.
+   */
   readonly reserveFeeratePerKw?: () => number;
   /**
-   * Returns the unconfirmed mutual closes with their fees. A close may pay this wallet, but the wallet cannot compute
-   * the close's fee.
+   * Returns the unconfirmed mutual close transactions, with their fees. A close may pay this wallet, but the wallet
+   * cannot compute the fee by itself, because the close's input is not a wallet UTXO.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
   readonly cold?: ColdWallet | undefined;
 }
 
-/** A confirmed wallet transaction, with its outputs that pay the wallet. */
+/** A confirmed wallet transaction. `outputs` lists only the outputs that pay the wallet. */
 export interface BlockMovement extends Movement {
   readonly outputs: readonly { readonly outpoint: string; readonly address: string; readonly amountSat: Sat }[];
 }
