@@ -6,9 +6,10 @@ import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle, WithheldE
 /** Describes why the chain backend last rejected a transaction. */
 export interface Rejection {
   /**
-   * - `fee`: the fee is too low to enter the mempool, or to replace a transaction there.
-   * - `other`: any other reason, such as a spent or unknown input, or a conflict that cannot be replaced. The next
-   *   block may remove the cause.
+   * The cause of the rejection:
+   * - `fee`: the fee is too low to enter the mempool, or to replace a conflicting transaction.
+   * - `other`: any other reason, such as a spent or unknown input, or a conflicting transaction that cannot be
+   *   replaced. The problem may go away with the next block.
    * - `unrelayed`: in light mode, the transaction has not propagated to other Bitcoin peers. The cause may be any of
    *   the above, or misbehaving peers.
    */
@@ -16,8 +17,8 @@ export interface Rejection {
   /** True if the fee is too low to replace a conflicting mempool transaction, which may be ours or somebody else's. */
   readonly isOutbid: boolean;
   /**
-   * True if a mempool transaction already spends one of the wallet UTXOs of this CPFP transaction. BIP 125, rule 2,
-   * then forbids the replacement at any fee.
+   * True if this CPFP transaction uses a wallet UTXO that another mempool transaction already spends. No fee is enough
+   * to replace that transaction, because the replacement would add an unconfirmed input (BIP 125, rule 2).
    */
   readonly hasUtxoConflict?: boolean;
   /** The reason, in bitcoind's words if it gave one. */
@@ -34,8 +35,8 @@ const NEW_INPUT_REASON = 'replacement-adds-unconfirmed';
 /** A transaction to broadcast. */
 export interface Offer {
   /**
-   * Identifies the purpose of the transaction. Rejections are stored under this name, so they carry over to RBF
-   * attempts.
+   * Identifies the purpose of the transaction, and stays the same across RBF attempts. Rejections are stored under this
+   * name, so each attempt inherits the rejection of the previous one.
    */
   readonly name: string;
   readonly transaction: Transaction;
@@ -57,7 +58,7 @@ export class Broadcaster {
     this.#logger = logger;
   }
 
-  /** Returns the rejection of the latest broadcast under this name, if it was rejected. */
+  /** Returns why the latest broadcast under this name was rejected, or undefined if it was not rejected. */
   rejectionOf(name: string): Rejection | undefined {
     return this.#rejections.get(name);
   }
@@ -83,7 +84,8 @@ export class Broadcaster {
       else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
-      // A withheld commitment must not delay the claims of other channels, which have deadlines.
+      // A `WithheldError` affects only one commitment, so report the backend as available. Returning false would delay
+      // the claims of other channels, and those claims have deadlines.
       if (error instanceof ChainUnavailableError) return error instanceof WithheldError;
       this.#reject(offers, error, height);
       return true;
@@ -91,8 +93,9 @@ export class Broadcaster {
   }
 
   /**
-   * Returns true if the light client is still announcing this transaction to its peers. A rebroadcast would restart the
-   * propagation check. A claim is retried very often near its deadline, so the check would never finish.
+   * Returns true if the light client is still announcing this transaction to its peers. We then skip the rebroadcast,
+   * because it would restart the propagation check. Near a deadline, we retry a claim so often that the check would
+   * never finish.
    */
   #isUnderWay(offers: readonly Offer[], height: number): boolean {
     const last = offers.at(-1);
@@ -101,8 +104,9 @@ export class Broadcaster {
   }
 
   /**
-   * Infers a rejection in light mode, where peers report none. A feerate below the mempool minimum counts as rejected
-   * at once. Otherwise we wait to see whether the transaction propagates to other peers.
+   * Infers whether a broadcast in light mode was rejected, since Bitcoin peers do not report rejections. If the feerate
+   * is below the mempool minimum, we record a rejection immediately. Otherwise we wait to see whether the transaction
+   * propagates to other peers.
    */
   #judge(light: LightBackend, offers: readonly Offer[], floorPerKw: number, height: number): void {
     for (const { name } of offers.slice(0, -1)) this.#forget(name);
@@ -137,13 +141,13 @@ export class Broadcaster {
     const cpfp = offers.at(-1);
     const txid = error instanceof BroadcastRejectedError ? error.txid : undefined;
     const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? cpfp;
-    // Only a conflict of the CPFP transaction counts as a fee problem. If our commitment conflicts with the peer's
-    // commitment in the mempool, a higher CPFP fee does not help.
+    // Treat a failed replacement as a fee problem only if the rejected transaction is the CPFP transaction. If instead
+    // our commitment failed to replace the peer's commitment, a higher CPFP fee would not help.
     const isRival = refused === cpfp && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? cpfp : refused)?.name ?? '';
-    // Forget any earlier rejection of the CPFP transaction. Otherwise that stale rejection would make us keep raising
-    // the fee.
+    // If the commitment was rejected this time, forget any earlier rejection of its CPFP transaction. That stale
+    // rejection would make us keep raising the fee.
     if (cpfp !== undefined && cpfp.name !== name) this.#rejections.delete(cpfp.name);
     const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
     this.#note(name, txid, { kind, isOutbid, hasUtxoConflict: reason.includes(NEW_INPUT_REASON), reason }, height);

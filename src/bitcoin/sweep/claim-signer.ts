@@ -4,10 +4,10 @@ import type { OutputSigner, Signer } from '../keys/signer-api.ts';
 /** Signs the input of a claim with the keys of the given channel. */
 export type ClaimSigner = (channelIndex: number, claim: Claim, sighash: Uint8Array) => Uint8Array;
 
-/** The number of channels whose keys are cached, since deriving them takes longer than signing. */
+/** We cache the keys of up to this many channels, since deriving a channel's keys takes longer than signing. */
 const MAX_KEYS = 100;
 
-/** Signs claims with the keys of a node's seed. */
+/** Returns a `ClaimSigner` that signs with keys derived from the node's seed. */
 export function claimSignerOf(signer: Signer): ClaimSigner {
   const cache = new Map<number, OutputSigner>();
   const keysOf = (channelIndex: number): OutputSigner => {

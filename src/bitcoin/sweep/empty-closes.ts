@@ -9,7 +9,7 @@ import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey } from './sweep.ts';
 
-/** The daily limit on the total subsidy for all channels: see `EmptyCloses`. */
+/** The most that the wallet spends per day on subsidizing closes, across all channels (see `EmptyCloses`). */
 const DAILY_SUBSIDY_SAT = 5_000n;
 
 interface Subsidy {
@@ -19,11 +19,14 @@ interface Subsidy {
 }
 
 /**
- * Limits the cost of closing zero-fee channels in which our balance is too small to pay for the commitment. The wallet
- * subsidises such a close, since a peer with data loss has no other way to recover its funds. But anybody can open such
- * channels and fail them, so the subsidy has a daily limit and uses only UTXOs that the wallet can spare.
+ * Limits what we spend on force closing zero-fee channels in which we have little or no balance.
  *
- * Each row of the table `subsidies` is written atomically with the sweep that it subsidises.
+ * If our balance is too small to cover the fee for the commitment, the wallet pays the difference. We grant this
+ * subsidy because a peer that has lost data has no other way to recover its funds. However, anybody could drain our
+ * wallet by opening such channels and failing them. The subsidy therefore has a daily limit, and uses only UTXOs that
+ * the wallet can spare.
+ *
+ * Each row of the `subsidies` table is written in the same database transaction as the subsidized sweep.
  */
 export class EmptyCloses {
   readonly #database: Database;
@@ -37,8 +40,8 @@ export class EmptyCloses {
   }
 
   /**
-   * Must be called before each round. A subsidy counts towards the daily limit while the subsidised transaction is in
-   * the mempool, and for one day afterwards.
+   * Expires old subsidies. A subsidy counts towards the daily limit while the subsidized transaction is in the mempool,
+   * and for one day afterwards. Must be called before each round of the sweeper.
    */
   advanceTo(height: number): void {
     for (const { anchor, height: lastHeight } of this.#all()) {
@@ -50,15 +53,17 @@ export class EmptyCloses {
   }
 
   /**
-   * Records the subsidy that a job's transaction uses. The transaction's UTXOs must not be marked as spent yet. Throws
-   * `BudgetExceededError` if the subsidy exceeds the daily limit, or if the wallet cannot spare the UTXOs.
+   * Records the subsidy for the transaction that was built for `job`. Call this before marking the transaction's UTXOs
+   * as spent. Throws `BudgetExceededError` if the subsidy would exceed the daily limit, or if the wallet cannot spare
+   * the UTXOs.
    */
   charge(job: Job, { transaction, feeSat }: BuiltSweep, height: number): void {
     const [first] = job.claims;
     if (job.maxSubsidySat === undefined || first === undefined) return;
     const ownBudgetSat = job.budgetSat - job.maxSubsidySat;
     const amountSat = maxOf(feeSat - ownBudgetSat, 0n);
-    // If the channel's HTLCs justify the whole fee, the job may use UTXOs like the job of any other channel.
+    // If the HTLCs at stake are worth enough to justify the whole fee, this is an ordinary close, and the restrictions
+    // below do not apply.
     if (amountSat === 0n && job.deadline !== undefined) return;
     const anchor = outpointKey(first.claim.outpoint);
     const others = this.#all().filter((each) => each.anchor !== anchor);
@@ -70,7 +75,10 @@ export class EmptyCloses {
     this.#database.run('INSERT OR REPLACE INTO subsidies VALUES (?, ?, ?)', anchor, amountSat, height);
   }
 
-  /** Returns true if the remaining confirmed UTXOs cover the fee reserve and are at least half of the wallet. */
+  /**
+   * Returns true if the wallet can spare `utxos`. Its other confirmed UTXOs must cover the fee reserve, and must be
+   * worth at least as much as `utxos`.
+   */
   #canSpare(utxos: ReturnType<typeof walletInputsOf>): boolean {
     const wallet = this.#wallet;
     const left = without(confirmedUtxos(wallet), utxos);

@@ -1,13 +1,17 @@
 /**
- * Computes whether the wallet can enforce all our HTLCs on chain, assuming the worst behaviour that the protocol allows
- * each peer. A channel is "backed" if the wallet can pay for that worst case. The result decides which HTLCs we accept
- * and forward. It is also used for the fee reserve, for the amount at risk, and by the sweeper.
+ * Computes whether the wallet can afford to enforce all our HTLCs on chain, even if each peer makes that as expensive
+ * as the protocol allows. A channel is "backed" if the wallet can pay for this worst case. The result decides which
+ * HTLCs we accept and forward. It also determines the fee reserve and the amount at risk, and guides the sweeper.
  *
- * The worst case is a padded commitment: the peer adds as many HTLC outputs as the channel allows, and signs. Once we
- * have revoked the previous commitment, the padded one is our only valid commitment. The peer's own commitment stays
- * small. The peer can also pin a zero-fee commitment with a CPFP transaction: see `pinWeight`. We account for both
- * attacks from the moment that we accept an HTLC. So no later message from the peer can raise the cost, and we never
- * have to delay `revoke_and_ack`. docs/internals/decisions.md explains why such a delay is not allowed.
+ * The worst case consists of two attacks:
+ * - Padding. The peer fills our commitment with as many HTLC outputs as the channel allows, while its own commitment
+ *   stays small. Once the peer has signed the padded commitment and we have revoked the previous one, we can broadcast
+ *   only the padded commitment.
+ * - Pinning. The peer pins a zero-fee commitment with its own CPFP transaction (see `pinWeight`).
+ *
+ * We budget for both attacks as soon as we accept an HTLC, so no later message from the peer can raise the cost. As a
+ * result, we never have to delay `revoke_and_ack`. docs/internals/decisions.md explains why such a delay is not
+ * allowed.
  */
 import type { ChannelFormat } from '../../../machines/channel/opening/channel-type.ts';
 import { commitmentWeight, htlcTransactionWeight } from '../../../machines/commitment/fees.ts';
@@ -21,14 +25,18 @@ import { feeOf } from './fee-policy.ts';
  */
 export const FEERATE_MULTIPLE = 2;
 
-/** The weight of a CPFP transaction, and the weight that a fee input and a change output add to an HTLC transaction. */
+/**
+ * `CPFP_WEIGHT` is the weight of a CPFP transaction. `UTXO_AND_CHANGE_WEIGHT` is the weight of the wallet input and
+ * change output that we add to an HTLC transaction to pay its fee.
+ */
 const CPFP_WEIGHT = 720;
 const UTXO_AND_CHANGE_WEIGHT = 396;
-/** A transaction of version 3 with an unconfirmed parent weighs at most this (BIP 431, rule 5). */
+/** The maximum weight of a version 3 (TRUC) transaction that has an unconfirmed parent (BIP 431, rule 5). */
 export const MAX_TRUC_CHILD_WEIGHT = 4_000;
 /**
- * The node pays up to this much for a peer's padding, even if the HTLCs are worth less. Otherwise any peer could steal
- * such HTLCs at no cost. The amount is enough for a full commitment with anchors at 12 sat/vB.
+ * If a peer pads our commitment with tiny HTLCs, we are willing to pay this much in extra fees, even if the HTLCs at
+ * stake are worth less. Otherwise a peer could steal low-value HTLCs for free, by padding the commitment until we give
+ * up on it. This amount pays for a fully padded anchor commitment at 12 sat/vB.
  */
 const MIN_PADDING_BUDGET_SAT = 250_000n;
 
@@ -36,16 +44,20 @@ export interface ChannelOutputs {
   readonly channelIndex: number;
   readonly format: ChannelFormat;
   /**
-   * The number of HTLC outputs in our commitment, now and after maximum padding. Absent once a commitment is confirmed.
+   * The number of HTLC outputs in our commitment: `now` is the current number, and `max` is the number if the peer adds
+   * as many as it can. Absent once a commitment is confirmed.
    */
   readonly outputs?: { readonly now: number; readonly max: number };
 }
 
-/** The node loses this amount unless it can enforce the HTLC in each of these channels. A forward has two channels. */
+/**
+ * An HTLC whose amount we could lose. To be safe, we must be able to enforce it on chain in every channel listed in
+ * `channels`. A forward lists both its incoming and its outgoing channel.
+ */
 export interface HtlcAtStake {
   readonly amountMsat: Msat;
   readonly channels: readonly ChannelOutputs[];
-  /** The number of HTLCs that `amountMsat` sums up. The default is 1. */
+  /** The number of HTLCs that this entry stands for (default 1). `amountMsat` is their total. */
   readonly count?: number;
 }
 
@@ -54,34 +66,45 @@ export interface EnforcementTerms {
   /** The wallet's confirmed UTXOs that no other transaction spends. */
   readonly utxos: readonly { readonly amountSat: Sat }[];
   readonly feeratePerKw: number;
-  /** The owner's limit on the total of the HTLCs in channels that the wallet does not back. */
+  /**
+   * The operator's limit on the total value of unbacked HTLCs, meaning HTLCs that the wallet could not afford to
+   * enforce in the worst case.
+   */
   readonly maxUnbackedMsat: Msat;
   /**
-   * These channels rank last, because they were unbacked when the node accepted its latest HTLC. Without this rule, a
-   * peer could reorder the ranking by settling HTLCs. One expensive channel could then use up the funds that back
-   * several cheap channels.
+   * The channels that get wallet funds last, because they were already unbacked when the node accepted its latest HTLC.
+   *
+   * Channels are otherwise ranked by the amount at stake, which a peer can change by settling HTLCs. Without this set,
+   * a channel that is expensive to enforce could move up the ranking and take the funds that back several cheaper
+   * channels.
    */
   readonly last?: ReadonlySet<number> | undefined;
   readonly heldSat?: HeldSat | undefined;
 }
 
 /**
- * The value of the wallet UTXOs that each channel's unconfirmed transactions spend. A channel can fee-bump out of these
- * UTXOs, so their value reduces its need for free UTXOs.
+ * Maps a channel index to the value of the wallet UTXOs that are tied up in the channel's unconfirmed transactions. The
+ * channel can pay for further fee bumps from these UTXOs, so it needs that much less from the rest of the wallet.
  */
 export type HeldSat = ReadonlyMap<number, Sat>;
 
-/** The enforcement cost of one channel with HTLCs at stake, and the channel's share of the wallet. */
+/**
+ * For one channel with HTLCs at stake: the cost of enforcing those HTLCs on chain, and the wallet funds set aside for
+ * that cost.
+ */
 export interface ChannelShare {
   readonly stakeMsat: Msat;
   /** The fees for a commitment with one HTLC output, and for all HTLC transactions. */
   readonly baseSat: Sat;
-  /** The extra fees for the commitment's other HTLC outputs: at present, and in the worst case. */
+  /**
+   * The extra fees for the commitment's HTLC outputs beyond the first. `presentPaddingSat` is for the current
+   * commitment, and `worstPaddingSat` is for the worst case.
+   */
   readonly presentPaddingSat: Sat;
   readonly worstPaddingSat: Sat;
-  /** True if the wallet can pay for the worst case, in addition to its reserves for other channels. */
+  /** True if the wallet can pay this channel's worst-case fees, on top of the funds reserved for other channels. */
   readonly isBacked: boolean;
-  /** True if the wallet covers the worst case of this channel and of all channels that rank before it. */
+  /** True if the wallet can pay the worst-case fees of this channel and of all higher-ranked channels. */
   readonly fits: boolean;
   /** True if the channel must be backed to keep the total of unbacked HTLCs within `maxUnbackedMsat`. */
   readonly isRequired: boolean;
@@ -92,25 +115,37 @@ export interface ChannelShare {
 }
 
 export interface Enforcement {
-  /** The channels are in the order in which they are backed. */
+  /**
+   * The share of each channel, keyed by channel index. The map is ordered by rank: earlier channels get wallet funds
+   * first.
+   */
   readonly shares: ReadonlyMap<number, ChannelShare>;
-  /** True if the wallet could pay for all channels, assuming commitments with only the HTLCs at stake. */
+  /**
+   * True if the wallet could pay the fees of all channels without padding, that is, if each commitment contained only
+   * the HTLCs at stake.
+   */
   readonly coversUnpadded: boolean;
-  /** The sum of the HTLCs that depend on a channel which is not backed. */
+  /** The total value of the HTLCs that involve at least one unbacked channel. */
   readonly unbackedMsat: Msat;
   /** The sum of the shares' `neededSat`. */
   readonly neededSat: Sat;
-  /** One amount for each zero-fee channel that must be backed. Each amount must be available in a single UTXO. */
+  /**
+   * The worst-case fees of each zero-fee channel that must be backed. Each of these amounts must be available in a
+   * single UTXO.
+   */
   readonly singlesSat: readonly Sat[];
-  /** The total fees in the worst case of every channel. */
+  /** The sum of all channels' worst-case fees. */
   readonly worstSat: Sat;
 }
 
 /**
- * Allocates the wallet's funds to the channels. Each channel first gets its base fees, so that one peer's padding
- * cannot leave the honest close of another channel unfunded. The remaining funds then go to the channels' worst cases,
- * starting with the channel that has the most at stake. The allocation stops at the first channel that cannot be fully
- * backed. That channel keeps the leftover funds, which may still be enough to enforce its HTLCs.
+ * Allocates the wallet's funds to the channels, in two passes:
+ * 1. Every channel gets its base fees (`baseSat`). This way, a peer that pads our commitment cannot use up the funds
+ *    needed to close a channel with an honest peer.
+ * 2. The remaining funds cover each channel's worst-case fees, starting with the channel that has the most at stake.
+ *
+ * The second pass stops at the first channel whose worst case cannot be fully covered. That channel gets the leftover
+ * funds, which may still be enough to enforce its HTLCs.
  */
 export function enforcement(terms: EnforcementTerms): Enforcement {
   const { htlcs, utxos, feeratePerKw, maxUnbackedMsat, last, heldSat } = terms;
@@ -154,11 +189,13 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
 }
 
 /**
- * Returns the extra weight that we must pay for if a peer pins a zero-fee commitment. It covers two kinds of pin:
- * - A CPFP transaction of the maximum size that nodes relay.
- * - A tiny CPFP transaction that pays almost enough to confirm the commitment. Our replacement must exceed the pin's
- *   own feerate (Bitcoin Core's "Mempool Replacements", rule 6). With one UTXO our transaction has 151 vB against the
- *   peer's 92 vB, so it pays 1.64 times as much. A second UTXO would usually cost more than it is worth.
+ * Returns the cost of overcoming a peer's pin on a zero-fee commitment, expressed as extra weight to pay for. We take
+ * the more expensive of two kinds of pin:
+ * - The peer attaches the largest CPFP transaction that nodes will relay.
+ * - The peer attaches a tiny CPFP transaction that pays almost enough to confirm the commitment. Our replacement must
+ *   exceed the feerate of that tiny transaction alone (Bitcoin Core's "Mempool Replacements", rule 6). Our transaction
+ *   is 151 vB and the peer's is 92 vB, so we pay 1.64 times the peer's fee. This assumes that we spend one wallet UTXO.
+ *   A second UTXO would usually add more in fees than it is worth.
  */
 const pinWeight = (weight: number): number => Math.max(MAX_TRUC_CHILD_WEIGHT, Math.ceil((2 * weight) / 3));
 
@@ -170,8 +207,9 @@ export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numC
   commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
 
 /**
- * Returns our maximum fee for the part of a package that the peer controls. That part consists of all HTLC outputs but
- * one and, for a zero-fee commitment, the worst pin. `weight` is the commitment's weight.
+ * Returns the most that we will pay for the extra weight that the peer can force on us. The extra weight consists of
+ * every HTLC output beyond the first. For a zero-fee commitment, it also includes `pinWeight`. `weight` is the
+ * commitment's weight.
  */
 export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat {
   return paddingSat(format, weight + (format === 'zero_fee' ? pinWeight(weight) : 0), stakeSat, feeratePerKw);
@@ -227,7 +265,8 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
 /** Returns how many of the top-ranked channels must be backed to keep the unbacked HTLCs within their limit. */
 function countRequired(costs: readonly ChannelCost[], htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): number {
   const ranks = new Map(costs.map(({ channelIndex }, rank) => [channelIndex, rank]));
-  // A forward is backed only if the lower-ranked of its two channels is backed.
+  // A forward needs both of its channels to be backed. Channels are backed in order of rank, so attribute each forward
+  // to its lower-ranked channel.
   const dependingMsat = costs.map(() => 0n);
   for (const { amountMsat, channels } of htlcs) {
     const rank = Math.max(...channels.map(({ channelIndex }) => ranks.get(channelIndex) ?? 0));

@@ -1,16 +1,16 @@
 /**
- * Computes the fees that get a transaction confirmed before its deadline. Feerates are integers in sat per 1,000 weight
- * units, fees are bigint satoshis. These functions read neither a clock nor a chain.
+ * Computes the fees needed to confirm a transaction before its deadline. Feerates are integers in sat per 1,000 weight
+ * units, and fees are bigints in satoshis. These functions are pure: they do not access the clock or the chain.
  */
 
 import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
 import type { Sat } from '../../../protocols/units.ts';
 
-/** The highest feerate: 1,000 sat per virtual byte. An estimate above it must be wrong. */
+/** The highest feerate that we pay, 1,000 sat/vB. We assume that any higher estimate is wrong. */
 export const MAX_FEERATE_PER_KW = 250_000;
 
 /**
- * The number of blocks before a deadline at which the fee begins to exceed the estimate. It is BOLT 5's
+ * This many blocks before a deadline, we start raising the feerate above the estimate. The value matches both BOLT 5's
  * `security_delay` and BOLT 2's fulfillment deadline.
  */
 export const URGENT_BLOCKS = 18;
@@ -19,7 +19,8 @@ export const URGENT_BLOCKS = 18;
 export const MIN_RAMP_BLOCKS = 4;
 
 /**
- * The confirmation targets, in blocks, for which we request estimates. The last is for transactions without a deadline.
+ * The confirmation targets, in blocks, for which we request estimates. Transactions without a deadline use the longest
+ * target.
  */
 export const ESTIMATE_TARGETS = [2, 6, 12, 36, 144] as const;
 
@@ -30,12 +31,12 @@ export function feeOf(weight: number, feeratePerKw: number): Sat {
   return (relayWeight(weight) * BigInt(feeratePerKw) + 999n) / 1000n;
 }
 
-/** Returns the feerate of a fee, rounded down. */
+/** Returns the feerate that results from paying `feeSat` for `weight`, rounded down. */
 export function feerateOf(feeSat: Sat, weight: number): number {
   return weight <= 0 ? 0 : Number((feeSat * 1000n) / relayWeight(weight));
 }
 
-/** Rounds a weight up to whole virtual bytes, of four weight units each, as nodes do. */
+/** Rounds a weight up to a multiple of 4, because Bitcoin nodes compute feerates from whole virtual bytes. */
 function relayWeight(weight: number): bigint {
   return BigInt(Math.ceil(weight / 4) * 4);
 }
@@ -68,11 +69,14 @@ export interface DeadlineTiming {
 export interface FeerateLimits {
   /** The absolute limit. */
   readonly max: number;
-  /** The limit up to which an approaching deadline may raise the feerate above the estimate. */
+  /** As a deadline approaches, we raise the feerate above the estimate, but only up to this limit. */
   readonly maxForUrgency: number;
 }
 
-/** Returns the number of blocks in which the transaction can still confirm in time. Below 1, the deadline is missed. */
+/**
+ * Returns the number of blocks in which the transaction can still confirm in time. A result below 1 means that the
+ * deadline has been missed.
+ */
 export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' | 'deadline'>): number | undefined {
   return deadline === undefined ? undefined : deadline - 1 - height;
 }
@@ -80,9 +84,11 @@ export function blocksLeft({ height, deadline }: Pick<DeadlineTiming, 'height' |
 /**
  * Returns the target feerate of a transaction.
  *
- * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate rises towards the
- * limit. The rise follows the cube of the time since the first broadcast, so most of the budget is spent only at the
- * very end. The result is capped by the limits and by `MAX_FEERATE_PER_KW`, so it may be below the estimate.
+ * The first broadcast pays the estimate. In the last 18 blocks before the deadline, the feerate ramps up towards
+ * `maxForUrgency`. The ramp never starts before the first broadcast. It follows a cubic curve, so most of the budget is
+ * spent only at the very end.
+ *
+ * The result never exceeds `max` or `MAX_FEERATE_PER_KW`, even if the estimate is higher.
  */
 export function wantedFeerate(
   estimates: FeeEstimates,
@@ -100,16 +106,19 @@ export function wantedFeerate(
 }
 
 /**
- * Returns the fee budget, which is half of the value at stake. A penalty may use the whole value, since we would
- * otherwise get none of it.
+ * Returns the fee budget, which is half of the value at stake. A penalty transaction may spend the whole value on fees,
+ * since the cheating peer gets all of it if the penalty does not confirm.
  */
 export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
   return isPenalty ? valueSat : valueSat / 2n;
 }
 
 /**
- * Returns the minimum fee of an RBF attempt, under BIP 125, rules 3 and 4, and Bitcoin Core's rule that the feerate
- * must rise too. We require only the smallest rise, since a transaction with many small fee inputs can afford no more.
+ * Returns the minimum fee for replacing `old` by RBF. The fee must satisfy rules 3 and 4 of BIP 125, and Bitcoin Core
+ * also requires a higher feerate.
+ *
+ * For Bitcoin Core's rule we add only 1 sat/kw. A transaction that pays its fee from many small UTXOs could not afford
+ * a larger increase.
  */
 export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
   const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
@@ -118,8 +127,8 @@ export function replacementFee(old: { readonly feeSat: Sat; readonly weight: num
 }
 
 /**
- * Whether a transaction that pays `current` should be replaced by one that pays `wanted`. In general `wanted` must be a
- * quarter higher. Near the deadline, the incremental relay feerate is enough.
+ * Returns whether it is worth replacing a transaction to raise its feerate from `current` to `wanted`. Normally the
+ * feerate must rise by at least 25%. Near the deadline, a rise by the incremental relay feerate is enough.
  */
 export function isWorthReplacing(current: number, wanted: number, blocksLeft: number | undefined): boolean {
   if (blocksLeft !== undefined && blocksLeft <= URGENT_BLOCKS) return wanted >= current + INCREMENTAL_FEERATE_PER_KW;

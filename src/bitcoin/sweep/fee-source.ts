@@ -3,7 +3,10 @@ import type { Chain } from '../chain/chain.ts';
 import { ChainUnavailableError } from '../chain/errors.ts';
 import { ESTIMATE_TARGETS, type FeeEstimates } from './fee-policy.ts';
 
-/** The fallback of 10 sat/vB, used until the chain backend has given an estimate. Deadlines still raise the feerate. */
+/**
+ * The fallback feerate of 10 sat/vB, used until the chain backend has given an estimate. As with a real estimate, we
+ * pay more when a deadline approaches.
+ */
 const UNKNOWN_FEERATE_PER_KW = 2_500;
 
 /** Caches the chain backend's fee estimates. While the backend has no estimate, the previous value is used. */

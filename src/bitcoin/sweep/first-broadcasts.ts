@@ -13,7 +13,10 @@ export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();
   #parents: Round['parents'] = new Map();
 
-  /** Starts a round: forgets resolved claims, and records the current height for new commitments. */
+  /**
+   * Call this at the start of each round of the sweeper. Forgets resolved claims, and records the current height for
+   * new commitments.
+   */
   begin({ claims, parents, height }: Round): void {
     this.#parents = parents;
     const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
@@ -30,9 +33,11 @@ export class FirstBroadcasts {
   }
 
   /**
-   * Keeps a job's fee from rising if every broadcast so far was rejected for a reason other than the fee. Miners have
-   * had no chance to confirm such a job. The fee still rises in the last blocks before the deadline, so that a peer
-   * gains nothing by blocking the job until then.
+   * Postpones the start of a transaction's fee ramp if every broadcast so far was rejected for a reason other than the
+   * fee. Miners have had no chance to confirm the transaction, so the delay does not mean that its fee is too low.
+   *
+   * A postponed ramp still starts at least `MIN_RAMP_BLOCKS` blocks before the deadline. A peer therefore cannot keep
+   * our fee low by blocking the transaction until the last moment.
    */
   refused(job: Job, { kind, sinceHeight }: Rejection, height: number): void {
     const { deadline } = job;
@@ -48,7 +53,10 @@ export class FirstBroadcasts {
     return claims.map(({ claim }) => this.#nameOf(outpointKey(claim.outpoint)));
   }
 
-  /** All commitments of a channel share one name, so that a peer cannot reset the fee ramp by swapping commitments. */
+  /**
+   * Returns the key to use in `#heights`. All commitments of a channel share one key, so that a peer cannot restart our
+   * fee ramp by replacing one commitment with another.
+   */
   #nameOf(key: string): string {
     return this.#parents.get(key)?.ownTxid ?? key;
   }

@@ -31,7 +31,7 @@ export interface FundingBumperOptions {
   readonly logger: Logger;
 }
 
-/** The weight of a CPFP transaction that spends the change and one more UTXO. */
+/** The weight of a CPFP transaction with two inputs: the funding transaction's change output and one other UTXO. */
 const CPFP_WEIGHT = 712;
 
 interface Task {
@@ -44,16 +44,18 @@ const maxPackageFeerate = ({ feeSat, weight }: WaitingPackage, maxSat: Sat): num
   feerateOf(maxSat + feeSat, weight + CPFP_WEIGHT);
 
 /**
- * Fee-bumps our unconfirmed funding transactions while HTLCs depend on them, since a commitment cannot confirm before
- * its funding transaction. A CPFP transaction spends the change. Like a claim, it pays the estimated feerate at first,
- * and up to half of the value at stake near the deadline.
+ * Fee-bumps our unconfirmed funding transactions while HTLCs depend on them. Enforcing an HTLC requires a confirmed
+ * commitment, and a commitment cannot confirm before its funding transaction.
  *
- * The CPFP transaction belongs to the wallet, as if `bumpfee` had created it. So it survives a restart, and is
+ * We bump by CPFP, spending the funding transaction's change output. The fee policy is the same as for claims: we pay
+ * the estimated feerate at first, and up to half of the value at stake near the deadline.
+ *
+ * The CPFP transaction is stored in the wallet, as if `bumpfee` had created it. It therefore survives a restart, and is
  * rebroadcast with each block.
  */
 export class FundingBumper {
   readonly #options: FundingBumperOptions;
-  /** The height since which each funding transaction has had a deadline. */
+  /** For each funding transaction, the height at which it first had a deadline. */
   readonly #since = new Map<DisplayTxid, number>();
 
   constructor(options: FundingBumperOptions) {
@@ -67,8 +69,8 @@ export class FundingBumper {
   }
 
   /**
-   * Fee-bumps each funding transaction that pays too little for its deadline. One transaction may fund several
-   * channels.
+   * Fee-bumps each funding transaction whose fee is too low to meet its deadline. A transaction that funds several
+   * channels is bumped once for all of them.
    */
   async pay(
     fundingBumps: readonly FundingBump[],
@@ -115,8 +117,9 @@ export class FundingBumper {
     const refusal = await this.#raise(txid, maxSat, task);
     if (refusal === undefined) return;
     alarm('broadcast_rejected', `its CPFP transaction was rejected: ${refusal}`);
-    // A mempool may reject a long chain but accept a package of one parent and one child. So we fee-bump the oldest
-    // ancestors first, one generation per block.
+    // The CPFP transaction was rejected, perhaps because the funding transaction has unconfirmed ancestors. A mempool
+    // that rejects a long chain may still accept a package of one parent and one child. We therefore fee-bump the
+    // oldest ancestors first, and work down the chain one generation per block.
     const shareSat = maxSat / BigInt(waiting.numAncestors + 1);
     for (const ancestor of waiting.firstAncestors) await this.#raise(ancestor, shareSat, { ...task, alarm: () => {} });
   }
@@ -130,7 +133,8 @@ export class FundingBumper {
     if (waiting === undefined) return undefined;
     const max = maxPackageFeerate(waiting, maxSat);
     const wanted = wantedFeerate(estimates, timing, { max, maxForUrgency: max });
-    // If the UTXOs or the budget cannot pay the target feerate, halve the increase until they can.
+    // If the target feerate costs more than our UTXOs or the budget allow, keep halving the increase until we can
+    // afford it.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;
       if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(timing))) return undefined;
@@ -153,9 +157,11 @@ export class FundingBumper {
   }
 
   /**
-   * Broadcasts the CPFP transaction, and returns the reason if it is rejected. We forget a rejected CPFP transaction.
-   * Otherwise it could confirm after the funding transaction, and its fee would be wasted. If the backend does not
-   * respond, we keep the CPFP transaction, which may already be in the mempool.
+   * Broadcasts the CPFP transaction, and returns the reason if it is rejected.
+   *
+   * We remove a rejected CPFP transaction from the wallet. Otherwise we would keep rebroadcasting it, and it could
+   * waste its fee by confirming after the funding transaction has already confirmed. If the backend does not respond,
+   * we keep the CPFP transaction, since it may have reached the mempool.
    */
   async #offer(bump: FeeBump): Promise<string | undefined> {
     const { wallet, logger } = this.#options;
@@ -176,9 +182,11 @@ export class FundingBumper {
   }
 
   /**
-   * Broadcasts the CPFP transaction alone first, and then as a package. The first attempt is needed if the peer has
-   * used a commitment to exhaust the funding transaction's descendant limit. The CPFP carve-out then admits one more
-   * child, but not in a package. The second attempt is needed if the funding transaction was evicted from the mempool.
+   * Broadcasts the CPFP transaction on its own, and falls back to submitting a package. We need both methods:
+   * - The peer may have used its commitment to exhaust the funding transaction's descendant limit. The CPFP carve-out
+   *   then allows one more child, but only if that child is submitted on its own.
+   * - The funding transaction may have been evicted from the mempool. The CPFP transaction is then accepted only in a
+   *   package with the funding transaction.
    */
   async #broadcast(cpfp: Transaction): Promise<void> {
     const { wallet, chain } = this.#options;

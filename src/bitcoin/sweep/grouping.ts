@@ -6,13 +6,16 @@ import { isWorthAlone } from './worth.ts';
 
 /** The maximum weight of a batch. It is a quarter of the standardness limit, so that RBF stays cheap. */
 const MAX_WEIGHT = 100_000;
-/** Leaves room for fee inputs within the weight limit of 40,000 for version 3 transactions (BIP 431, rule 4). */
+/**
+ * The maximum weight of a batch in a version 3 (TRUC) transaction. Such a transaction is limited to 40,000 weight units
+ * (BIP 431, rule 4), and we leave room for the wallet inputs that pay the fee.
+ */
 const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
 /**
- * If nobody else can spend an output before its deadline, our claim becomes urgent only this many blocks before the
- * deadline.
+ * If nobody else can spend an output before its deadline, our claim can stay in a batch until this many blocks before
+ * the deadline. After that, the claim may get its own transaction.
  */
 const LAST_BLOCKS = 6;
 
@@ -23,16 +26,19 @@ export function earliest(deadlines: readonly (number | undefined)[]): number | u
 }
 
 /**
- * Returns true if the deadline is so near that a claim cannot risk being delayed by a conflict elsewhere in its batch.
+ * Returns true if at most `URGENT_BLOCKS` blocks are left before the deadline. A claim with so little time cannot
+ * afford to be delayed by a double spend of another input in its batch.
  */
 export function isUrgent(deadline: number | undefined, height: number): boolean {
   return (blocksLeft({ deadline, height }) ?? Infinity) <= URGENT_BLOCKS;
 }
 
 /**
- * Returns true if every possible conflicting spend of these outputs would benefit us too. Outbidding such a spend would
- * only waste fees. While only the revocation key can spend an output, a conflict must be a penalty from this node or
- * its watchtowers. A conflicting spend of a shared anchor fee-bumps the same commitment.
+ * Returns true if any transaction that conflicts with these claims would benefit us too, so that outbidding it would
+ * only waste fees. This holds for two kinds of output, as long as the deadline is not near:
+ * - A revoked output whose delay has not expired. Only the revocation key can spend it, so a conflicting spend must be
+ *   a penalty from this node or its watchtowers.
+ * - A shared anchor. A conflicting spend fee-bumps the same commitment as our spend would.
  */
 export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
@@ -40,13 +46,14 @@ export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: 
       ['revoked_delayed', 'shared_anchor'].includes(claim.witness.kind) && !isUrgent(claim.deadline, height),
   );
 
-/** The inputs to batching, other than the claims themselves. */
+/** The information that `groupClaims` needs in addition to the claims themselves. */
 export interface BatchContext {
   readonly height: number;
-  /** The claims that share no transaction with others, by `outpointKey`. */
+  /** The `outpointKey` of each claim that must have a transaction to itself. */
   readonly apart: ReadonlySet<string>;
   /**
-   * The maximum batch size for each claim, by `outpointKey`. It is set once a peer has invalidated the claim's batch.
+   * The maximum batch size for each claim, keyed by `outpointKey`. A claim gets an entry once a peer has invalidated
+   * its batch by spending one of the inputs.
    */
   readonly maxBatchSizes: ReadonlyMap<string, number>;
   /** The feerate for a transaction without a deadline. */
@@ -56,20 +63,22 @@ export interface BatchContext {
 /**
  * Decides which claims are batched into one transaction.
  *
- * If somebody else spends one input, even only in mempools, the whole transaction is invalid. A peer must not be able
- * to delay an urgent claim by spending another input of its batch (BOLT 5, "Revoked Transaction Close Handling"):
+ * If somebody else spends one input of a batch, the whole batch is blocked, even while that spend is unconfirmed. A
+ * peer must not be able to delay an urgent claim in this way (BOLT 5, "Revoked Transaction Close Handling"). We
+ * therefore batch as follows:
  *
  * - Outputs that only we can ever spend are batched across channels. Cold storage and the wallet get separate batches,
- *   since a transaction pays to one script.
+ *   since a sweep pays to a single script.
  * - Closes of stream channels are batched across channels, until shortly before the payer can claim its refund. A close
  *   is never batched if its voucher (the payer's signed payment) arrived late.
- * - HTLC transactions are batched by channel and by lock time, since the peer's signatures fix the lock time. Urgent
- *   HTLC transactions form a separate batch. We do not send them singly, since each would then need its own fee UTXO.
- * - Outputs that the peer can spend, now or after a deadline, are batched by channel and by witness kind. Near its
- *   deadline, such a claim gets its own transaction if that is economical.
- * - A claim in `apart` is not batched, because its earlier batch was rejected on account of one input.
- * - A claim in `maxBatchSizes` gets a small batch. The peer has spent one input of the claim's earlier batch, and could
- *   do so again in each block.
+ * - HTLC transactions are batched by channel and by lock time, since the peer's signatures commit to the lock time.
+ *   Urgent HTLC transactions form a separate batch. We do not broadcast them individually, since each would then need
+ *   its own wallet UTXO for the fee.
+ * - Outputs that the peer can spend, now or after a deadline, are batched by channel and by witness kind. Near the
+ *   deadline, each of these outputs gets its own transaction if that is economical.
+ * - A claim in `apart` is not batched. It was previously in a batch that was rejected because of one bad input.
+ * - A claim in `maxBatchSizes` goes into a small batch. The peer has invalidated the claim's previous batch by spending
+ *   one input, and could repeat that in every block.
  */
 export function groupClaims(claims: readonly ChannelClaim[], batchContext: BatchContext): ChannelClaim[][] {
   const groups = new Map<string, ChannelClaim[]>();
@@ -80,12 +89,15 @@ export function groupClaims(claims: readonly ChannelClaim[], batchContext: Batch
   return [...groups.values()].flatMap((group) => bounded(group, batchContext));
 }
 
-/** Whether an existing group would still be formed now that its deadline is nearer. */
+/** Returns whether the claims of an existing batch still belong together, now that their deadlines are closer. */
 export function mayStayTogether(claims: readonly ChannelClaim[], batchContext: BatchContext): boolean {
   return new Set(claims.map((each) => groupOf(each, batchContext))).size <= 1;
 }
 
-/** Sorts by deadline, then by amount, the largest first, then by outpoint. The order of the input does not matter. */
+/**
+ * Orders claims by deadline (earliest first), then by amount (largest first), then by outpoint. There are no ties, so
+ * the sorted result does not depend on the original order.
+ */
 export function byDeadline(a: ChannelClaim, b: ChannelClaim): number {
   const timing = (a.claim.deadline ?? Infinity) - (b.claim.deadline ?? Infinity);
   if (timing < 0 || timing > 0) return timing;
@@ -110,8 +122,8 @@ function groupOf(
   }
   if (!isContested && deadline === undefined) return payoutScript === undefined ? 'uncontested' : 'uncontested, cold';
   const isDue = isContested ? urgent : (blocksLeft({ deadline, height }) ?? Infinity) <= LAST_BLOCKS;
-  // The witness kind shows when the peer can spend the output. It can spend a revoked HTLC output at any time, with an
-  // HTLC transaction. It can spend `to_local` only after the delay.
+  // Batch by witness kind, because the kind determines when the peer can spend the output. The peer can spend a revoked
+  // HTLC output at any time, using an HTLC transaction, but can spend `to_local` only after the delay.
   const isAlone = isDue && isWorthAlone(claim, feeratePerKw);
   return isAlone ? `alone ${key}` : `contested ${channelIndex} ${claim.witness.kind}`;
 }

@@ -19,36 +19,42 @@ import type { ChannelClaim } from './sweep.ts';
 import { claimsBudgetSat, holdsUpClose, isFundedByWallet, isPenalty, PAYOUT, valueSat } from './worth.ts';
 
 /**
- * The task of one sweep transaction, which is to spend these claims. If the claim is an anchor, the transaction also
- * fee-bumps the anchor's commitment.
+ * Describes one sweep transaction to build: the claims that it spends, its deadline and its fee budget. If one of the
+ * claims is an anchor, the transaction fee-bumps that anchor's commitment by CPFP.
  */
 export interface Job {
   readonly claims: readonly ChannelClaim[];
   /**
-   * The unconfirmed commitment to fee-bump. If set, the claims are its anchor and, if present, its `balance` output.
+   * The unconfirmed commitment to fee-bump. If this is set, `claims` holds the commitment's anchor, followed by
+   * `parent.balance` if there is one.
    */
   readonly parent: CommitmentBump | undefined;
   readonly deadline: number | undefined;
-  /** The maximum fee overall, and the maximum to which an approaching deadline may raise the fee. */
+  /**
+   * `budgetSat` is the absolute limit on the fee. As the deadline approaches, we raise the fee above the estimate, but
+   * only up to `urgencyBudgetSat`.
+   */
   readonly budgetSat: Sat;
   readonly urgencyBudgetSat: Sat;
   /**
-   * The part of `budgetSat` that pays for a peer's padding of the commitment and for a pin, at the estimated feerate.
+   * The part of `budgetSat` that covers the extra fees if the peer pads the commitment with tiny HTLCs or pins it. It
+   * is computed at the estimated feerate.
    */
   readonly paddingBudgetSat: Sat;
   /**
-   * The cost of the current padding. It is added to `urgencyBudgetSat`, so that padding cannot stop the fee from
-   * rising.
+   * The fee for the padding that is currently in the commitment. We allow this amount on top of `urgencyBudgetSat`.
+   * Otherwise padding could use up that budget, and we could not raise the feerate as the deadline approaches.
    */
   readonly presentPaddingSat?: Sat;
   /**
-   * The part of `budgetSat` that the wallet subsidises because our channel balance is too small. `EmptyCloses` limits
-   * these subsidies.
+   * The part of `budgetSat` that is a subsidy from the wallet, granted because our channel balance is too small to
+   * justify the fee. `EmptyCloses` limits these subsidies.
    */
   readonly maxSubsidySat?: Sat | undefined;
   /**
-   * True if wallet UTXOs pay the fee. An HTLC transaction needs them, because its whole input goes to an output that
-   * the peer signed. They are also needed to sweep an output that would be dust after the fee.
+   * True if wallet UTXOs pay the fee. Besides CPFP transactions, this applies to:
+   * - an HTLC transaction, because the peer's signature commits the input's whole value to an output
+   * - the sweep of an output so small that only dust would be left after the fee
    */
   readonly isFunded: boolean;
 }
@@ -64,23 +70,25 @@ const FEE_INPUT_WEIGHT = 272;
 /** The weight of an HTLC-success transaction with one fee input and a change output. */
 const HTLC_TRANSACTION_WEIGHT = 1_102;
 /**
- * This is the floor of feerates, with room for rounding. At this feerate even the smallest output pays for its claim.
+ * The minimum relay feerate, plus a margin for rounding. At this feerate, even the smallest output is worth the fee to
+ * claim it.
  */
 const MIN_BUDGET_PER_KW = 300;
 /**
  * After a peer fails a zero-fee channel, we wait this many blocks for the peer to fee-bump its own commitment. We
- * prefer that commitment, because it pays us without a delay.
+ * prefer the peer's commitment to ours, because our output in the peer's commitment has no delay.
  */
 const PEERS_TURN_BLOCKS = 3;
 /**
- * We pay up to this much to confirm our zero-fee commitment, however small our balance is. A peer with data loss has no
- * other way to recover its funds. `EmptyCloses` limits the total over all channels.
+ * We pay up to this much to confirm our zero-fee commitment, no matter how small our balance is. We do so because a
+ * peer that has lost data can recover its funds only if our commitment confirms. `EmptyCloses` limits the total cost
+ * across all channels.
  */
 const MIN_ZERO_FEE_BUDGET_SAT = 2_500n;
 
 /**
- * Returns the job that sweeps these claims. Claims with a `pairedOutput` must come first, since each such input and its
- * output need the same index.
+ * Returns the job that sweeps these claims. Claims with a `pairedOutput` must come first, since a paired output must
+ * have the same index as its claim's input.
  */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
@@ -115,9 +123,11 @@ function withMinBudget(job: Job): Job {
 }
 
 /**
- * A peer can block our commitment with a splice or a conflicting transaction. Returns the budget for confirming or
- * replacing that obstacle. The budget is 0 until a deadline is near, and then half of the value at stake. Our balance
- * has no deadline, so it is excluded.
+ * Returns the budget for clearing an obstacle to our commitment. A peer can create two kinds of obstacle: a splice that
+ * must confirm first, or a conflicting transaction that we must replace.
+ *
+ * The budget is 0 until a deadline is near, and from then on half of `valueAtStakeSat`. Our channel balance does not
+ * count towards the budget, since there is no deadline for claiming it.
  */
 export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump, height: number): Sat =>
   isUrgent(deadline, height) ? budgetSat(valueAtStakeSat, false) : 0n;
@@ -148,9 +158,10 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
 }
 
 /**
- * Adds the estimated cost of a peer's padding to a job's budget, so that the peer cannot make HTLCs uneconomical to
- * enforce. This applies only if at least one HTLC is worth claiming, and the raised budget covers the estimated
- * feerate.
+ * Adds the estimated fee for a peer's padding to a job's budget. Otherwise the peer could pad our commitment with tiny
+ * HTLCs until the other HTLCs are not worth enforcing. We raise the budget only if:
+ * - at least one HTLC is worth the fee to claim it, and
+ * - the raised budget is enough to pay the estimated feerate.
  */
 function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   const { commitment, valueAtStakeSat, largestAtStakeSat = 0n } = parent;
@@ -162,7 +173,10 @@ function withPadding(job: Job, parent: CommitmentBump, estimate: number): Job {
   return costSat(job, estimate) > raisedSat ? job : { ...padded, budgetSat: raisedSat };
 }
 
-/** Nodes do not relay a zero-fee commitment until the splice that it spends is confirmed (BIP 431, rule 2). */
+/**
+ * Returns true if this is a zero-fee commitment that spends an unconfirmed splice. Bitcoin nodes do not relay such a
+ * commitment until the splice confirms (BIP 431, rule 2).
+ */
 export const waitsForSplice = ({ commitment, splice }: CommitmentBump): boolean =>
   splice !== undefined && commitment.version === TRUC_VERSION;
 
@@ -171,14 +185,19 @@ export const isTooEarly = (parent: CommitmentBump, sinceHeight: number, height: 
   waitsForSplice(parent) ||
   (parent.isPeersTurn === true && height < sinceHeight + PEERS_TURN_BLOCKS && !isUrgent(parent.deadline, height));
 
-/** Returns true if our output in the commitment can pay this feerate without a wallet UTXO. */
+/**
+ * Returns true if our balance output in the commitment is large enough to pay for CPFP at this feerate, so that no
+ * wallet UTXO is needed.
+ */
 export const paysItself = (job: Job, feeratePerKw: number): boolean =>
   (job.parent?.balance?.amountSat ?? 0n) >= costSat(job, feeratePerKw) + dustLimit(PAYOUT);
 
 /** Returns true if the job is a batch of claims that could be split into several transactions. */
 export const isDivisible = ({ claims, parent }: Job): boolean => parent === undefined && claims.length > 1;
 
-/** Returns the total value that depends on the transaction, which is the maximum fee of a manual fee bump. */
+/**
+ * Returns the total value that depends on the job's transaction. A manual fee bump may not pay more than this value.
+ */
 export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
   if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, minBudgetSat(parent));
   return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
@@ -191,7 +210,10 @@ function jobWeight({ claims, isFunded, parent }: Job): number {
   return claimTransactionWeight(all, scripts) + (isFunded && parent?.balance === undefined ? FEE_INPUT_WEIGHT : 0);
 }
 
-/** Returns the cost of the commitment's HTLC transactions at this feerate, capped by their budget. */
+/**
+ * Returns the fees, at this feerate, for the HTLC transactions that will follow the job's commitment. The result is
+ * capped at the fee budget of those transactions.
+ */
 export const followingSat = ({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat =>
   minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), urgencyBudgetSat);
 
@@ -200,22 +222,28 @@ export const costSat = (job: Job, feeratePerKw: number): Sat =>
   feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
 
 /**
- * Returns the possible ancestor sets of a commitment's CPFP transaction: the commitment alone, and the commitment with
- * its splice. Both matter, since a high-fee splice confirms by itself and does not help the commitment.
+ * Returns the sets of ancestors that may be mined together with a commitment's CPFP transaction: the commitment alone,
+ * and the commitment plus its unconfirmed splice.
+ *
+ * We must reach the target feerate with both sets. A splice with a high feerate is mined on its own, so its surplus fee
+ * does not help the commitment.
  */
 function ancestorsOf({ commitment, feeSat, splice }: CommitmentBump): { weight: number; feeSat: Sat }[] {
   const weight = commitment.weight();
   return [{ weight, feeSat }, ...(splice ? [{ weight: weight + splice.weight, feeSat: feeSat + splice.feeSat }] : [])];
 }
 
-/** Returns the package feerate of a commitment with a CPFP transaction of this fee and weight. */
+/**
+ * Returns the feerate of a package of the commitment and its CPFP transaction. `feeSat` and `weight` describe the CPFP
+ * transaction.
+ */
 export const parentFeerate = (parent: CommitmentBump, feeSat: Sat = 0n, weight = 0): number =>
   Math.min(...ancestorsOf(parent).map((each) => feerateOf(feeSat + each.feeSat, weight + each.weight)));
 
 /**
- * Returns the minimum package feerate at which a commitment and its CPFP transaction replace their conflicts (BIP 125,
- * rules 3 and 4). Bitcoin Core also requires the package feerate to exceed the commitment's own feerate. Returns 0 if
- * there are no conflicts, or if the commitment replaces them by itself.
+ * Returns the minimum package feerate that a commitment and its CPFP transaction need in order to replace conflicting
+ * mempool transactions (BIP 125, rules 3 and 4). The result also exceeds the commitment's own feerate, as Bitcoin Core
+ * requires. Returns 0 if nothing conflicts, or if the commitment's own fee is enough for the replacement.
  */
 export function displacingFeerate(job: Job): number {
   if (job.parent?.displacedSat === undefined) return 0;
@@ -226,8 +254,8 @@ export function displacingFeerate(job: Job): number {
 }
 
 /**
- * Returns true if part of the fee at this feerate goes to confirming a peer's splice, or to replacing mempool
- * conflicts.
+ * Returns true if, at this feerate, part of our fee would go towards confirming a peer's splice or replacing
+ * conflicting mempool transactions.
  */
 export function paysForObstacle(job: Job, feeratePerKw: number): boolean {
   const splice = job.parent?.splice;
@@ -249,22 +277,24 @@ export function budgetFeerates(job: Job): FeerateLimits {
 }
 
 /**
- * Returns the maximum feerate to which a rejected transaction is bumped. If we were outbid on a shared anchor, our
- * balance does not count towards the budget. Otherwise anybody could drive up our fee, by outbidding us and then
- * evicting their own spend.
+ * Returns the highest feerate that we will offer when fee-bumping a rejected transaction.
+ *
+ * If we were outbid on a shared anchor, we use a lower limit, which does not count our channel balance towards the
+ * budget. Anybody can spend a shared anchor, so an attacker could otherwise drive up our fee by outbidding us and then
+ * evicting their own transaction.
  */
 export function highestBid(job: Job, { isOutbid }: { readonly isOutbid: boolean }): number {
   const { max, maxForUrgency } = budgetFeerates({ ...job, presentPaddingSat: job.paddingBudgetSat });
   return isOutbid && job.claims[0]?.claim.witness.kind === 'shared_anchor' ? Math.min(max, maxForUrgency) : max;
 }
 
-/** Returns the fee that the transaction must pay beyond its own, so that its parent reaches the feerate too. */
+/** Returns the extra fee that a CPFP transaction must pay to bring its parent commitment up to `feeratePerKw`. */
 export function parentGapSat({ parent }: Job, feeratePerKw: number): Sat {
   if (parent === undefined) return 0n;
   return ancestorsOf(parent).reduce((max, { weight, feeSat }) => maxOf(max, feeOf(weight, feeratePerKw) - feeSat), 0n);
 }
 
-/** Returns the feerate of a transaction that pays `feeSat`, or its package feerate if that is lower. */
+/** Returns the lower of a transaction's own feerate and its package feerate, given the transaction's fee and weight. */
 export function effectiveFeerate({ parent }: Job, feeSat: Sat, weight: number): number {
   const own = feerateOf(feeSat, weight);
   if (parent === undefined) return own;

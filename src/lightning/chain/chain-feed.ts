@@ -31,8 +31,9 @@ export const chainMigrations: readonly Migration[] = [
 ];
 
 /**
- * Applies chain events in turns. A block's effects on channels, on the wallet and on the node's chain tip are written
- * in one database transaction. So after a restart, the node resumes from exactly the block that all its state reflects.
+ * Applies chain events to the node's state, within turns. A block's effects on the channels, the wallet and the stored
+ * chain tip are written in one database transaction. After a restart, all three therefore agree on the last processed
+ * block, and the node resumes from there.
  */
 export class ChainFeed {
   readonly #database: Database;
@@ -48,8 +49,8 @@ export class ChainFeed {
   #savedTip: BlockRef | undefined;
   #rewound: BlockRef | undefined;
   /**
-   * The last block before a channel was frozen because of a fault. Such a channel may have dropped events of later
-   * blocks.
+   * The last block that was processed before an internal error froze a channel. The frozen channel may have missed the
+   * events of later blocks.
    */
   #frozenAt: BlockRef | undefined;
   #savedFrozenAt: BlockRef | undefined;
@@ -75,7 +76,7 @@ export class ChainFeed {
     this.#tip = this.#savedTip;
   }
 
-  /** The last block that the node has processed; the turn that writes it may still be running. */
+  /** The last block that the node has processed. It may not be committed to the database yet. */
   get tip(): BlockRef | undefined {
     return this.#tip;
   }
@@ -85,17 +86,20 @@ export class ChainFeed {
     return this.#tip?.height ?? 0;
   }
 
-  /** True if a block without transactions would change only the height. Many such blocks may then share a turn. */
+  /**
+   * True if an empty block would change nothing but the node's block height. The node can then process many empty
+   * blocks in one turn.
+   */
   get isIdle(): boolean {
     return this.#streams.all().length === 0 && ![...this.#channels.all()].some(isConcerned);
   }
 
   /**
-   * Returns the block after which the node resumes following the chain. On the first start this is `tip`, which is then
-   * stored.
+   * Returns the block after which the node resumes following the chain. On the first start, stores and returns `tip`.
+   * Must be called within a turn.
    *
-   * A frozen channel may have missed a chain event, such as a revoked commitment. In that case all channels rewind to
-   * the last block before the freeze. Processing a block twice is harmless. Must be called within a turn.
+   * If a channel was frozen before the restart, it may have missed a chain event, such as the confirmation of a revoked
+   * commitment. We then rewind all channels to the last block before the freeze. Processing a block twice is harmless.
    */
   startAt(tip: BlockRef): BlockRef {
     if (this.#frozenAt !== undefined) this.rewindTo(this.#frozenAt);
@@ -104,8 +108,8 @@ export class ChainFeed {
   }
 
   /**
-   * Follows the chain again from `block`: see `Wallet.rewindTo`. Must be called within a turn, before the node follows
-   * the chain.
+   * Rewinds to `block`, so that all later blocks are processed again (see `Wallet.rewindTo`). Must be called within a
+   * turn, before the node starts following the chain.
    */
   rewindTo(block: BlockRef): void {
     this.#tip = block;
@@ -114,8 +118,8 @@ export class ChainFeed {
   }
 
   /**
-   * Force closes the channels whose HTLC deadlines passed while the node was offline. By now, the peers have had time
-   * to reconnect and report any data loss. Must be called within a turn.
+   * Force closes the channels whose HTLC deadlines passed while the node was offline. Call this once the peers have had
+   * time to reconnect and report any data loss. Must be called within a turn.
    */
   checkDeadlines(turn: Turn): void {
     if (this.#tip === undefined) return;
@@ -134,10 +138,11 @@ export class ChainFeed {
   }
 
   /**
-   * Sends a block's events to these channels. `placed` pairs transactions with their index in the block, and must
-   * include every transaction that concerns the channels. While catching up (`isBuried`), we postpone funding depth
-   * updates and funding timeouts until the last block. This saves one write per channel and block. Must be called
-   * within a turn.
+   * Sends a block's events to `channels`. `placed` pairs transactions with their index in the block, and must include
+   * every transaction that concerns these channels. Must be called within a turn.
+   *
+   * While the node is catching up (`isBuried`), we postpone funding depth updates and funding timeouts until we reach
+   * the tip. This saves one database write per channel for each block.
    */
   tellChannels(
     channels: readonly LiveChannel[],
@@ -219,7 +224,10 @@ export class ChainFeed {
     this.#frozenAt = this.#savedFrozenAt;
   }
 
-  /** The node processes some blocks twice, so only a newly confirmed transaction is added to the event log. */
+  /**
+   * Passes a chain event to the wallet, and adds the affected wallet transactions to the event log. The node processes
+   * some blocks twice, so we skip any confirmation that the wallet had already recorded.
+   */
   #tellWallet(event: ChainEvent): void {
     const { height } = event.block;
     const before = this.#wallet.reports.movementsAt(height);
@@ -263,8 +271,8 @@ export class ChainFeed {
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') notify(channel, { type: 'blockDisconnected', height }, turn);
-      // Undo the spend first, since the channel may revert to an earlier funding output when the current one is reorged
-      // out.
+      // Undo the spend of the funding output before undoing that output's confirmation. Undoing the confirmation may
+      // switch the channel back to an earlier funding output.
       if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
         notify(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
       }
@@ -283,10 +291,12 @@ export class ChainFeed {
   #deepen(channel: LiveChannel, height: number, turn: Turn): void {
     const { confirmation } = channel.data;
     for (const event of rivalsAt(channel.data, height, false)) notify(channel, event, turn);
-    // A block that is read a second time must not be mistaken for a reorg.
+    // Report the splice's depth only if it is above 1. When we process an old block a second time, the depth can come
+    // out as 0, which the channel would mistake for a reorg.
     const splice = spliceAt(channel.data, height);
     if (splice !== undefined && splice.depth > 1) notify(channel, splice, turn);
-    // The event above may lock the splice, and a depth event for the old funding output would then be wrong.
+    // Stop here if a splice has confirmed. The event above may lock that splice, and it would then be wrong to report
+    // the depth of the old funding output.
     if (confirmedSplice(channel.data) !== undefined) return;
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
@@ -299,14 +309,18 @@ export class ChainFeed {
 
   #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
     const { openedAtHeight, shortChannelId } = channel.data;
-    // A funding transaction that was confirmed before a reorg never times out.
+    // A `shortChannelId` here means that the funding transaction confirmed and was then reorged out. Such a transaction
+    // never times out.
     if (channel.lifecycle === 'opening' || hasOwnFunds(channel.data) || shortChannelId !== undefined) return;
     if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
     notify(channel, { type: 'fundingTimedOut' }, turn);
   }
 }
 
-/** Whether each block concerns the channel: an HTLC may reach its deadline, or an output may be resolved. */
+/**
+ * Returns whether the channel must be notified of every block, because an HTLC may reach its deadline or an on-chain
+ * output may become resolved.
+ */
 const isConcerned = ({ lifecycle, htlcs }: LiveChannel): boolean => lifecycle === 'closing' || htlcs.size > 0;
 
 type ToChannel = Parameters<LiveChannel['send']>[0];

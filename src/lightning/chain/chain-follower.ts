@@ -7,7 +7,7 @@ import type { ChainFeed } from './chain-feed.ts';
 
 export interface ChainFollowerOptions {
   readonly chain: Chain;
-  /** The same backend, with calls retried until they succeed: see `persistentChain`. */
+  /** The same backend as `chain`, but its calls are retried until they succeed (see `persistentChain`). */
   readonly startChain: Pick<Chain, 'tip'>;
   readonly clock: Clock;
   readonly dispatcher: Dispatcher;
@@ -17,36 +17,48 @@ export interface ChainFollowerOptions {
 }
 
 export interface BlockHandlers {
-  /** Called once the turn that processed the block is on disk. This handler and the next two must not throw. */
+  /**
+   * Called once the block has been processed and the result is on disk. `onBlock`, `onBlockSkipped` and `onBlockGone`
+   * must not throw.
+   */
   readonly onBlock: (block: Block) => void;
-  /** Called instead of `onBlock` for a block that a light backend skipped. Full blocks always follow. */
+  /**
+   * Called instead of `onBlock` for a block that a light backend did not download. Blocks near the tip are never
+   * skipped, so `onBlock` is always called later for a newer block.
+   */
   readonly onBlockSkipped: (block: BlockRef) => void;
   readonly onBlockGone: (block: BlockRef) => void;
   /** Called when the node has reached the chain tip, for work that depends on the current state of the chain. */
   readonly onCurrent: () => void;
-  /** Called after each poll of the backend that ends at the tip, even if there was no new block. */
+  /** Called whenever a poll of the backend leaves the node at the chain tip, even if there was no new block. */
   readonly onCaughtUp?: () => void;
-  /** Called when the node can follow the chain no longer: no further block will arrive. */
+  /** Called when the node can no longer follow the chain. No further blocks will arrive. */
   readonly onEnd: (error: unknown) => void;
 }
 
 /**
- * The retry limit for a block's turn. A channel that fails a turn is frozen at once, so more failures mean a persistent
- * fault.
+ * The maximum number of attempts to process a block. If a channel causes an attempt to fail, that channel is frozen
+ * immediately, so a retry should succeed. Repeated failures indicate a persistent fault.
  */
 const MAX_ATTEMPTS = 10;
 /** A status query waits this long for the chain backend. */
 const TIP_TIMEOUT_MS = 1_000;
-/** The maximum number of skipped blocks that share one turn and one disk write. After a crash they are read again. */
+/**
+ * A light backend skips blocks that do not concern us. We process up to this many skipped blocks in one turn, with a
+ * single disk write. If the node crashes before the write, it reads these blocks again.
+ */
 const SKIPPED_PER_TURN = 200;
 
-/** Follows the chain from the last block on disk. Each full block has a turn of its own. */
+/**
+ * Follows the chain, starting after the last block recorded in the database. Each downloaded block is processed in its
+ * own turn.
+ */
 export class ChainFollower {
   readonly #options: ChainFollowerOptions;
   #stop: () => void = () => {};
   #isCurrent = false;
   #isStopped = false;
-  /** The skipped blocks that are not processed yet. */
+  /** Blocks that a light backend did not download. They wait here to be processed as a batch. */
   #skipped: ChainEvent[] = [];
   #askedTip: Promise<BlockRef | undefined> | undefined;
 
@@ -55,13 +67,14 @@ export class ChainFollower {
   }
 
   /**
-   * Resolves when the node has caught up with the chain. At a stale height, the node would accept HTLCs that have
-   * already expired, and lose the funds that it forwards for them.
+   * Starts following the chain, and resolves when the node has caught up. The node must wait for this: at a stale
+   * height, it would accept HTLCs that have already expired, and lose funds by forwarding them.
    */
   async start(handlers: BlockHandlers): Promise<void> {
     const { chain, startChain, dispatcher, feed, watchedScripts } = this.#options;
     const tip = await startChain.tip();
-    // A first start looks at no old blocks: the wallet has given out no address yet.
+    // On the first start, we begin at the current tip. Older blocks cannot concern us, since the wallet has not handed
+    // out any address yet.
     const from = await dispatcher.inTurn(() => feed.startAt(tip));
     if (this.#isStopped) return;
     await new Promise<void>((resolve, reject) => {
@@ -69,8 +82,8 @@ export class ChainFollower {
         reject(error);
         handlers.onEnd(error);
       };
-      // Wait for the backend to report that we are caught up. If the backend lost blocks in a crash, its tip may at
-      // first be below ours.
+      // Wait for `follow` to report that we have caught up, instead of comparing our height with `tip`. If the backend
+      // lost blocks in a crash, `tip` may be below the last block that we processed.
       const caughtUp = (): void => {
         resolve();
         handlers.onCaughtUp?.();
@@ -130,8 +143,8 @@ export class ChainFollower {
   }
 
   /**
-   * Retries a discarded turn so that the block is not lost. The faulty actor is now frozen, and the other actors still
-   * need the block.
+   * Runs `work` in a turn, and retries if the turn is discarded because an actor failed. By the time of the retry, the
+   * faulty actor is frozen. Without the retry, all other actors would miss the block.
    */
   async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
     for (let attempt = 1; ; attempt++) {

@@ -26,13 +26,16 @@ export interface ClosingParts extends PayoutParts {
 export const coldScriptOf = ({ cold }: Pick<Wallet, 'cold'>, { index }: LiveChannel): Uint8Array | undefined =>
   cold.isSet ? cold.scriptFor(`channel-${index}`) : undefined;
 
-/** Returns the cold storage script for a channel's payout, or undefined if the payout should go to the wallet. */
+/**
+ * Returns the cold storage script that should receive our funds from a closing channel, or undefined if the funds
+ * should go to the wallet.
+ */
 export const coldPayout = (parts: PayoutParts, channel: LiveChannel): Uint8Array | undefined =>
   parts.wallet.cold.isSet && !lacksReserve(parts, channel) ? coldScriptOf(parts.wallet, channel) : undefined;
 
 /**
- * Funds in cold storage cannot pay for fee bumps. So payouts first refill the fee reserve, as long as any channel may
- * need it.
+ * Returns true if the wallet's fee reserve is too low and some channel may still need that reserve. The funds from a
+ * close then go to the wallet to refill the reserve, because funds in cold storage cannot pay for fee bumps.
  */
 function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): boolean {
   const { confirmedSat, unconfirmedSat } = wallet.balance();
@@ -43,8 +46,10 @@ function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): 
 }
 
 /**
- * Returns the cold storage script for a cooperative close. Returns undefined if the peer could reject the script, if we
- * set an upfront shutdown script (BOLT 2, "Closing Initiation: shutdown"), or if our output would be dust.
+ * Returns the cold storage script for a cooperative close. Returns undefined if:
+ * - the peer could reject the script,
+ * - we committed to an upfront shutdown script (BOLT 2, "Closing Initiation: shutdown"), or
+ * - our output would be dust.
  */
 export function coldClosingScript(parts: ClosingParts, channel: LiveChannel): Uint8Array | undefined {
   const { data, nodeId } = channel;

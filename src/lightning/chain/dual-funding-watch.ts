@@ -29,7 +29,10 @@ export const MISSING_BLOCKS = 6;
 /** A funding transaction with inputs from the peer must confirm within this many blocks. */
 export const STALLED_BLOCKS = 144;
 
-/** The peer's timeout for each phase of the open. A phase is a group of states in the region `funding`. */
+/**
+ * How long the peer may take for each phase of a dual-funded open. A phase is a group of states in the `funding` region
+ * of the channel's statechart.
+ */
 const PHASES = [
   { states: ['negotiating'], patienceMs: 60_000 },
   { states: ['signing.awaitingCommitment', 'signing.awaitingSignatures'], patienceMs: SIGNING_MINUTES * 60_000 },
@@ -47,8 +50,9 @@ export interface DualFundingWatchOptions {
 }
 
 /**
- * Prevents a peer from locking up our UTXOs in a dual-funded open (BOLT 2, "Liquidity griefing"). If an attempt stalls
- * before we have signed, we abort it. If it stalls afterwards, we double-spend one of our inputs.
+ * Prevents a peer from locking up our UTXOs in a dual-funded open (BOLT 2, "Liquidity griefing"). If a funding attempt
+ * stalls before we have signed, we abort the attempt. If it stalls after we have signed, we reclaim our UTXOs by
+ * double-spending one of our inputs.
  */
 export class DualFundingWatch {
   readonly #options: DualFundingWatchOptions;
@@ -62,7 +66,7 @@ export class DualFundingWatch {
     this.#options = options;
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after each turn that changes the channel, once the change is on disk. */
   changed(channel: LiveChannel, before: ChannelStateValue): void {
     this.#follow(channel);
     const hasFailed = channel.lifecycle === 'failed' && lifecycleOf(before) !== 'failed';
@@ -73,7 +77,8 @@ export class DualFundingWatch {
     const { index, data, value, lifecycle } = channel;
     const { tasks, wallet, submit } = this.#options;
     const isOpening = isDualFundingPending(data) && !channel.isEnded;
-    // Until the channel is stored, the code that opens or accepts it enforces the timeout.
+    // Skip a channel that is still `opening`. It is not stored yet, and its timeout is enforced by the code that opens
+    // or accepts the channel.
     if (isOpening ? lifecycle === 'opening' : !this.#phases.has(index)) return;
     if (!reservesUtxos(channel)) wallet.release(spliceReference(index));
     const isIn = (state: string): boolean => isOpening && matchesState(state, value.funding ?? 'single');
@@ -105,8 +110,8 @@ export class DualFundingWatch {
   }
 
   /**
-   * Abandons a channel whose attempts were all double-spent. If we have funds in it, waits until no reorg can revive an
-   * attempt.
+   * Abandons a channel after all its funding attempts have been double-spent. If we have funds in the channel, we first
+   * wait until the double spends are too deep for a reorg to undo.
    */
   #giveUp({ index, data, lifecycle }: LiveChannel, height: number): void {
     const { irrevocableDepth, submit } = this.#options;
@@ -117,9 +122,9 @@ export class DualFundingWatch {
   }
 
   /**
-   * Double-spends one of our inputs if the open has stalled. This invalidates all attempts, since every RBF attempt
-   * reuses our inputs from the first attempt. The channel's state is unchanged, because its funding transaction may
-   * still confirm.
+   * Reclaims our UTXOs from a stalled open by double-spending one of our inputs. One double spend invalidates all
+   * funding attempts, since every RBF attempt reuses our inputs from the first attempt. We leave the channel's state
+   * unchanged, because a funding attempt may still confirm instead of the double spend.
    */
   async #reclaim(channel: LiveChannel, height: number): Promise<void> {
     const { wallet, chain, funding, logger } = this.#options;
@@ -136,8 +141,9 @@ export class DualFundingWatch {
     const rival = spender && attemptWithTxid(channel.data, spender.getHash());
     const waiting = this.#waitingReclaim(utxo);
     if (waiting !== undefined) {
-      // The lock time is the height at which the transaction was made. A light node always assumes a pin, since it
-      // cannot tell whether a pin or full blocks cause the delay.
+      // Raise the fee of our double spend once it has waited long enough. Its lock time is the height at which we
+      // created it. A light node cannot tell whether the delay is due to pinning or to full blocks, so it always
+      // assumes pinning.
       const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }
@@ -145,16 +151,16 @@ export class DualFundingWatch {
     const utxos = this.#unspentInputs(channel, attempt);
     if (reason === undefined || utxos.length === 0) return;
     const wasInBlock = this.#removedAttempt(channel) !== undefined;
-    // Outbid the attempt that is in the mempool. The latest attempt is no guide, since the peer can propose any fee and
-    // never sign.
+    // Outbid the funding attempt that is actually in the mempool, which is not always the latest one. The peer could
+    // propose an attempt with an arbitrary fee and never sign it.
     const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
     const txid = first.getId();
     logger.warn(
       { txid },
       `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
     );
-    // Our other inputs lost their reservation when the funding transaction confirmed. That block was reorged out, so
-    // reserve them again: the funding transaction may confirm once more.
+    // If the funding transaction confirmed and was then reorged out, reserve our other inputs again, because it may
+    // confirm a second time. Their original reservation ended with the first confirmation.
     if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
@@ -163,7 +169,10 @@ export class DualFundingWatch {
     });
   }
 
-  /** Returns the wallet's unconfirmed transaction that has this UTXO as its only input, and has a single output. */
+  /**
+   * Returns our unconfirmed double spend of `utxo`, if any. We recognize it as a wallet transaction with `utxo` as its
+   * only input and with a single output.
+   */
   #waitingReclaim(utxo: Outpoint): Transaction | undefined {
     const { wallet } = this.#options;
     const spender = wallet.history.spenderOf(utxo);
@@ -171,15 +180,18 @@ export class DualFundingWatch {
     return found && found.ins.length === 1 && found.outs.length === 1 && wallet.isPaidBy(found) ? found : undefined;
   }
 
-  /** Returns the attempt that was reorged out, if the wallet still counts our UTXOs as spent by it. */
+  /**
+   * Returns the txid of a funding attempt that was reorged out, if the wallet still considers our UTXOs spent by that
+   * attempt.
+   */
   #removedAttempt({ data }: LiveChannel): DisplayTxid | undefined {
     const txids = signedOpenings(data).map(({ funding }) => displayTxid(funding.txid));
     return txids.find((txid) => this.#options.wallet.expects(txid));
   }
 
   /**
-   * Returns our inputs to the attempt, largest first. The list is empty if the wallet has spent any of them or their
-   * change.
+   * Returns our inputs to the funding attempt, largest first. Returns an empty list if the wallet has since spent one
+   * of these inputs, or has spent the attempt's change output.
    */
   #unspentInputs(channel: LiveChannel, attempt: Splice): Outpoint[] {
     const unspent = new Set(
@@ -203,7 +215,7 @@ function whyReclaimed({ lifecycle, data }: LiveChannel, height: number, isInMemp
 const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
   Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
 
-/** Returns our UTXOs in the dual-funded funding transactions that may still confirm. */
+/** Returns the UTXOs that we contributed to dual-funded opens whose funding transaction may still confirm. */
 export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
   [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
 

@@ -13,9 +13,13 @@ export interface Excerpt {
 }
 
 /**
- * Scans old blocks for the history of some funding outputs: the funding transactions, their spends, and the children of
- * those spends. If a child's witness has one of our funding keys, the child's parent was a splice, and the scan
- * continues from that splice. A restored channel has no HTLCs, so no deeper descendants matter.
+ * Scans old blocks for the history of the given funding outputs. It collects:
+ * 1. the funding transactions
+ * 2. the transactions that spend a funding output
+ * 3. the children of those spending transactions
+ *
+ * If a child's witness contains one of our funding keys, its parent was a splice, so we treat the child as another
+ * spend of a funding output. Deeper descendants do not matter, because a restored channel has no HTLCs.
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;
@@ -29,8 +33,9 @@ export class FundingHistory {
   #tip: BlockRef;
 
   /**
-   * `scripts` lists the funding scripts and our `to_remote` scripts. `fundingKeys` lists our funding keys in the
-   * Lightning channels. Any output that pays to a script in `sought` is treated as a funding output too.
+   * `scripts` lists the funding scripts and our `to_remote` scripts. `fundingKeys` lists our funding key for each
+   * Lightning channel. If an output pays to one of the scripts in `sought`, we treat it as an additional funding
+   * output.
    */
   constructor(
     fundingOutputs: readonly Funding[],
@@ -52,12 +57,15 @@ export class FundingHistory {
     return this.#tip;
   }
 
-  /** Returns the scripts of the outputs that matter so far: see `Chain.follow`. */
+  /** Returns the output scripts that the scan is currently watching (see `Chain.follow`). */
   get watchedScripts(): readonly Uint8Array[] {
     return [...this.#scripts];
   }
 
-  /** Returns the blocks that matter, in their order. The tip is always among them, since depths count from it. */
+  /**
+   * Returns an excerpt of each block that has relevant transactions, oldest first. The tip is always included, even
+   * without such transactions, because confirmations are counted up to the tip.
+   */
   get excerpts(): readonly Excerpt[] {
     const { height } = this.#tip;
     const hasTip = this.#excerpts.at(-1)?.height === height;
@@ -84,8 +92,9 @@ export class FundingHistory {
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
       if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
         this.#fundingSpends.add(txid);
-        // Watch only P2WSH outputs, the only type that channels claim besides `to_remote`. Any other output may be a
-        // busy address that matches every block.
+        // Watch only the P2WSH outputs. Apart from `to_remote`, which is watched already, channels claim no other type
+        // of output. Another output could pay to a heavily used address, and its script would then match the filter of
+        // every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
       }
       for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {

@@ -28,8 +28,11 @@ export interface FundingOptions {
 }
 
 /**
- * A rejected transaction is rebroadcast for this many blocks, and then not until the next start. The limit does not
- * apply if the transaction is in the mempool or was rejected only for its fee, since feerates may take longer to fall.
+ * The number of blocks for which we keep rebroadcasting a rejected transaction. After that, we give up until the node
+ * restarts.
+ *
+ * There is no limit for a transaction that is in the mempool or was rejected only for its low fee, since it can take
+ * longer than this for feerates to fall.
  */
 const MAX_OFFERS = 144;
 
@@ -38,18 +41,24 @@ interface PendingBroadcast {
   readonly transaction: Transaction;
   offersLeft: number;
   /**
-   * True if a fee bump can help, because the transaction was accepted or was rejected only for its fee. No fee helps if
-   * the transaction spends a funding output that an attacker has made up.
+   * True if a fee bump could help the transaction confirm: it was either accepted or rejected only for its low fee. A
+   * fee bump would be useless if, for example, the transaction spends a funding output that an attacker made up.
    */
   isPayable: boolean;
-  /** Splices get their alarms from `SpliceAlarms`, since the advice depends on the channel. */
+  /**
+   * If true, this class raises no alarm for the transaction. `SpliceAlarms` raises the alarms for splices, since the
+   * advice to the operator depends on the channel.
+   */
   readonly isSplice: boolean;
 }
 
-/** The inputs of a funding transaction are reserved under the indexes of its channels: `channel-3`, `channel-4-5`. */
+/**
+ * Returns the label under which the wallet reserves a funding transaction's inputs. The label lists the indexes of the
+ * funded channels, as in `channel-3` or `channel-4-5`.
+ */
 const referenceOf = (channels: Iterable<number>): string => ['channel', ...channels].join('-');
 
-/** Returns no channels for a reservation that is not for a funding transaction. */
+/** The inverse of `referenceOf`. Returns an empty list if the reservation is not for a funding transaction. */
 const channelsOf = (reference: string): number[] =>
   /^channel(-\d+)+$/.test(reference) ? reference.split('-').slice(1).map(Number) : [];
 
@@ -66,7 +75,7 @@ export class Funding {
   readonly #unconfirmed: UnconfirmedWatch;
   /** Set only in light mode. */
   readonly #unrelayed: UnrelayedWatch | undefined;
-  /** `watch` was called with this height, and no block has come since. */
+  /** The height passed to the last `watch` call, or undefined if a block has arrived since that call. */
   #watchedHeight: number | undefined;
 
   constructor(options: FundingOptions) {
@@ -77,8 +86,8 @@ export class Funding {
   }
 
   /**
-   * Makes one transaction that funds these channels, keyed by channel index, and reserves its inputs. Each channel gets
-   * the result in a later turn.
+   * Builds one transaction that funds all the requested channels, and reserves its inputs. `requests` is keyed by
+   * channel index. Each channel receives the result in a later turn.
    */
   fund(requests: ReadonlyMap<number, FundRequest>): void {
     const { wallet, channels, submit } = this.#options;
@@ -95,7 +104,8 @@ export class Funding {
         submit(channelIndex, { ...made, outputIndex: outputIndexes[place] ?? 0 });
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
-      // The reason is also sent to the peer in an `error`, which must be ASCII.
+      // Remove the digit group separators from `reason`. It is also sent to the peer in an `error` message, which must
+      // be ASCII.
       for (const channelIndex of requests.keys())
         submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(error.message) });
     }
@@ -134,8 +144,9 @@ export class Funding {
   }
 
   /**
-   * Releases stale UTXO reservations at startup. Unfinished v1 opens and withdrawals do not survive a restart. Splices
-   * that are being signed and dual-funded opens do survive, so they keep their reservations.
+   * Releases stale UTXO reservations at startup. Unfinished withdrawals and unfinished v1 opens do not survive a
+   * restart, so their reservations are stale. Dual-funded opens do survive, as do splices in the signing phase, so both
+   * keep their reservations.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
     const signing = [...this.#options.channels.all()].filter(reservesUtxos).map(({ index }) => spliceReference(index));
@@ -145,8 +156,8 @@ export class Funding {
   }
 
   /**
-   * Records our funding transaction in the wallet and broadcasts it, now and with each block. An unsigned transaction
-   * is skipped, since an external wallet must sign it: see `PsbtOpens`.
+   * Records our funding transaction in the wallet and broadcasts it, now and with each block. Does nothing if the
+   * transaction is unsigned, which means that an external wallet has to sign it (see `PsbtOpens`).
    */
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
@@ -166,10 +177,13 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a mutual close or a commitment, now and with each block until it confirms. The wallet does not record it
-   * before then, since a peer can claim any outpoint as the funding output, even one of our UTXOs.
+   * Broadcasts a mutual close or a commitment, now and with each block until it confirms.
    *
-   * A zero-fee commitment is left to the sweeper, since mempools accept it only with the sweeper's CPFP transaction.
+   * We do not record the unconfirmed transaction in the wallet. A peer can name any outpoint as the funding output,
+   * even one of our own UTXOs, and the wallet would then mark that UTXO as spent.
+   *
+   * Zero-fee commitments are broadcast by the sweeper instead, since mempools accept them only together with the
+   * sweeper's CPFP transaction.
    */
   broadcastChannelTx(transaction: Transaction, isSplice = false): void {
     if (transaction.version === TRUC_VERSION) return;
@@ -183,9 +197,12 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a splice until it confirms. The wallet records it only if we initiated it and it spends no wallet UTXOs
-   * beyond our contribution. The peer could list one of our UTXOs as its own input, which the wallet would then mark as
-   * spent.
+   * Broadcasts a splice until it confirms. We record the splice in the wallet only if:
+   * - we initiated it, and
+   * - it spends no wallet UTXOs other than the ones that we contributed.
+   *
+   * Without the second check, the peer could add one of our UTXOs as its own input, and the wallet would mark that UTXO
+   * as spent.
    */
   broadcastSplice(
     transaction: Transaction,
@@ -198,14 +215,17 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a dual-funded funding transaction without recording it in the wallet. It raises no alarm unless we
-   * contributed inputs.
+   * Broadcasts a dual-funded funding transaction without recording it in the wallet. If the transaction stays
+   * unconfirmed, we raise an alarm only if we contributed inputs.
    */
   broadcastDualFunding(transaction: Transaction, { contribution }: Pick<Splice, 'contribution'>): void {
     this.broadcastChannelTx(transaction, contribution.inputs.length === 0);
   }
 
-  /** Stops the rebroadcasts and alarms of earlier transactions that conflict with this accepted transaction. */
+  /**
+   * Called when `taken` has been accepted into the mempool. Forgets any earlier transactions that conflict with it, so
+   * that we stop rebroadcasting them and raising alarms for them.
+   */
   #forgetReplaced(taken: Transaction): void {
     const spent = new Set(taken.ins.map(outpointOf));
     const takenTxid = taken.getId();
@@ -224,8 +244,8 @@ export class Funding {
 
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
-    // Repeat the last `watch` call, so that transactions created since then count as waiting from that height. Their
-    // age is then right even if many blocks arrive at once.
+    // Call `watch` again with the previous height, to register any transactions created since the last call. Their
+    // waiting time then counts from that height, and is correct even if many blocks arrive at once.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
@@ -244,8 +264,8 @@ export class Funding {
    * processed.
    */
   watch(height: number): void {
-    // A light node may never learn which of a channel's conflicting closes is in the mempools, so we track only the
-    // newest.
+    // If a channel has several conflicting closing transactions, track only the newest. A light node may never learn
+    // which of them the mempools have accepted.
     const newest = new Map<string, Transaction>();
     const isOnSplice = ({ ins }: Transaction): boolean =>
       ins.some(({ hash }) => this.#pendingBroadcasts.get(displayTxid(hash))?.isSplice);
@@ -280,7 +300,10 @@ export class Funding {
     return only === undefined || more.length > 0 ? chain.submitPackage(transactions) : chain.broadcast(only);
   }
 
-  /** Only the first rejection is logged as a warning, since it usually repeats with each block. */
+  /**
+   * Broadcasts the transactions, and logs any failure at `level`. Callers pass `warn` only for the first broadcast,
+   * since a rejection usually repeats with each block.
+   */
   #offer(transactions: readonly Transaction[], level: 'warn' | 'debug', onTaken = (): void => {}): void {
     const { logger } = this.#options;
     const txids = transactions.map((transaction) => transaction.getId());
@@ -294,8 +317,8 @@ export class Funding {
         const isRefusal = error instanceof BroadcastRejectedError;
         if (isRefusal && paysTooLittle(error.reason)) this.#keep(txids);
         else if (isRefusal) this.#markUnpayable(error.txid);
-        // A rejection is not a bug, so log no stack. For example, if both peers broadcast their commitments, one is
-        // rejected.
+        // Log a rejection without a stack trace, since it is not a bug. For example, if both sides broadcast their
+        // commitments, one of the two commitments is rejected.
         const why = isRefusal || error instanceof ChainUnavailableError ? { reason: error.message } : { err: error };
         logger[level](
           { txid: txids.at(-1), ...why },
@@ -306,9 +329,11 @@ export class Funding {
   }
 
   /**
-   * Handles a broadcast in light mode, where Bitcoin peers report no rejections. We infer from the channels whether a
-   * close spends a real funding output. An unrelayed close raises no alarm here, since it may just conflict with the
-   * peer's close.
+   * Follows up on a broadcast in light mode. Bitcoin peers do not report rejections, so we use our own channel data to
+   * decide whether a closing transaction spends a real funding output.
+   *
+   * We raise no alarm here if a closing transaction fails to propagate, since it may simply conflict with the channel
+   * peer's closing transaction.
    */
   #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
     const fundingOutputs = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>

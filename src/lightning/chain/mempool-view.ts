@@ -10,14 +10,17 @@ import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 
-/** Returns the channel's outputs whose spends we must watch for in the mempool. */
+/** Returns the channel's outputs that we must watch for spends in the mempool. */
 export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpoint[] {
   const htlcs = data.outputs.filter(isOpenOffer).flatMap(({ outpoint }) => outpoint ?? []);
   const fundingOutputs = awaitsCommitment ? [data, ...splicesOf(data)].flatMap(({ funding }) => funding ?? []) : [];
   return [...fundingOutputs, ...htlcs];
 }
 
-/** Returns the txids that a light chain should ask its peers for: the peer's commitments, and the pending splices. */
+/**
+ * Returns the txids of the channel peer's commitments and of the pending splices. A light backend should ask its
+ * Bitcoin peers for these transactions.
+ */
 export function likelyInMempool({ awaitsCommitment, rivalTxids, data }: LiveChannel): DisplayTxid[] {
   return awaitsCommitment ? [...rivalTxids, ...splicesOf(data).map(({ funding }) => displayTxid(funding.txid))] : [];
 }
@@ -29,8 +32,8 @@ export interface WaitingSplice {
 }
 
 /**
- * A snapshot of the mempool transactions that concern closing channels. In light mode it may contain several spends of
- * one output, and any of them may be forged.
+ * A snapshot of the mempool transactions that affect channels being closed. In light mode, the snapshot may contain
+ * several spends of the same output, and any of those spends may be forged.
  */
 export class MempoolView {
   readonly #spends = new Map<string, { readonly transaction: Transaction; readonly witness: Uint8Array[] }[]>();
@@ -55,8 +58,8 @@ export class MempoolView {
   }
 
   /**
-   * Returns the mempool transactions that would close the channel by spending its funding output, or the output of
-   * `splice`.
+   * Returns the mempool transactions that would close the channel by spending its funding output. If `splice` is given,
+   * looks for spends of that splice's funding output instead.
    */
   closingSpends({ data }: LiveChannel, splice?: Splice): Transaction[] {
     return this.spendsOf((splice ?? data).funding).filter((each) => spliceNamed(data, each.getHash()) === undefined);
@@ -67,7 +70,8 @@ export class MempoolView {
       const splice = spliceNamed(data, transaction.getHash());
       return splice === undefined ? [] : { splice, weight: transaction.weight() };
     });
-    // A light chain may show several attempts, or one with a padded witness. Miners prefer the best feerate.
+    // A light backend may report several splice attempts, or a copy of an attempt with an inflated witness. Pick the
+    // transaction with the highest feerate, as a miner would.
     return shown.toSorted((a, b) => b.splice.feeratePerKw - a.splice.feeratePerKw || a.weight - b.weight)[0];
   }
 
@@ -76,8 +80,8 @@ export class MempoolView {
   }
 
   /**
-   * Returns the HTLCs that we offered and that the peer claims in the mempool, each with the preimage that the claim
-   * reveals.
+   * Finds the peer's preimage claims in the mempool. For each claim, returns the HTLC that we offered and the revealed
+   * preimage.
    */
   peerClaims({ data }: LiveChannel): { key: string; row: OutputRow; paymentPreimage: Uint8Array }[] {
     return data.outputs.filter(isOpenOffer).flatMap((row) => {

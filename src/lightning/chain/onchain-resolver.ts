@@ -1,11 +1,12 @@
 /**
- * Invariants of on-chain resolution. Only the last one is checked at run time. The simulations check the outcome.
+ * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
+ * resolution as a whole.
  *
- * 1. The node's position in the chain is written in the same database transaction as the block's effects.
- * 2. Claims are recomputed from the stored channels after each block, so a restart loses no claim.
+ * 1. The node's last processed block is written in the same database transaction as that block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
  * 3. A sweep is stored before it is broadcast.
- * 4. A preimage counts as soon as it appears in a block or in the mempool. A timeout counts only after
- *    `reasonableDepth` confirmations, and a channel is closed only when all its outputs are irrevocably resolved.
+ * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
+ *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
  * 5. A fault in one channel does not block the claims of other channels.
  * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
  */
@@ -41,14 +42,17 @@ import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.
 const PATIENCE_BLOCKS = 6;
 
 /**
- * The interval for polling the mempool and rebroadcasting claims. We poll while any claim has a deadline, and while any
- * HTLC that we offered is unresolved. A peer that evicts our claim by replacement cycling must pay for each cycle, and
- * reveals its preimage each time.
+ * The interval for polling the mempool and rebroadcasting claims. We poll as long as a claim has a deadline or an HTLC
+ * that we offered is unresolved.
+ *
+ * This defends against replacement cycling. After each rebroadcast, the peer has to evict our claim again. Each
+ * eviction costs the peer a fee and exposes its preimage in the mempool.
  */
 const POLL_INTERVAL_MS = 30_000;
 
 /**
- * Given an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined if it is not a forward.
+ * Given an outgoing HTLC, returns the expiry of the matching incoming HTLC. Returns undefined if the outgoing HTLC is
+ * not part of a forward.
  */
 export type UpstreamExpiries = (channelIndex: number, id: bigint) => number | undefined;
 
@@ -60,9 +64,12 @@ export interface OnchainResolverOptions {
   readonly seen: SeenCommitments;
   /** Returns the claims of the stream channels. */
   readonly streamClaims: () => readonly ChannelClaim[];
-  /** Returns the script to which a channel's penalties pay. */
+  /** Returns the destination script for a channel's penalty transactions. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
-  /** Returns the payout script for a channel's claims other than penalties, or undefined to pay the wallet. */
+  /**
+   * Returns the destination script for a channel's non-penalty claims, or undefined if the funds should go to the
+   * wallet.
+   */
   readonly sweepScript: (channel: LiveChannel) => Uint8Array | undefined;
   readonly canRelayCommitment: (channel: LiveChannel) => boolean;
   /** Returns true if the currently spendable UTXOs cover the fee reserve. */
@@ -72,11 +79,13 @@ export interface OnchainResolverOptions {
   readonly logger: Logger;
   readonly blockHeight: () => number;
   /**
-   * Returns true if all blocks are processed. We claim nothing while catching up, since a later block may already spend
-   * the output.
+   * Returns true if the node has processed all blocks. We claim no outputs while catching up, since an output may
+   * already be spent in a block that we have not processed yet.
    */
   readonly isCurrent: () => boolean;
-  /** Calls `run` soon, but not at once. So a turn that changes several channels causes only one update. */
+  /**
+   * Calls `run` soon, but not synchronously, so that a turn causes only one update even if it changes several channels.
+   */
   readonly schedule: (run: () => void) => void;
 }
 
@@ -138,9 +147,9 @@ const HALTED =
   'an internal error has frozen the channel, and its state cannot be stored: it ignores blocks until the next start';
 
 /**
- * Drives on-chain resolution. After each block, and after each turn that changes a closing channel, it passes all
- * claims, unconfirmed commitments and unconfirmed funding transactions to the sweeper. These are derived entirely from
- * the stored channels and from the mempool.
+ * Drives on-chain resolution by handing the sweeper all claims, unconfirmed commitments and unconfirmed funding
+ * transactions. This happens after each block, and after each turn that changes a closing channel. The lists are
+ * derived entirely from the stored channels and the mempool.
  */
 export class OnchainResolver {
   readonly #options: OnchainResolverOptions;
@@ -148,7 +157,7 @@ export class OnchainResolver {
   #isWithheld: (commitment: Transaction) => boolean = () => false;
   #isScheduled = false;
   readonly #tasks: Tasks;
-  /** Numbers the mempool queries, so that a slow response cannot override a newer one. */
+  /** A sequence number for mempool queries, so that a late response cannot override the response to a newer query. */
   #polls = 0;
   #lastAnswered = 0;
 
@@ -162,13 +171,13 @@ export class OnchainResolver {
     this.#upstreamExpiries = upstreamExpiries;
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after each turn that changes the channel, once the change is on disk. */
   changed(channel: LiveChannel): void {
     this.#warn(channel);
     if (isResolvingOnChain(channel.lifecycle)) this.update();
   }
 
-  /** Must be called after each block and at the start. */
+  /** Must be called at startup and after each block. */
   update(): void {
     if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
     this.#isScheduled = true;
@@ -187,7 +196,7 @@ export class OnchainResolver {
   async #poll(): Promise<void> {
     const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
     const poll = ++this.#polls;
-    // The peer of a channel that is still open may have broadcast its commitment without telling us.
+    // Check open channels too, since a peer may have broadcast its commitment without telling us.
     const open = [...channels.all()].filter(
       ({ lifecycle, isConfirmed }) => isConfirmed && !isResolvingOnChain(lifecycle),
     );
@@ -245,8 +254,8 @@ export class OnchainResolver {
         const funding = fundingBump(channel, upstreamExpiryOf);
         if (funding !== undefined) fundingBumps.push(funding);
         if (!isResolvingOnChain(channel.lifecycle)) continue;
-        // Skip HTLCs that the peer is claiming. We now have their preimages, so outbidding the peer would only pay
-        // miners.
+        // Skip the HTLCs that the peer is claiming in the mempool. The peer's claims have given us the preimages, so
+        // outbidding the peer would benefit only the miners.
         const theirs = new Set(mempool.peerClaims(channel).map(({ key }) => key));
         const ours = channel
           .claimsBeside(upstreamExpiryOf)
@@ -272,8 +281,8 @@ export class OnchainResolver {
   }
 
   /**
-   * Keeps our balance output out of the CPFP transaction if our balance is meant for cold storage and not needed for
-   * the fee. The CPFP transaction would send the balance to the hot wallet.
+   * Removes our balance output from the CPFP transaction if the balance should go to cold storage, because the CPFP
+   * transaction would send it to the hot wallet. We keep the output if it is needed to pay the fee.
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
     if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
@@ -281,9 +290,11 @@ export class OnchainResolver {
   }
 
   /**
-   * Returns true if the peer's commitment must be fee-bumped from our balance output, because the wallet cannot pay. If
-   * a CPFP transaction already exists, we keep its source of funds. Checking the reserve again would mislead us, since
-   * that transaction has itself changed the wallet's balance.
+   * Returns true if the wallet cannot pay to fee-bump the peer's commitment, so that the fee must come from our balance
+   * output in that commitment.
+   *
+   * If a CPFP transaction already exists, we stay with the source of funds that it uses. Checking the fee reserve again
+   * would be misleading, since the CPFP transaction has itself changed the wallet's balance.
    */
   #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
     const { sweeper, hasFeeReserve } = this.#options;
@@ -348,6 +359,9 @@ export class OnchainResolver {
   }
 }
 
-/** Returns the channel's name for messages. The internal channel index would mean nothing to users. */
+/**
+ * Returns the name that identifies the channel in logs and alarms. The internal channel index would mean nothing to
+ * users.
+ */
 export const nameOf = ({ data }: LiveChannel): string =>
   data.shortChannelId === undefined ? hexOf(channelIdOf(data)).slice(0, 16) : formatScid(data.shortChannelId);

@@ -4,18 +4,19 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { coldScriptOf } from './cold-payouts.ts';
 
 /**
- * A presigned penalty below this amount is not sent to cold storage. Its fixed fee assumes a wallet script, and with a
- * longer script its output might be dust.
+ * A presigned penalty goes to cold storage only if it is worth at least this amount. The penalty's fixed fee is
+ * calculated for a wallet script. A cold storage script may be longer, and could turn a small penalty's output into
+ * dust.
  */
 const MIN_COLD_SAT = 10_000n;
 
 /**
- * Returns the script to which the node and its watchtowers pay a channel's penalties. `presignedSat` is the amount of a
- * presigned penalty.
+ * Returns the destination script for a channel's penalty transactions, whether the node or a watchtower broadcasts
+ * them. For a presigned penalty, pass its amount as `presignedSat`.
  *
- * Without cold storage we use the channel's shutdown script. A restore from the seed finds that script, and using it
- * does not link our channels to each other. If the owner chose an external shutdown script, the penalty goes to the
- * wallet instead.
+ * Without cold storage, we use the channel's shutdown script. A wallet restored from the seed will find that script,
+ * and using a per-channel script avoids linking our channels on chain. If the operator chose a shutdown script outside
+ * the wallet, we use a wallet script instead.
  */
 export function penaltyScript(
   wallet: Pick<Wallet, 'owns' | 'payoutScript' | 'cold'>,

@@ -1,8 +1,10 @@
 /**
  * A *reclaim transaction* cancels a stalled dual-funded open by spending one of our inputs back to the wallet. This
- * invalidates all attempts (BOLT 2, "Liquidity griefing"). The reclaim transaction has to outbid the attempt in the
- * mempool and all descendants of that attempt (BIP 125, rules 3 and 4). The peer controls those descendants, so we
- * raise the fee in steps, within a budget, until the mempool accepts the replacement.
+ * invalidates all funding attempts (BOLT 2, "Liquidity griefing").
+ *
+ * The reclaim transaction has to outbid the funding attempt in the mempool, together with all its descendants (BIP 125,
+ * rules 3 and 4). The peer controls those descendants, so we do not know the required fee in advance. We raise our fee
+ * in steps until the mempool accepts the reclaim transaction or we reach the budget.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
@@ -17,16 +19,19 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Funding } from './funding.ts';
 
 const MIN_DAILY_BUDGET_SAT = 2_000n;
-/** The weight of one input and one output. */
+/** The weight of a transaction with one input and one output. */
 const RECLAIM_WEIGHT = 440;
 
 /**
- * Returns a reclaim transaction's budget for outbidding conflicts, which is the larger of:
+ * Returns the highest fee that a reclaim transaction may pay to outbid conflicting transactions. This budget is the
+ * larger of:
  * - 1% of our contribution;
- * - 0.1% of the locked UTXOs (at least 2,000 sat) per day waited, capped at 10% of those UTXOs.
+ * - 0.1% of the value of our locked UTXOs (at least 2,000 sat) for each day that we have waited, up to 10% of that
+ *   value.
  *
- * The budget grows slowly because a replaced pin costs the peer nothing. To make us pay a large fee, the peer must keep
- * its pin in the mempool for days, and risk that it confirms.
+ * The peer pays nothing for a pinning transaction that we replace, so a large budget would let it burn our funds for
+ * free. The budget therefore grows slowly. To make us pay a large fee, the peer must keep its pinning transaction in
+ * the mempool for days, at the risk that it confirms.
  */
 export function outbiddingBudgetSat({ amountSat, inputs }: Contribution, waitedBlocks: number): Sat {
   const lockedSat = totalSat(inputs);
@@ -38,14 +43,19 @@ export interface Reclaim {
   readonly wallet: Wallet;
   readonly funding: Pick<Funding, 'broadcast'>;
   readonly utxo: Outpoint;
-  /** The transaction pays this estimate, whatever the budget is. */
+  /**
+   * The estimated feerate. The reclaim transaction pays at least this rate, even if the fee then exceeds `budgetSat`.
+   */
   readonly feeratePerKw: number;
   readonly budgetSat: Sat;
 }
 
 /**
- * Caps the estimated fee and the budget at the spendable value of our largest input, and at half of all our inputs.
- * Otherwise a fee spike would burn small UTXOs, or make them impossible to reclaim.
+ * Returns the feerate and the budget for a reclaim transaction. Both are capped, so that the fee stays within:
+ * - the spendable value of our largest input, and
+ * - half the total value of our inputs.
+ *
+ * Without the caps, a fee spike would burn small UTXOs, or make them impossible to reclaim.
  */
 export function reclaimFees(
   contribution: Contribution,
@@ -71,9 +81,9 @@ export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim
 }
 
 /**
- * Fee-bumps a reclaim transaction by RBF if the estimate has risen or `isPinned` is set. Each step adds about 50%,
- * which bounds the overpayment. Rejected attempts cost nothing and are discarded, so the fee is unchanged if none is
- * accepted.
+ * Fee-bumps a reclaim transaction by RBF, if the feerate estimate has risen or `isPinned` is set. We raise the fee in
+ * steps of about 50% until a replacement is accepted, so we overpay by at most one step. A rejected replacement costs
+ * nothing and is discarded. If all replacements are rejected, `waiting` stays in place.
  */
 export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPinned: boolean): Promise<void> {
   const { wallet, funding, utxo, feeratePerKw, budgetSat } = reclaim;
@@ -82,7 +92,8 @@ export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPin
   const maxSat = maxOf(feeFor(weight, feeratePerKw), isPinned ? budgetSat : 0n);
   const stepSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   let feeSat = feeOf(waiting);
-  // Check again at each step, since the transaction may have confirmed or the owner may have spent its output.
+  // Check the wallet again before each step. In the meantime, `waiting` may have confirmed, or the operator may have
+  // spent its output.
   while (feeSat + stepSat <= maxSat && wallet.expects(txid) && !wallet.isBuiltOn(txid)) {
     const next = recordReclaim({ ...reclaim, budgetSat: maxSat }, (feeSat * 3n) / 2n);
     try {

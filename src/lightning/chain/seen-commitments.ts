@@ -22,16 +22,21 @@ export const seenCommitmentMigrations: readonly Migration[] = [
   },
 ];
 
-/** Returns the outputs that a zero-fee commitment of the channel can spend: its funding output and those of splices. */
+/**
+ * Returns the funding outputs of a zero-fee channel: the current one, followed by those of pending splices. Returns an
+ * empty list for other channel types.
+ */
 export function zeroFeeFundingOutputs({ data }: LiveChannel): Outpoint[] {
   if (data.funding === undefined || formatRulesOf(data).hasFeerate) return [];
   return [data.funding, ...splicesOf(data).map(({ funding }) => funding)];
 }
 
 /**
- * Stores the peers' zero-fee commitments seen in the mempool, if we can fee-bump them from our balance output. For a
- * node without UTXOs, this is the only way to force close. We cannot recreate such a commitment after its eviction,
- * since it needs the peer's signature.
+ * Stores a peer's zero-fee commitment when we see it in the mempool, provided that we can fee-bump it using our balance
+ * output. If our wallet has no UTXOs, fee-bumping the peer's commitment is our only way to complete a force close.
+ *
+ * We keep a copy in case the commitment is evicted from the mempool. We could not rebuild it ourselves, since it needs
+ * the peer's signature.
  */
 export class SeenCommitments {
   readonly #database: Database;
@@ -41,7 +46,10 @@ export class SeenCommitments {
     this.#database = database;
   }
 
-  /** Stores these channels' commitments that are in the mempool, and deletes the commitments of all other channels. */
+  /**
+   * For each of `channels`, stores the peer's commitment if it is in the mempool. Deletes the stored commitments of all
+   * other channels.
+   */
   update(channels: readonly LiveChannel[], mempool: MempoolView): void {
     const rows = this.#database.all<{ funding: string; txid: string }>(
       'SELECT funding, txid FROM seen_commitments ORDER BY funding',
@@ -64,7 +72,7 @@ export class SeenCommitments {
     for (const key of stale.keys()) this.#database.run('DELETE FROM seen_commitments WHERE funding = ?', key);
   }
 
-  /** Returns the last commitment that was seen on the channel's present funding output. */
+  /** Returns the peer's commitment that we last saw spending the channel's current funding output. */
   of(channel: LiveChannel): Transaction | undefined {
     const [funding] = zeroFeeFundingOutputs(channel);
     const sql = 'SELECT raw FROM seen_commitments WHERE funding = ?';

@@ -19,8 +19,8 @@ import { nameOf } from './onchain-resolver.ts';
 import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 
 /**
- * Signing normally takes moments. This timeout allows for quiescence to end and for the peer to reconnect several
- * times.
+ * How long the signing of a splice may take before we raise an alarm. Signing is normally almost instant, but we allow
+ * time for quiescence to end and for the peer to reconnect several times.
  */
 export const SIGNING_TIMEOUT_MS = 5 * 60_000;
 
@@ -34,14 +34,14 @@ export interface SpliceAlarmsOptions {
 }
 
 /**
- * Raises alarms for splices that stay unsigned or unconfirmed. A splice that the mempool rejects also raises the alarm,
- * since it still blocks a cooperative close.
+ * Raises alarms for splices that stay unsigned or unconfirmed. This includes splices that the mempool has rejected,
+ * since even a rejected splice blocks a cooperative close.
  */
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
   /**
-   * Holds a timer, keyed by channel index, while a splice blocks the channel's payments. The entry stays after the
-   * timer fires.
+   * One timer for each channel whose payments are currently blocked by a splice, keyed by channel index. An entry stays
+   * in the map after its timer fires.
    */
   readonly #timers = new Map<number, () => void>();
   /** The unconfirmed splice attempts, keyed by channel index. */
@@ -51,7 +51,7 @@ export class SpliceAlarms {
     this.#options = options;
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after each turn that changes the channel, once the change is on disk. */
   changed(channel: LiveChannel): void {
     this.#followStall(channel);
     this.#followWaiting(channel);
@@ -123,7 +123,8 @@ function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet'])
 }
 
 /**
- * Returns the channel's unconfirmed splice. Ignores a failed channel, whose unconfirmed commitment has its own alarm.
+ * Returns the channel's unconfirmed splice. Returns undefined if the channel has failed, because a separate alarm then
+ * covers its unconfirmed commitment.
  */
 function waitingSplice(channel: LiveChannel): Splice | undefined {
   const splice = leadingSplice(channel.data);

@@ -14,9 +14,11 @@ import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
- * Returns the outputs to watch for spends: the funding output, and the output of each pending attempt. While the
- * current funding transaction is reorged out, this includes earlier funding outputs and the other attempts of a
- * dual-funded open.
+ * Returns the funding outputs to watch for spends: the current one, and the output of each pending splice or funding
+ * attempt.
+ *
+ * If a reorg has removed the current funding transaction, the list also includes the channel's earlier funding outputs,
+ * and the outputs of the other attempts of a dual-funded open.
  */
 export function fundingOutputsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
@@ -24,7 +26,7 @@ export function fundingOutputsToWatch(data: ChannelData): Funding[] {
   return [data, ...formers, ...attempts].flatMap(({ funding }) => funding ?? []);
 }
 
-/** Returns true if a spend of a funding output is a splice that the channel already knows. */
+/** Given a transaction that spends a funding output, returns true if it is one of the channel's known splices. */
 export function isOwnSplice(data: ChannelData, transaction: Transaction): boolean {
   const txid = transaction.getHash();
   return fundingOutputsToWatch(data).some((funding) => equals(funding.txid, txid)) || isFoundSplice(data, txid);
@@ -37,14 +39,20 @@ export function spliceFound(data: ChannelData, transaction: Transaction, blockHe
   return { type: 'spliceFound', transaction: transaction.toBuffer(), blockHeight, outputIndexes, depth: 1 };
 }
 
-/** Returns the events that undo the discovered splices at or above a disconnected block, latest first. */
+/**
+ * Returns the events that undo `spliceFound` after a reorg has removed the block at `height`. There is one event for
+ * each splice found at or above that height, latest first.
+ */
 export const foundSplicesRemoved = ({ foundSplices = [] }: ChannelData, height: number): SpliceFound[] =>
   foundSplices
     .filter(({ blockHeight }) => blockHeight >= height)
     .map((each): SpliceFound => ({ type: 'spliceFound', depth: 0, ...each }))
     .toReversed();
 
-/** Returns the event for a transaction in a new block, if it is a pending splice. */
+/**
+ * Returns the `spliceDepth` event for a newly confirmed transaction, or undefined if the transaction is not one of the
+ * channel's pending splices.
+ */
 export function spliceConfirmed(
   data: ChannelData,
   transaction: Transaction,
@@ -54,7 +62,10 @@ export function spliceConfirmed(
   return splice && { type: 'spliceDepth', txid: splice.funding.txid, depth: 1, ...place };
 }
 
-/** Returns the depth event of a confirmed pending splice, given the height of the chain tip. */
+/**
+ * Returns the `spliceDepth` event for a splice that has confirmed but is still pending. `height` is the height of the
+ * chain tip.
+ */
 export function spliceAt(data: ChannelData, height: number): SpliceDepth | undefined {
   const splice = confirmedSplice(data);
   if (splice?.confirmation === undefined) return undefined;
@@ -81,6 +92,7 @@ export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): R
     if (rival === undefined) return [];
     const { blockHeight, isDeep } = rival;
     const depth = Math.max(0, height - blockHeight + 1);
-    // A block that is read a second time must not be mistaken for a reorg.
+    // Except in a reorg, report only depths above 1. When we process an old block a second time, the depth can come out
+    // as 0, which the channel would mistake for a reorg.
     return isReorg || (!isDeep && depth > 1) ? { type: 'rivalDepth', txid, depth, blockHeight } : [];
   });

@@ -4,10 +4,16 @@ import { SHARED_ANCHOR_SCRIPT } from '../../../machines/commitment/scripts.ts';
 import { firstOf } from '../../bitcoin/chain/packages.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 
-/** Six hours. A transaction that pays the estimated feerate confirms long before that. */
+/**
+ * We raise an alarm once a transaction has been unconfirmed for this many blocks, about six hours. A transaction that
+ * pays the estimated feerate confirms much sooner.
+ */
 export const PATIENCE_BLOCKS = 36;
 
-/** Waiting cannot help a zero-fee commitment, which no node relays by itself at any feerate. */
+/**
+ * The advice for an unconfirmed zero-fee commitment. It does not suggest waiting: however low feerates fall, no node
+ * relays such a commitment without a CPFP transaction.
+ */
 const ZERO_FEE_ADVICE =
   'this commitment pays no fee, so it needs a CPFP transaction: if the wallet has no confirmed funds, send some to an address from `runnel newaddress`, and the node builds the CPFP transaction automatically; otherwise raise its fee with `runnel bumpfee <txid>`';
 
@@ -27,9 +33,11 @@ export class UnconfirmedWatch {
   }
 
   /**
-   * `waiting` lists all transactions that are unconfirmed at `height`. In a chain of them, only the oldest ancestor
-   * gets an alarm. `commitments` maps each force-closing channel to its commitment's txid. That txid changes when a
-   * splice confirms, but the wait does not restart.
+   * Updates the alarms. `waiting` lists all transactions that are unconfirmed at `height`. If several of them form a
+   * chain, only the first transaction in the chain gets an alarm.
+   *
+   * `commitments` maps the index of each force-closing channel to its commitment's txid. We count a commitment's
+   * waiting time per channel, so that the count does not restart when a splice confirms and the txid changes.
    */
   update(waiting: readonly Transaction[], height: number, commitments: ReadonlyMap<number, string> = new Map()): void {
     this.#closingSince = new Map(

@@ -13,8 +13,8 @@ const ADVICE =
   'raise its fee with `runnel bumpfee <txid>`, or wait: it is rebroadcast with each block; do not pay a second time, since it may still confirm';
 
 /**
- * Warns the owner of a light node about transactions that do not seem to propagate. Such a transaction is never
- * abandoned, since a peer may hide it and send it to a miner later.
+ * Warns the operator of a light node about transactions that do not seem to propagate. We never abandon such a
+ * transaction, since a Bitcoin peer could be holding it back and send it to a miner later.
  */
 export class UnrelayedWatch {
   readonly #options: UnrelayedWatchOptions;
@@ -27,12 +27,13 @@ export class UnrelayedWatch {
   }
 
   /**
-   * Checks whether a transaction that was just announced propagates, and resolves with true if it does. The first
-   * failure is logged. A repeated failure raises an alarm if `isAlarming` is set.
+   * Call this after announcing a transaction. Resolves with true if the transaction has propagated. The first failed
+   * check is only logged. Further failed checks raise an alarm if `isAlarming` is set.
    */
   async check(txid: DisplayTxid, isAlarming: boolean): Promise<boolean> {
     const { light, alarms, logger } = this.#options;
-    // The check needs a second peer, since the first received the transaction directly from us.
+    // The check needs at least two Bitcoin peers. One peer received the transaction directly from us, so only a
+    // different peer can show that it has propagated.
     if (this.#asked.has(txid) || light.peers().length < 2) return false;
     this.#asked.add(txid);
     this.#misses.set(txid, this.#misses.get(txid) ?? 0);

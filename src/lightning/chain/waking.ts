@@ -31,16 +31,18 @@ interface Parts {
 }
 
 /**
- * On some systems, time spent in system sleep counts towards timers. So the statechart's timers run in steps of this
- * length, and a sleep uses up at most one step.
+ * We split each of the statechart's timers into steps of this length. On some systems, timers keep counting while the
+ * computer sleeps, so a sleep could use up a whole timeout. With steps, a sleep uses up at most one step.
  */
 const STEP_MS = 5_000;
 /** The polling interval of `awaitChain`. */
 const CHAIN_POLL_MS = 250;
 
 /**
- * Runs the statechart that resynchronises the node after a start or a system sleep. A timer may not have detected the
- * latest sleep yet. So every query first checks the clock, and no caller acts on stale state.
+ * Runs the statechart that resynchronizes the node after startup, or after the computer wakes from sleep.
+ *
+ * A periodic timer detects sleep, but a caller may query this class after waking and before that timer fires. Every
+ * query therefore first checks the clock for a sleep, so that no caller acts on stale state.
  */
 export class Waking {
   readonly #options: Options;
@@ -69,7 +71,10 @@ export class Waking {
     this.#actor.stop();
   }
 
-  /** True if the chain may have blocks that the node has not read yet. No HTLC may be sent or accepted meanwhile. */
+  /**
+   * True if the chain may have blocks that the node has not read yet. While this is true, the node must not send or
+   * accept HTLCs.
+   */
   get isChainOld(): boolean {
     const { cause, phase } = this.#state();
     const isReading = phase === 'reading' ? cause === 'waking' : ['woken', 'stalled', 'behind'].includes(phase);
@@ -77,8 +82,8 @@ export class Waking {
   }
 
   /**
-   * Returns the height on which to base a new expiry, such as that of a blinded path or a stream channel. Throws
-   * `chain_old` if the node may be behind the chain, so call it before creating anything.
+   * Returns the current block height, for computing the expiry of something new, such as a blinded path or a stream
+   * channel. Throws `chain_old` if the node may be missing recent blocks, so call this before making any changes.
    */
   currentHeight(): number {
     if (!this.isChainOld) return this.#parts.feed.height;
@@ -111,25 +116,27 @@ export class Waking {
     if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
     const { cause, phase } = this.#state();
     if (cause !== 'start' || !['reading', 'meeting'].includes(phase) || !channel.isFunded) return false;
-    // Do not require that the peer is being dialled, since channels are restored before dialling starts.
+    // Wait for the peer unless the user has asked us to stay disconnected from it (`isApart`). We cannot require a
+    // connection attempt to be under way, since channels are restored before the node starts connecting to peers.
     return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
   }
 
   /**
-   * True while new blocks count as missed: see `BlockConnected.wasMissed`. After a system sleep such blocks may arrive
-   * late, since the backend was offline too.
+   * True while we treat arriving blocks as having been mined when the node was offline (see
+   * `BlockConnected.wasMissed`). This period lasts longer after a system sleep than after startup, because the backend
+   * was offline too and may deliver such blocks late.
    */
   get postponesDeadlines(): boolean {
     const { cause, phase } = this.#state();
     return phase !== 'awake' && !(cause === 'start' && phase === 'meeting');
   }
 
-  /** Must be called each time that the node has read all blocks of its backend. */
+  /** Must be called whenever the node has caught up with its chain backend. */
   caughtUp(): void {
     if (this.#actor.getSnapshot().value.phase !== 'awake')
       this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue: this.#isOverdue });
-    // The backend's response may predate a system sleep. In that case this check resets the statechart before any
-    // caller acts.
+    // The computer may have slept since the backend responded, in which case we are no longer caught up. This check
+    // detects such a sleep and resets the statechart before any caller acts on it.
     this.#watch.check();
   }
 
@@ -168,7 +175,7 @@ export class Waking {
       case 'dialPeers':
         peers.resume();
         discovery?.resume();
-        // Payments may be waiting for a channel that is already online. An empty turn resumes them.
+        // Run an empty turn to resume any payments that are waiting even though their channel is already online.
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;
       case 'awaitChannels':
@@ -190,10 +197,11 @@ export class Waking {
   #setTimer(timer: WakingTimer, leftMs: number): void {
     const cancel = this.#options.clock.setTimer(Math.min(leftMs, STEP_MS), () => {
       this.#watch.check();
-      // The check above may have detected a sleep, and so exited the state that set this timer.
+      // If the check above detected a sleep, the statechart may have left the state that set this timer. The timer is
+      // then obsolete.
       if (this.#timers.get(timer) !== cancel) return;
       if (leftMs > STEP_MS) return this.#setTimer(timer, leftMs - STEP_MS);
-      // The backend may have caught up with many blocks that the node has not read yet.
+      // Even if the backend is up to date, it may have just received many blocks that the node has not read yet.
       const isChainOld = this.#isBackendOld || !this.#parts.follower.isCurrent;
       this.#send({ type: timer, isChainOld, isOverdue: this.#isOverdue });
     });

@@ -18,11 +18,14 @@ export interface WatchedScriptsOptions {
 }
 
 /**
- * Makes the function that lists the node's output scripts for `Chain.follow`. A filter has the scripts that a block
- * pays to and those that it spends from (BIP 158, "Contents"), so one script finds both the creation and the spend of
- * an output. This also covers our own transactions and their double spends.
+ * Creates the `watchedScripts` callback for `Chain.follow`, which lists the node's output scripts.
  *
- * The list depends only on the current state and includes spent outputs, so it stays correct after a reorg.
+ * A block's compact filter contains the scripts of the outputs that the block creates and of the outputs that it spends
+ * (BIP 158, "Contents"). Watching one script therefore finds both the creation and the spend of an output. It also
+ * finds our own transactions and any double spends of their inputs.
+ *
+ * The list is derived from the current state alone and includes the scripts of spent outputs, so it stays correct after
+ * a reorg.
  */
 export function watchedScripts({
   wallet,
@@ -52,7 +55,7 @@ function scriptsOfChannel(data: ChannelData): Uint8Array[] {
   return [
     ...keys.map((key) => fundingOutput(local.fundingPubkey, key).scriptPubkey),
     ...candidateFundingOutputs(data).map(({ script }) => Uint8Array.from(script)),
-    // Nearly every block would match the script of a shared anchor, which is the same for all channels.
+    // Leave out the shared anchor. Its script is the same for all channels, and would match nearly every block.
     ...outputs.flatMap((row) =>
       row.outpoint === undefined || isSharedAnchor(row) ? [] : [scriptPubkeyOf(row.witnessScript)],
     ),
@@ -67,7 +70,10 @@ export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
   p2wsh(returnScript(terms.refundKey)),
 ];
 
-/** Caches the result for each immutable object, since the scripts are listed for each of thousands of blocks. */
+/**
+ * Memoizes `scriptsOf`, whose argument must be immutable. Otherwise we would derive the same scripts again for each of
+ * thousands of blocks.
+ */
 function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
   const known = new WeakMap<Key, Uint8Array[]>();
   return (key) => {

@@ -18,8 +18,8 @@ import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 /** The grace period, in blocks, for a funding transaction to reach our mempool. The opener may broadcast it late. */
 const RELAY_BLOCKS = 3;
 /**
- * A light node has no mempool. It trusts a peer's funding transaction for this many blocks, and then requires a
- * confirmation.
+ * A light node cannot look for a peer's funding transaction in the mempool. It assumes for this many blocks that the
+ * transaction exists, and after that requires a confirmation.
  */
 const LIGHT_TRUST_BLOCKS = 12;
 
@@ -28,15 +28,17 @@ export interface ZeroConfWatchOptions {
   readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly wallet: Pick<Wallet, 'conflictHeight'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  /** No reorg removes a block with this many confirmations. */
+  /** The number of confirmations at which we consider a block safe from reorgs. */
   readonly irrevocableDepth: number;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
 }
 
 /**
- * Watches the unconfirmed funding transactions of zero-conf channels, notifies each channel whether its transaction can
- * still confirm, and raises alarms. As opener, we detect a double spend through the wallet. As accepter, we do not know
- * the inputs, and can only see that the transaction is missing from the mempool.
+ * Watches the unconfirmed funding transactions of zero-conf channels. Tells each channel whether its funding
+ * transaction can still confirm, and raises alarms.
+ *
+ * If we opened the channel, our wallet detects a double spend of the funding inputs. If the peer opened it, we do not
+ * know the inputs, so all we can detect is that the transaction is missing from the mempool.
  */
 export class ZeroConfWatch {
   readonly #options: ZeroConfWatchOptions;
@@ -57,14 +59,14 @@ export class ZeroConfWatch {
   }
 
   /**
-   * Returns true if the funding transaction was missing from the mempool at the last block, even within the grace
-   * period.
+   * Returns true if the funding transaction was missing from the mempool when we checked after the last block. This
+   * method ignores the grace period of `RELAY_BLOCKS`.
    */
   isAbsent(channel: LiveChannel): boolean {
     return !channel.isConfirmed && this.#absent.has(channel);
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after each turn that changes the channel, once the change is on disk. */
   changed(channel: LiveChannel): void {
     const { index, data, lifecycle, value } = channel;
     if (data.isZeroConf !== true) return;
@@ -110,7 +112,8 @@ export class ZeroConfWatch {
     const isThere = await hasFunding(chain, channel);
     if (isThere) this.#absent.delete(channel);
     else this.#absent.add(channel);
-    // The funding output of a closing channel also looks missing when a mempool transaction spends it.
+    // Do not report a missing funding transaction while the channel is closing. `hasFunding` also returns false when a
+    // closing transaction in the mempool spends the funding output.
     const mayBeSpent = isResolvingOnChain(channel.lifecycle);
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
