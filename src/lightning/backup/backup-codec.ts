@@ -8,7 +8,10 @@ import { pastedWord } from '../../common/input/clean.ts';
 import { backupContent, type BackupContent } from './backup-content.ts';
 import { BackupError } from './errors.ts';
 
-/** The size limit for a backup, which is untrusted input. It is enough for at least ten thousand channels. */
+/**
+ * The maximum size of a backup, enough for at least ten thousand channels. We need a limit because a backup is
+ * untrusted input.
+ */
 export const MAX_BACKUP_BYTES = 32 * 1024 * 1024;
 
 /**
@@ -19,7 +22,10 @@ const VERSIONS = { plain: 1, withStreams: 2, withTypes: 3 } as const;
 const LATEST = VERSIONS.withTypes;
 export const NONCE_BYTES = 24;
 export const TAG_BYTES = 16;
-/** A backup is a header, which is authenticated but not encrypted, and a part that only the seed can decrypt. */
+/**
+ * A backup consists of a header and a body. The header is plain text, but is authenticated. The body is encrypted with
+ * a key derived from the seed.
+ */
 const FORMAT = /^(runnel-channel-backup v([1-9][0-9]{0,8}) ([a-z0-9]{1,16}) ([0-9a-f]{16})) ([A-Za-z0-9+/]+={0,2})$/;
 
 export interface BackupOwner {
@@ -36,8 +42,10 @@ function versionOf({ channels = [], streams }: BackupContent): number {
 }
 
 /**
- * Returns a backup as one line of text: `runnel-channel-backup v<version> <network> <fingerprint of the seed> <base64>`.
- * `nonce` has 24 random bytes.
+ * Returns a backup as one line of text:
+ * `runnel-channel-backup v<version> <network> <fingerprint of the seed> <base64>`
+ *
+ * `nonce` must be 24 random bytes.
  */
 export function encodeBackup(content: BackupContent, { network, cipher }: BackupOwner, nonce: Uint8Array): string {
   const header = `runnel-channel-backup v${versionOf(content)} ${network} ${hexOf(cipher.fingerprint)}`;
@@ -46,8 +54,8 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
 }
 
 /**
- * Decodes the output of `encodeBackup`, even if it was line-wrapped. The text is untrusted: this throws `BackupError`
- * unless it is intact and was encrypted with our seed for this network.
+ * Decodes the output of `encodeBackup`, even if it was line-wrapped. `text` is untrusted. Throws `BackupError` if the
+ * backup is damaged, or was made with another seed or for another network.
  */
 export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOwner): BackupContent {
   if (text.length > MAX_BACKUP_BYTES) {
@@ -116,8 +124,9 @@ const damaged = (why: string): BackupError =>
 const HEADER_WORDS = 4;
 
 /**
- * Restores a backup to a single line after an editor, an email client or `backup export --json` has wrapped it. We are
- * lenient because this may be the owner's only copy. Whitespace, quotes and `>` never occur in base64.
+ * Turns a backup back into a single line. An editor or email client may have added line breaks and quoting, and
+ * `backup export --json` wraps the backup in JSON. We accept all of these forms because this may be the owner's only
+ * copy. Stripping whitespace, quotes and `>` is safe, since they never occur in base64.
  */
 function backupLine(text: string): string {
   const words = pastedWord(textInJson(text) ?? text)

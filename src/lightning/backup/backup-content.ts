@@ -5,17 +5,23 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
 import type { BackupStream } from './backup-stream.ts';
 
-/** Describes one channel of a backup: the facts about it that never change, and the addresses of its peer. */
+/** One channel in a backup: its static parameters, and the addresses of its peer. */
 export interface BackupChannel extends StaticChannel {
-  /** Multiaddrs, with the most likely one first. */
+  /** The peer's multiaddrs, starting with the address that is most likely to work. */
   readonly addresses: readonly string[];
 }
 
-/** Holds the content of a backup. There is no secret in it: all keys derive from the seed by the channels' indexes. */
+/**
+ * The content of a backup. It contains no secrets, since each channel's keys are derived from the seed and the channel
+ * index.
+ */
 export interface BackupContent {
   readonly createdAtMs: number;
   readonly nodeId: Uint8Array;
-  /** No block below this height concerns the wallet or one of these channels. */
+  /**
+   * The height at which a restore starts scanning. Earlier blocks contain nothing relevant to the wallet or to the
+   * channels in this backup.
+   */
   readonly scanFromHeight: number;
   /** No channel has used this index or a higher one. */
   readonly nextChannelIndex: number;
@@ -29,7 +35,7 @@ export const MAX_ADDRESSES = 8;
 const MAX_CHANNELS = 100_000;
 const MAX_SAT = 2_100_000_000_000_000n;
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
-/** Consensus: an output with a longer script cannot be spent. */
+/** The consensus limit on script size. An output with a longer script cannot be spent. */
 const MAX_SCRIPT_BYTES = 10_000;
 
 const bytes = (min: number, max = min) =>
@@ -42,7 +48,7 @@ const point = z.custom<Uint8Array>((value) => value instanceof Uint8Array && sec
 const amount = (max: bigint) => z.bigint().min(0n).max(max);
 const integer = (max: number) => z.int().min(0).max(max);
 const height = integer(499_999_999);
-/** BIP 32: a hardened child index has 31 bits. */
+/** A channel index is used as a hardened BIP 32 child index, so it must fit in 31 bits. */
 const channelIndex = integer(0x7fff_fffe);
 
 const address = z.string().refine(isPeerAddress, { error: 'expected a multiaddr' });
@@ -69,7 +75,7 @@ const channel = z.strictObject({
   remoteNodeId: point,
   addresses: z.array(address).max(MAX_ADDRESSES),
   announce: z.boolean(),
-  // The field is left out for a channel with anchors.
+  // Omitted for an anchor channel.
   channelType: bytes(1, 8).optional(),
   // These two fields are set only for a dual-funded channel.
   dualFunding: z.strictObject({ localContributionSat: amount(MAX_SAT), localFeeSat: amount(MAX_SAT) }).optional(),
@@ -99,7 +105,7 @@ type Indexed = { readonly channelIndex: number };
 const indexesIn = ({ channels, streams = [] }: { channels: Indexed[]; streams?: Indexed[] | undefined }): number[] =>
   [...channels, ...streams].map((each) => each.channelIndex);
 
-/** Checks the content of a backup, which may come from anyone. */
+/** The schema that validates a backup's content, which is untrusted input. */
 export const backupContent: z.ZodType<BackupContent> = z
   .strictObject({
     createdAtMs: z.int().min(0),

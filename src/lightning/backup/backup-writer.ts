@@ -31,7 +31,7 @@ export interface BackupWriterOptions {
   readonly nextChannelIndex: () => number;
   /** Returns a peer's known and advertised addresses, the most promising first. */
   readonly addressesOf: (nodeId: NodeId) => readonly string[];
-  /** No block below this height has a transaction of the wallet. */
+  /** Returns the height from which a restore must scan to find all of the wallet's transactions. */
   readonly walletHeight: () => number;
   /** Called when the backup's content changes, even if no file is configured. */
   readonly onChanged?: () => void;
@@ -42,15 +42,15 @@ export interface BackupWriterOptions {
 }
 
 /**
- * Keeps the static channel backup file up to date. It is rewritten when a channel is added, confirmed or closed, or
- * when a funding output or peer address changes, but never for a payment.
+ * Keeps the static channel backup file up to date. The file is rewritten when a channel is added, confirmed or closed,
+ * and when a funding output or peer address changes. Payments never cause a rewrite.
  *
- * The write happens after the turn is committed and before its effects run. A channel is therefore always in the backup
- * before we broadcast its funding transaction or send our signatures for it.
+ * The file is written after the turn is committed and before the turn's effects run. Unless the write fails, a new
+ * channel is therefore in the backup before we broadcast its funding transaction or send our funding signatures.
  */
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
-  /** The channel fields and peer addresses as last backed up, used to detect changes. */
+  /** The channel fields and peer addresses in the last backup. We compare against them to detect changes. */
   readonly #listed = new Map<number, Listed>();
   readonly #addresses = new Map<NodeId, string>();
   #isDue = false;
@@ -61,11 +61,12 @@ export class BackupWriter {
   }
 
   /**
-   * Updates the file at startup. If the existing file cannot be decoded, for example because it belongs to another
-   * seed, renames that file and returns the new name.
+   * Updates the backup file at startup. The existing file may be impossible to decode, for example if it belongs to
+   * another seed. In that case, this method renames the file and returns the new name.
    *
-   * Throws `BackupError` `backup_not_restored` if our own file has channels that the database lacks. The database is
-   * then lost or stale, and overwriting the file would lose those channels permanently.
+   * Throws `BackupError` `backup_not_restored` if the file is ours but lists channels that are missing from the
+   * database. This means that the database was lost or is stale, and overwriting the file would lose those channels
+   * permanently.
    */
   start(isKnown: (channel: KnownInBackup) => boolean): string | undefined {
     const { file, owner } = this.#options;
@@ -105,7 +106,7 @@ export class BackupWriter {
     this.#demand();
   }
 
-  /** Call this when a peer has connected, since it may have been found at a new address. */
+  /** Call this when a peer has connected. The backup is rewritten if the peer's addresses have changed. */
   notePeer(nodeId: NodeId): void {
     const known = this.#addresses.get(nodeId);
     if (known !== undefined && known !== this.#addressesOf(nodeId).join(' ')) this.#demand();
@@ -116,7 +117,7 @@ export class BackupWriter {
     if (this.#isDue && !this.#hasFailed) this.#write();
   }
 
-  /** Call this from time to time. It tries again to write a backup that could not be written. */
+  /** Retries a failed write of the backup. Call this periodically. */
   retry(): void {
     if (this.#isDue) this.#write();
   }
@@ -220,7 +221,7 @@ function notRestored(lost: readonly (BackupChannel | BackupStream)[]): BackupErr
   );
 }
 
-/** Stores the backup of the node's channels. A simulation has its own implementation, without a disk. */
+/** The storage for the static channel backup. Simulations use an implementation that does not touch the disk. */
 export interface BackupFile {
   /**
    * Returns the backup's text, or undefined if there is no backup. Throws `StorageError`, or `BackupError` if the file
@@ -228,8 +229,8 @@ export interface BackupFile {
    */
   read(): string | undefined;
   /**
-   * Writes the backup that `encode` returns. It is on disk once this returns; a crash before that leaves the old one.
-   * Throws `StorageError`, and what `encode` throws.
+   * Writes the backup that `encode` returns. The new backup is on disk when `write` returns, and a crash during the
+   * write leaves the old backup intact. Throws `StorageError`, or any error from `encode`.
    */
   write(encode: () => string): void;
   /** Renames the existing backup file and returns its new name. Used to preserve a backup of another node. */

@@ -33,13 +33,14 @@ export interface Recovery {
   readonly backup?: string;
   /** The first block to scan for wallet UTXOs. If the backup specifies an earlier height, that height is used. */
   readonly scanFromHeight?: number;
-  /** The birth height recorded with the seed phrase. A backup or `scanFromHeight` takes precedence. */
+  /** The wallet's birth height, as recorded with the seed phrase. Ignored if `backup` or `scanFromHeight` is set. */
   readonly birthHeight?: number;
   /** The gap limit for the rescan: the number of addresses to check after the last used one. */
   readonly addressGap?: number;
   /**
-   * Set if the seed is not new: it was `found` in the data folder, or `restored` from its phrase. On a first start,
-   * such a seed may have funds and channels that the database does not know.
+   * Says where an existing seed came from: it was `found` in the data folder, or `restored` from its phrase. Unset for
+   * a new seed. On the node's first start, an existing seed may have funds and channels that are missing from the
+   * database.
    */
   readonly seed?: 'found' | 'restored';
 }
@@ -59,7 +60,7 @@ export interface BackupsOptions {
   readonly streams: Streams;
   readonly streamStore: Pick<StreamStore, 'known'>;
   readonly wallet: Wallet;
-  /** Overrides `RESTORE_GAP` as the default of `Recovery.addressGap`. */
+  /** The gap limit to use if `Recovery.addressGap` is not set (default `RESTORE_GAP`). */
   readonly addressGap?: number;
   readonly feed: ChainFeed;
   readonly peers: PeerManager;
@@ -69,8 +70,9 @@ export interface BackupsOptions {
 }
 
 /**
- * The range of the first channel index when an existing seed is used without a backup. Earlier channels may have used
- * any low index, and indexes must not be reused, so we start at a random index in the upper half.
+ * When we start from an existing seed without a backup, we pick the first channel index at random from this range. We
+ * cannot know which low indexes the seed's earlier channels used, and an index must never be reused. The range
+ * therefore lies in the upper half of the index space.
  */
 const UNKNOWN_PAST_BASE = 2 ** 30;
 const UNKNOWN_PAST_RANGE = 2 ** 29;
@@ -82,9 +84,9 @@ export class Backups {
   readonly #options: BackupsOptions;
   readonly owner: BackupOwner;
   readonly #writer: BackupWriter;
-  /** The height at the first start. The wallet has no UTXOs below it. */
+  /** The block height when the node first started. The wallet has no UTXOs in earlier blocks. */
   #firstHeight = 0;
-  /** The channels that this process has restored. We still have to find their peers. */
+  /** The channels restored from a backup at startup. `reachPeers` connects to their peers. */
   #restored: readonly BackupChannel[] = [];
   #hasHadChannels = false;
   #onChange: () => void = () => {};
@@ -119,8 +121,9 @@ export class Backups {
   }
 
   /**
-   * Restores what `recovery` asks for, and brings the backup file up to date. Must be called before the node follows
-   * the chain and joins the mesh. Throws `BackupError` before anything has changed.
+   * Performs the restore that the `Recovery` options request, and brings the backup file up to date. Must be called
+   * before the node starts following the chain and joins the mesh. If the restore is refused, throws `BackupError`
+   * without changing anything.
    */
   async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
     const { chain, chainName, logger, feed, wallet } = this.#options;
@@ -179,8 +182,8 @@ export class Backups {
   }
 
   /**
-   * Plans a restore from a peer storage backup. This runs on every connection, so the backup's entries for live
-   * channels are skipped without verifying their keys.
+   * Plans a restore from a peer storage backup. This runs on every connection, so it must be cheap. We therefore skip
+   * the backup's entries for live channels, and do not verify the keys in those entries.
    */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
     const { channels, streams, signer } = this.#options;
@@ -190,12 +193,15 @@ export class Backups {
     return planRestore({ ...content, ...others }, numChannelsIn(others) === 0 ? [] : this.#known(), signer);
   }
 
-  /** The present backup. */
+  /** Returns an encoded backup of the current channels. */
   current(): { readonly text: string; readonly numChannels: number } {
     return this.#writer.current();
   }
 
-  /** Decodes a backup and plans its restore, without changing anything. Throws `BackupError` if it is unusable. */
+  /**
+   * Decodes a backup and plans a restore from it, without changing anything. Throws `BackupError` if the backup is
+   * unusable.
+   */
   verify(text: string): { readonly content: BackupContent; readonly plan: RestorePlan } {
     const content = decodeBackup(text, this.owner);
     return { content, plan: this.#plan(content) };
@@ -205,7 +211,7 @@ export class Backups {
     this.#writer.note(channel);
   }
 
-  /** Must be called when a turn that changed the stream channel is on disk. */
+  /** Call this for each stream channel that a turn changed, once the turn is on disk. */
   streamChanged(stream: Stream, before: Stream | undefined): void {
     if (isBackedUp(stream) !== (before !== undefined && isBackedUp(before))) this.#writer.noteStreams();
   }
@@ -257,12 +263,12 @@ export class Backups {
 
   #plan(content: BackupContent): RestorePlan {
     const { channels, signer } = this.#options;
-    // Deriving a channel's keys takes some milliseconds, and live channels have theirs already.
+    // Reuse the keys of live channels, since deriving a channel's keys takes several milliseconds.
     const keys = { channel: (index: number) => channels.get(index)?.keys.channel ?? signer.channel(index) };
     return planRestore(content, this.#known(), keys);
   }
 
-  /** Starts with an old seed and without a backup. */
+  /** Sets up the node for a previously used seed when no channel backup is available. */
   async #beginAnew(scanFromHeight: number | undefined, gap: number): Promise<void> {
     const { channels, chainHash, feed, dispatcher, randomBytes, logger } = this.#options;
     this.#requireUnused();
@@ -284,8 +290,8 @@ export class Backups {
   }
 
   /**
-   * Throws if the node has channels of its own: a restore replays old blocks, which those channels have already
-   * processed.
+   * Throws if the node has any live channel that did not come from a backup. A restore replays old blocks, and such a
+   * channel must not process those blocks a second time.
    */
   #requireUnused(): void {
     const own = [...this.#options.channels.all()].filter(({ data }) => !data.isRecovered);
@@ -324,7 +330,7 @@ export class Backups {
   #addressesOf(nodeId: NodeId): string[] {
     const { peers, gossip } = this.#options;
     const [reached, said] = [peers.address(nodeId), peers.saidAddress(nodeId)];
-    // The order matters: only the first address has been used with success.
+    // Put `reached` first, since it is the only address at which we have successfully connected to the peer.
     return [reached, ...announcedAddresses(gossip.store, nodeId), said].filter((address) => address !== undefined);
   }
 }

@@ -3,29 +3,32 @@ import { KNOWN_BLOCKS } from '../../bitcoin/chain/identity.ts';
 import { BITCOIN_NETWORKS } from '../../bitcoin/light/networks.ts';
 
 /**
- * Heights that predate every Runnel wallet: these blocks were mined by 2025, and Runnel was first released in November
- * 2026. They are the assumeutxo or assumevalid heights in Bitcoin Core 30's `src/kernel/chainparams.cpp`. Signet has no
- * entry, since custom signets share its name and genesis block.
+ * For each network, a block height that predates every Runnel wallet. These blocks were mined by 2025, and Runnel was
+ * first released in November 2026. The values are the assumeutxo or assumevalid heights in Bitcoin Core 30's
+ * `src/kernel/chainparams.cpp`. Signet has no entry, because a custom signet has the same name and genesis block as the
+ * default signet, but a different chain.
  */
 const BIRTHDAYS: Readonly<Record<string, number>> = { main: 910_000, test: 4_550_000, testnet4: 90_000 };
 
 /**
- * Returns the birth height for a new seed: a block that was already mined when this version was released. We do not
- * estimate it from the clock, since a clock that is ahead would make a restore miss UTXOs.
+ * Returns the birth height for a new seed. We use a block that was already mined when this version of Runnel was
+ * released. We do not estimate the height from the system clock: if the clock were ahead, a later restore would start
+ * scanning too late and miss UTXOs.
  */
 export const birthHeightOn = (chainName: string): number | undefined => KNOWN_BLOCKS[chainName]?.height;
 
 /**
- * Returns a height below which no block of the network pays to an address that Runnel gave out. `isLight` means a light
- * node on the default signet, whose checkpoint is older than Runnel.
+ * Returns the earliest height at which any Runnel wallet on this network can have received funds. `isLight` is true for
+ * a light node, and only matters on the default signet. There, we start just after the light node's checkpoint, which
+ * predates Runnel.
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
 
 /**
- * Returns the height at which a restore starts scanning. `birthHeight` is used only if the chain contains the block
- * that `KNOWN_BLOCKS` lists for this network. We cap `birthHeight` at that block's height, since a higher value may be
- * a transcription error.
+ * Returns the height at which a restore starts scanning. We first check that we are on the expected chain, by looking
+ * for this network's block from `KNOWN_BLOCKS`. If the block is missing, `birthHeight` is ignored. Otherwise
+ * `birthHeight` is capped at that block's height, since a higher value may have been copied incorrectly.
  */
 export async function firstHeightOfSeed(
   chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,

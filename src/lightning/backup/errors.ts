@@ -5,9 +5,9 @@ export type BackupErrorCode =
   | 'backup_damaged'
   | 'backup_of_another_seed'
   | 'backup_of_another_network'
-  /** Another version of Runnel wrote the backup. */
+  /** A newer version of Runnel wrote the backup. */
   | 'backup_version'
-  /** The file in the data folder has channels that the database does not have. */
+  /** The backup file in the data folder lists channels that are missing from the database. */
   | 'backup_not_restored'
   /** The node already has channels, so it cannot rescan the chain for a restore. */
   | 'backup_node_in_use'

@@ -13,13 +13,16 @@ import type { BackupStream } from './backup-stream.ts';
 /** Every backup is padded to the maximum size that BOLT 1 allows, so that its size leaks nothing. */
 export const PEER_BACKUP_BYTES = 65_531;
 const VERSION = 1;
-/** The encrypted part is the version (1 byte), a length (2 bytes), the content as deflated JSON, and zeros. */
+/**
+ * The plaintext of a backup starts with a header: the version (1 byte) and the content length (2 bytes). The content
+ * follows as deflated JSON, padded with zeros.
+ */
 const HEAD_BYTES = 3;
 const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 
 /**
- * The associated data binds a backup to the peer that stores it. Another peer therefore cannot replay that backup to
- * us.
+ * Returns the associated data for encrypting a backup. It includes the node id of `holder`, the peer that stores the
+ * backup, so that no other peer can replay the backup to us.
  */
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
@@ -34,8 +37,9 @@ export const digestOf = ({ channels, streams }: BackupContent): string =>
   hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
- * Removes unconfirmed channels to which we contributed no funds. Anybody can open these for free, and we may forget
- * them. If an old peer storage backup listed a forgotten channel, we would wrongly consider that channel lost.
+ * Removes each channel that is unconfirmed and has none of our funds. Anybody can open such a channel for free, and we
+ * may later delete it from our database. If a peer then returned an old backup that still listed the channel, we would
+ * wrongly conclude that we had lost it.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,
@@ -43,9 +47,10 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
 });
 
 /**
- * Returns as much of the backup as fits into peer storage. Channels with `holder` come first, followed by the other
- * peers in cyclic order of node id. A partial backup thus leads to further peers, whose backups contain the next
- * channels.
+ * Returns as much of the backup as fits into peer storage at the peer `holder`. Our channels with `holder` have
+ * priority. The other channels follow in order of their peers' node ids, starting after `holder` and wrapping around. A
+ * restore can therefore go from peer to peer: each partial backup names further peers, and their backups contain the
+ * next channels.
  */
 export function peerBackupFor(content: BackupContent, holder: NodeId): BackupContent {
   const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;
@@ -76,7 +81,7 @@ export function peerBackupFor(content: BackupContent, holder: NodeId): BackupCon
   return first(fitting);
 }
 
-/** Encrypts what `peerBackupFor` returned. `nonce` has 24 random bytes. */
+/** Encrypts the result of `peerBackupFor`. `nonce` must be 24 random bytes. */
 export function encodePeerBackup(
   content: BackupContent,
   owner: BackupOwner,
@@ -91,8 +96,8 @@ export function encodePeerBackup(
 }
 
 /**
- * Decrypts a blob that a peer returned. The result is `foreign` if our seed did not encrypt it for this peer and
- * network, and `unreadable` if a newer version of Runnel wrote it.
+ * Decrypts a blob that a peer returned. Returns `foreign` if the blob was not encrypted with our seed for this peer and
+ * network. Returns `unreadable` if a newer version of Runnel wrote the backup.
  */
 export function decodePeerBackup(
   blob: Uint8Array,

@@ -102,7 +102,8 @@ export class PeerBackupRestorer {
     const { store, channels, chainHash, dispatcher, clock, logger } = this.#options;
     const plan = this.#plan(content);
     const numChannels = lostIn(plan).length;
-    // Advance the index before the rescan, so that a channel opened in the meantime cannot reuse a lost channel's keys.
+    // Advance the next channel index now, rather than after the rescan. Otherwise a channel opened during the rescan
+    // could reuse a lost channel's keys.
     const nextIndex = (numChannels > 0 ? plan : content).nextChannelIndex;
     if (nextIndex > channels.nextIndex) dispatcher.run((turn) => channels.recover([], chainHash, nextIndex, turn));
     if (numChannels === 0 || this.#jobs.has(nodeId)) return numChannels > 0;
@@ -123,7 +124,7 @@ export class PeerBackupRestorer {
     return [...this.#jobs.values()].some(({ content }) => content.channels.some((each) => channelIdIn(each) === id));
   }
 
-  /** The last block that the running scan has read, or undefined if none runs. */
+  /** The height of the last block that the current rescan has read, or undefined if no rescan is running. */
   get scannedHeight(): number | undefined {
     return [...this.#jobs.values()].find(({ history, error }) => history !== undefined && error === undefined)?.history
       ?.tip.height;
@@ -149,7 +150,7 @@ export class PeerBackupRestorer {
     const { store, alarms, onRestored } = this.#options;
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // The loop also reaches the jobs that are added while it runs.
+    // Iterating over a `Map` also visits any jobs that are added while the loop is running.
     for (const [nodeId, job] of this.#jobs) {
       if (job.error !== undefined) continue;
       try {
@@ -199,8 +200,8 @@ export class PeerBackupRestorer {
   }
 
   /**
-   * Rescans the chain until the rescan and the node have the same tip. Runs `finish` in the turn that finds the two
-   * tips equal.
+   * Rescans the chain until the rescan catches up with the node's own chain tip. The tips are compared inside a turn,
+   * and `finish` runs in that same turn once they match.
    */
   #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
     const { chain, dispatcher, feed } = this.#options;
@@ -227,7 +228,8 @@ export class PeerBackupRestorer {
       !history.isConfirmed(lost.funding, soughtScript(lost));
     for (const lost of lostIn(this.#plan(content))) if (isUnfunded(lost)) this.#unfunded.add(lost.channelIndex);
     const plan = this.#plan(content);
-    // Deliver each block's events immediately, since they determine which outputs a channel watches in the next block.
+    // Deliver channel events immediately instead of queueing them. The events from one block determine which outputs a
+    // channel watches in the next block.
     const step = (work: (within: Turn) => void): void => {
       const events: TurnEvent[] = [];
       work({ ...turn, dispatch: (event) => void events.push(event) });

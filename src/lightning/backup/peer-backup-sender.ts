@@ -30,13 +30,19 @@ export interface PeerBackupSenderOptions
   readonly store: PeerBackupStore;
   /** Called with each backup that a peer returns. Returns whether the backup has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
-  /** Called when a peer returns a newer backup than any that we recorded as sent, which proves our database stale. */
+  /**
+   * Called when a peer returns a backup that is newer than the last one we have a record of sending. Such a backup
+   * proves that our database is stale.
+   */
   readonly onDatabaseOld: () => void;
-  /** Runs a database operation and only logs a failure, since channels work without peer storage. */
+  /**
+   * Runs a database operation, and logs any error instead of throwing it. Channels keep working even if peer storage
+   * fails.
+   */
   readonly tried: (use: () => void) => void;
 }
 
-/** The status of our backup at one peer. */
+/** The status of the backup that one peer stores for us. */
 export interface PeerBackupStatus {
   readonly nodeId: NodeId;
   readonly state: 'current' | 'outdated' | 'none' | 'unsupported';
@@ -48,27 +54,31 @@ export interface PeerBackupStatus {
 interface Connection {
   readonly actor: LiveActor<PeerStorageEvent, PeerStorageEffect | Unexpected, PeerStorageState, undefined>;
   cancelTimer: () => void;
-  /** Whether the peer has returned our backup on this connection. Further blobs are ignored without decrypting them. */
+  /**
+   * Whether the peer has already sent `peer_storage_retrieval` on this connection. If so, we ignore further blobs
+   * without decrypting them.
+   */
   hasReturned: boolean;
   /** The digest of the full backup at the time when we last brought this peer up to date. */
   servedDigest?: string | undefined;
 }
 
 /**
- * Rate-limits `peer_storage` messages. The backup contains peer addresses, so a peer that changes its address can make
- * us resend the backup to all other peers.
+ * The rate limit for the `peer_storage` messages that we send to each peer. The backup contains peer addresses. Without
+ * a limit, one peer could keep changing its address to make us keep resending the backup to all other peers.
  */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
 
-/** Keeps our channel backup up to date at each channel peer that offers `option_provide_storage`. */
+/** Sends our latest channel backup to each channel peer that offers `option_provide_storage`. */
 export class PeerBackupSender {
   readonly #options: PeerBackupSenderOptions;
   readonly #connections = new Map<NodeId, Connection>();
   readonly #sends: RateLimiter;
   /**
-   * The cached content from which each peer's backup is built. Unconfirmed inbound channels do not affect the digest,
-   * so an attacker cannot use them to make us recompress the backup for every peer.
+   * The cached full backup, from which we build the backup for each peer. A change of `digest` makes us recompress the
+   * backup for every peer. To keep an attacker from triggering that work for free, we leave out unconfirmed channels
+   * that have none of our funds.
    */
   #source: { readonly content: BackupContent; readonly digest: string } | undefined;
 
@@ -99,7 +109,7 @@ export class PeerBackupSender {
     connection.servedDigest = undefined;
     const content = decodePeerBackup(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
-    // Treat the backup as needed unless we can verify that we have all its channels.
+    // Assume that we need this backup for a restore, unless we can verify that we already have all its channels.
     let needed = true;
     if (content === 'unreadable')
       logger.warn(
@@ -108,8 +118,9 @@ export class PeerBackupSender {
       );
     else
       tried(() => {
-        // Only we can encrypt a backup. So if this backup is newer than the last that we recorded as sent, our database
-        // is stale. An older backup proves nothing, since the peer may have ignored our updates.
+        // Our database is stale if this backup is newer than the last one we have a record of sending. The peer cannot
+        // forge a newer backup, because only we can encrypt one. An older backup proves nothing, since the peer may
+        // simply have ignored our updates.
         if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
           onDatabaseOld();
           store.noteSent(nodeId, content.createdAtMs);
@@ -139,7 +150,7 @@ export class PeerBackupSender {
     this.#step(nodeId, { type: 'changed' });
   }
 
-  /** Lists the peers that have channels in the backup or store a backup for us. */
+  /** Returns the backup status for each peer that has a channel in our backup or stores a backup for us. */
   status(): PeerBackupStatus[] {
     const { backups, store, peers } = this.#options;
     const content = withoutUnfunded(backups.content());

@@ -8,13 +8,17 @@ import { SIMPLE_CLOSE_SEQUENCE } from '../../../machines/commitment/simple-closi
 import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/units.ts';
 
 /**
- * Returns our share of a closing transaction's fee. The opener pays for a commitment and for a `closing_signed` close.
- * With `option_simple_close`, our share is our balance minus our output (BOLT 3, "Closing Transaction"). We compute it
- * from the transaction, since the peer may have broadcast it without sending us its signature.
+ * Returns our share of the fee of the transaction that closed the channel.
+ *
+ * - For a commitment or a `closing_signed` close, the opener pays the whole fee.
+ * - With `option_simple_close`, our share is our balance minus our output (BOLT 3, "Closing Transaction"). We read the
+ *   output from the transaction itself, because the peer may have broadcast the transaction without sending us a
+ *   signature.
  */
 export function ownFeeOf(data: ChannelData, transaction: Transaction): Sat {
   const { ins, outs, version } = transaction;
-  // Any fee of a zero-fee commitment comes from trimmed dust, which may belong to either side.
+  // Count no fee for a zero-fee commitment. Any fee that it does pay comes from trimmed dust, which may belong to
+  // either side.
   if (version === TRUC_VERSION) return 0n;
   const feeSat = onSpentFunding(data).fundingSatoshis - sumOf(outs.map(({ value }) => value));
   const isSimple = ins[0]?.sequence === SIMPLE_CLOSE_SEQUENCE && isMutualClose(data, transaction);

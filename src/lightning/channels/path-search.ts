@@ -1,4 +1,7 @@
-/** Finds the statechart transitions in a channel's history, without replaying all its payments. */
+/**
+ * Finds a channel's path: the statechart transitions that led to a given journal entry. The search avoids replaying all
+ * of the channel's payments.
+ */
 import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { encodeJson } from '../../../protocols/json.ts';
@@ -15,14 +18,17 @@ type Region = 'lifecycle' | 'funding';
 
 /** The search yields to the event loop after this many entries. */
 const PAGE = 100;
-/** A path includes only the latest entries of each region, up to this number. */
+/**
+ * The maximum number of journal entries in a path, for each statechart region. If there are more, the path keeps the
+ * latest entries.
+ */
 const MAX_ENTRIES = 100;
 /** Results are cached for this many channels. */
 const MAX_CHANNELS = 20;
 
 /**
- * Searches channel journals and caches the results. The cache never becomes stale, since entries are immutable and the
- * index of a journaled channel is never reused.
+ * Searches channel journals and caches the results by channel index. The cache never becomes stale: journal entries are
+ * immutable, and once a channel has a journal, its index is never reused.
  */
 export class PathSearch {
   readonly #journals: Journals;
@@ -35,8 +41,9 @@ export class PathSearch {
   }
 
   /**
-   * Returns the lifecycle transitions up to `moment`, followed by the transitions of the latest splice. If earlier
-   * entries are corrupt, it returns undefined instead of throwing, so that the moment itself can still be shown.
+   * Returns the lifecycle transitions up to `moment`, followed by the transitions of the latest splice. Returns
+   * undefined instead of throwing if earlier journal entries are corrupt, so that the caller can still display `moment`
+   * itself.
    */
   async of(channelIndex: number, moment: Moment): Promise<Hop[] | undefined> {
     const search = this.#searches.get(channelIndex) ?? new Search(this.#journals, channelIndex, this.#waypoints);
@@ -50,7 +57,7 @@ export class PathSearch {
   }
 }
 
-/** Distinguishes a corrupt journal from I/O errors and bugs. */
+/** Returns true if the error indicates a corrupt journal, as opposed to an I/O error or a bug. */
 const isDamage = (error: unknown): boolean =>
   error instanceof StorageError ? error.code === 'storage_damaged' : error instanceof RunnelError;
 
@@ -63,9 +70,11 @@ type Rest = Readonly<Record<Region, string | undefined>>;
 function restOf({ value, data }: ChannelSnapshot): Rest {
   const { lifecycle, funding } = wholeValue(value);
   return {
-    // No transition leads back to `normal`.
+    // A channel never returns to `normal` after leaving it. If two snapshots are both `normal`, the lifecycle did not
+    // change between them.
     lifecycle: lifecycle === 'normal' ? lifecycle : undefined,
-    // Failed splice attempts are skipped, since they leave the funding output unchanged.
+    // Use the funding output as the fingerprint. A failed splice leaves the funding output unchanged, so the search may
+    // skip failed splices.
     funding: funding === 'single' ? encodeJson([data.funding ?? null]) : undefined,
   };
 }
@@ -80,7 +89,10 @@ class Search {
   readonly #journals: Journals;
   readonly #index: number;
   readonly #waypoints: Waypoints;
-  /** Caches for the intervals between checkpoints, keyed by the interval's first entry. */
+  /**
+   * `#rests` and `#read` cache results for each interval between two checkpoints. The key is the sequence number of the
+   * interval's first entry.
+   */
   readonly #rests = new Map<number, Rest | undefined>();
   readonly #read = new Map<number, { next: number; readonly changes: Change[] }>();
   readonly #hops = new Map<number, readonly Hop[]>();
@@ -95,8 +107,9 @@ class Search {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
     const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
-    // Skip nothing if this entry changed the region. The entry may have aborted a splice, and an aborted splice leaves
-    // no trace in the snapshot.
+    // If this entry changed the region, use no fingerprint, so that the search reads the preceding entries. This entry
+    // may have aborted a splice. An aborted splice leaves no trace in the snapshot, so the fingerprints would match and
+    // the splice would be skipped.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {
@@ -110,7 +123,8 @@ class Search {
   }
 
   /**
-   * Yields a region's changes before the entry `end`, the latest first. It bisects the intervals between checkpoints.
+   * Yields the changes to `region` in the entries from `start` up to but excluding `end`, latest first. Splits the
+   * range recursively at checkpoints, and skips any part that has the same fingerprint at both ends.
    */
   async *#changes(region: Region, start: number, end: number, restAtEnd?: string): AsyncGenerator<Change> {
     if (start >= end || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;
@@ -124,7 +138,10 @@ class Search {
     yield* this.#changes(region, start, middle, this.#restAt(middle)?.[region]);
   }
 
-  /** Returns a checkpoint near the middle. If the first half has none, it searches progressively closer to the end. */
+  /**
+   * Returns a checkpoint near the middle of the range from `start` to `end`. If the first half of the range has no
+   * checkpoint, looks progressively closer to `end`.
+   */
   #checkpointBetween(start: number, end: number): number | undefined {
     for (let distance = Math.ceil((end - start) / 2); distance > 0; distance = Math.floor(distance / 2)) {
       const checkpoint = this.#journals.lastCheckpoint(this.#index, end - distance);

@@ -3,8 +3,9 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { LiveChannel } from './live-channel.ts';
 
 /**
- * The quiescence timeout. BOLT 2, "Channel Quiescence", requires it only for a quiescent channel with pending HTLCs. We
- * always apply it, from the first request, since quiescence also blocks new payments.
+ * The quiescence timeout. BOLT 2, "Channel Quiescence", requires a timeout only when a quiescent channel has pending
+ * HTLCs. We apply the timeout even without HTLCs, since quiescence also blocks new payments. The timer starts as soon
+ * as quiescence is requested.
  */
 export const QUIESCENCE_MS = 60_000;
 
@@ -14,7 +15,8 @@ export interface QuiescenceWatchOptions {
 }
 
 /**
- * Sends `quiescenceTimedOut` to quiescent channels. The statechart has no clock, since it is replayed from a journal.
+ * Sends `quiescenceTimedOut` to a channel that stays quiescent for too long. The timer is kept here because the
+ * statechart must be replayable from its journal, and therefore has no clock.
  */
 export class QuiescenceWatch {
   readonly #options: QuiescenceWatchOptions;

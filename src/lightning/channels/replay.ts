@@ -40,10 +40,10 @@ export type Replayed =
   | { readonly ok: false; readonly sequence: number; readonly reason: string };
 
 /**
- * Rebuilds a channel from its journal, stopping at the first inconsistent entry. It never throws.
+ * Rebuilds a channel from its journal, stopping at the first inconsistent entry. Never throws.
  *
- * A journal that was truncated at the end of a turn is still valid. To detect truncation, compare the resulting
- * snapshot with the channel's stored row.
+ * If a journal was truncated exactly at the end of a turn, the replay still succeeds. To detect such truncation,
+ * compare the resulting snapshot with the channel's stored row.
  */
 export function replayChannel(entries: Iterable<ChainedEntry>): Replayed {
   const replay = new ChannelReplay();
@@ -58,24 +58,27 @@ export function replayChannel(entries: Iterable<ChainedEntry>): Replayed {
 /** The result of replaying one entry of the journal. */
 export interface ReplayStep {
   readonly entry: JournalEntry;
-  /** The channel's data before the entry, or undefined for the first one. */
+  /** The channel's data before this entry. Undefined if this is the first entry of the replay. */
   readonly before: ChannelData | undefined;
   readonly effects: readonly ChannelEffect[];
-  /** The messages that the channel sent, in their order. */
+  /** The messages that the channel sent, in order. */
   readonly sent: readonly Message[];
 }
 
 export interface ReplayOptions {
-  /** The journal comes from this node's own disk, so checks that only detect forgery are left out. */
+  /** If true, skip the checks whose only purpose is to detect forgery. Use this for a journal from our own disk. */
   readonly isTrusted?: boolean;
 }
 
 /**
- * Replays a channel from its journal, entry by entry, through the same statecharts and without any secret. It begins
- * with the channel's creation or with a checkpoint.
+ * Replays a channel's journal entry by entry, starting from the channel's creation or from a checkpoint. The replay
+ * runs the same statecharts as a live channel, but needs no private keys.
  *
- * It checks the hash chain, each transition, the state of each HTLC, each row that was written and each checkpoint.
- * Each signature and revocation that was sent must be the one that the replay expects.
+ * The replay verifies:
+ * - the hash chain
+ * - each statechart transition and HTLC state
+ * - each stored version of the channel's row, and each checkpoint
+ * - that each signature and revocation we sent matches the replayed state
  */
 export class ChannelReplay {
   readonly #isTrusted: boolean;
@@ -83,7 +86,7 @@ export class ChannelReplay {
   #policy: ChannelPolicy | undefined;
   #fault: { readonly error: unknown } | undefined;
   #effects: ChannelEffect[] = [];
-  /** The commitment numbers of the per-commitment points that were requested while replaying the current entry. */
+  /** The commitment numbers for which the statechart has requested a per-commitment point during the current entry. */
   #asked = new Set<number>();
   #entry: JournalEntry | undefined;
   #next: number | undefined;
@@ -96,8 +99,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Replays the next entry. Throws if the entry is invalid, after which this replay is unusable. Pass `text` to avoid
-   * encoding the entry again.
+   * Replays the next entry. Throws if the entry is invalid, in which case this replay must not be used again. If you
+   * already have the encoded entry, pass it as `text` to avoid encoding it twice.
    */
   step({ entry, hash }: ChainedEntry, text = entryText(entry)): ReplayStep {
     if (this.#next !== undefined)
@@ -119,15 +122,16 @@ export class ChannelReplay {
     return { entry, before, effects: this.#effects, sent };
   }
 
-  /** Returns the channel. Throws if the journal ends within a turn. */
+  /** Returns the channel's final state. Throws if the journal ends in the middle of a turn. */
   end(): ChannelSnapshot {
     expect(this.isBetweenTurns, 'the journal ends within a turn');
     return this.snapshot;
   }
 
   /**
-   * Returns a factory for independent replays that resume from the current state. These replays have `isTrusted` set.
-   * They may resume in the middle of a turn, and then cannot verify that turn's HTLC changes.
+   * Saves the current state, and returns a function that starts an independent replay from that state. Each resumed
+   * replay has `isTrusted` set, because a replay that resumes in the middle of a turn cannot verify that turn's HTLC
+   * changes.
    */
   save(): () => ChannelReplay {
     const { snapshot, policy, next, hash, isBetweenTurns } = this;
@@ -143,7 +147,7 @@ export class ChannelReplay {
     };
   }
 
-  /** Returns the sequence of the next entry, or of the one that failed. */
+  /** Returns the sequence number of the next entry. After a failure, this is the entry that failed. */
   get next(): number {
     return this.#next ?? 0;
   }
@@ -152,7 +156,7 @@ export class ChannelReplay {
     return this.#hash;
   }
 
-  /** A journal may end here, since the last entry ended a turn. */
+  /** Whether the last replayed entry completed a turn. A valid journal can only end at such a point. */
   get isBetweenTurns(): boolean {
     return this.#isBetweenTurns;
   }
@@ -207,7 +211,7 @@ export class ChannelReplay {
     expect(equals(this.#hash, hash), 'the entry was changed after it was written, and no longer matches its hash');
   }
 
-  /** Gives the entry's event to the machine, and returns the messages that the channel sent. */
+  /** Sends the entry's event to the statechart, and returns the messages that the channel sent. */
   #live(entry: JournalEntry): readonly Message[] {
     this.#asked = new Set();
     const before = this.#begin(entry);
@@ -231,7 +235,10 @@ export class ChannelReplay {
     return this.#value;
   }
 
-  /** Begins from a checkpoint, or compares it with the channel's present state. */
+  /**
+   * Handles a checkpoint entry. If it is the first entry, the replay starts from the checkpoint's state. Otherwise the
+   * checkpoint must match the state replayed so far.
+   */
   #checkpoint(
     { points, signed, transitions }: JournalEntry,
     { snapshot, policy, revokedSecrets }: Checkpoint,
@@ -244,7 +251,8 @@ export class ChannelReplay {
     } else expect(this.#isBetweenTurns, 'there is a checkpoint within a turn');
     if (this.#isTrusted) return [];
     const pointOf = (number: number): Uint8Array | undefined => this.#keys.pointOf(number);
-    // Normalize both sides: an HTLC journaled by an earlier version has its full onion instead of a placeholder.
+    // Replace onions with placeholders in both snapshots before comparing them. Journals written by earlier versions of
+    // Runnel contain full onions.
     expectSame('checkpoint', snapshotWith(this.snapshot), snapshotWith(snapshot));
     expectSame('policy', this.#policy, policy);
     expectSecretsInPlace(this.data, revokedSecrets);
@@ -259,7 +267,8 @@ export class ChannelReplay {
     const repeated = due === undefined ? [] : signed.map((bytes) => this.#signed(due, bytes));
     expectLatestSigned(this.data, this.htlcs, pointOf);
     if (due === undefined || !isFirst) return [];
-    // When starting from a checkpoint, report its signature as sent. All earlier signatures were pruned.
+    // If the replay starts at this checkpoint, report the checkpoint's `commitment_signed` as a sent message. The
+    // earlier entries that recorded our signatures are not part of this replay.
     this.#effects = [due];
     return repeated;
   }
@@ -283,8 +292,8 @@ export class ChannelReplay {
   }
 
   /**
-   * Returns the sent messages. If a message has a signature or a secret, the journaled bytes must equal the bytes that
-   * the replay expects.
+   * Returns the messages that the channel sent for the current entry. Each message with a signature or secret is
+   * rebuilt by the replay, and must match the recorded bytes in `signed`.
    */
   #sent(signed: readonly Uint8Array[]): readonly Message[] {
     const messages: Message[] = [];
@@ -309,7 +318,7 @@ export class ChannelReplay {
     return message;
   }
 
-  /** Checks, at the end of a turn, the row that was written and the states of the HTLCs. */
+  /** If the entry ends a turn, checks the recorded row hash and HTLC states against the replayed state. */
   #checkRow(entry: JournalEntry): void {
     if (entry.stateHash === undefined) {
       expect(entry.event.type !== 'checkpoint', 'the checkpoint lacks the hash of its row');
@@ -324,7 +333,10 @@ export class ChannelReplay {
   }
 }
 
-/** Returns an entry's event as the machine gets it. The creation of the channel is not an event for the machine. */
+/**
+ * Converts a journal entry to a statechart event. Returns undefined for `created` and `checkpoint`, which exist only in
+ * the journal.
+ */
 function eventOf({ event, wire }: JournalEntry): ExternalChannelEvent | undefined {
   if (event.type === 'created' || event.type === 'checkpoint') return undefined;
   if (event.type === 'restored') return { type: 'restored' };

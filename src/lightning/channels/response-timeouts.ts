@@ -4,12 +4,14 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import { backoff } from '../../common/runtime/tasks.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** The initial timeout for a peer's response. lnd and eclair also allow one minute, and LDK one to two. */
+/**
+ * The initial timeout for a peer's response. lnd and eclair also allow one minute, and LDK allows one to two minutes.
+ */
 const INITIAL_TIMEOUT_MS = 60_000;
 
 /**
- * The timeout backs off up to this limit. Each timeout causes a reconnect, which also interrupts the peer's other
- * channels, even if they work well.
+ * The upper limit for the timeout, which doubles each time it expires. We back off because each expiry causes a
+ * reconnect, and a reconnect also interrupts any healthy channels with the same peer.
  */
 const MAX_TIMEOUT_MS = 3_600_000;
 
@@ -19,9 +21,12 @@ export interface ResponseTimeoutsOptions {
 }
 
 interface Wait {
-  /** The sequence number of the message that we are waiting for, if any. */
+  /**
+   * A counter, such as a commitment number, that identifies which message of this type we are waiting for. Undefined if
+   * we are not waiting.
+   */
   due: number | undefined;
-  /** The last defined value of `due`. It is kept across a disconnect. */
+  /** The most recent value of `due` other than undefined. Unlike `due`, this field survives a disconnect. */
   last: number | undefined;
   /** The current timeout. It doubles each time that it expires, and is reset when the message arrives. */
   timeoutMs: number;
@@ -29,8 +34,8 @@ interface Wait {
 }
 
 /**
- * Sends `answerOverdue` to a channel whose peer does not respond in time. The timers live outside the statechart, which
- * must be replayable from a journal without a clock.
+ * Sends `answerOverdue` to a channel if its peer does not respond in time. The timers are kept here because the
+ * statechart must be replayable from its journal, and therefore has no clock.
  */
 export class ResponseTimeouts {
   readonly #options: ResponseTimeoutsOptions;

@@ -7,7 +7,10 @@ import type { LiveChannel } from './live-channel.ts';
 /** How long payments wait for a peer that disconnected during or right after quiescence. */
 export const RECONNECTION_MS = 15_000;
 
-/** How long Core Lightning may take to sign our pending updates after it has sent `stfu`. */
+/**
+ * After a Core Lightning peer sends `stfu`, we wait this long for the peer to sign our pending updates, and then
+ * reconnect.
+ */
 export const STALL_MS = 5_000;
 
 export interface ResumptionWatchOptions {
@@ -23,21 +26,25 @@ export interface ResumptionWatchOptions {
 type Stage = 'replying' | 'paused' | 'resumed' | 'away';
 
 /**
- * Identifies Core Lightning by its feature bits. Among the other implementations that splice, LDK lacks
- * `gossip_queries_ex`, and the rest support `option_attribution_data`.
+ * Guesses from a peer's feature bits whether it runs Core Lightning. We only need to tell it apart from other
+ * implementations that support splicing. LDK differs by lacking `gossip_queries_ex`, and the others differ by
+ * supporting `option_attribution_data`.
  */
 const seemsCoreLightning = (features: Uint8Array): boolean =>
   hasFeature(features, 'gossip_queries_ex') && !hasFeature(features, 'option_attribution_data');
 
 /**
- * Resumes payments after quiescence for a splice. If the peer disconnects, payments wait briefly for it to reconnect.
+ * Makes sure that payments resume after a channel was quiescent for a splice. If the peer disconnects, payments wait
+ * briefly for the peer to reconnect.
  *
- * Core Lightning 26.06 has two bugs that only a reconnect clears (`channeld/channeld.c`):
+ * This class also reconnects to work around two bugs in Core Lightning 26.06 (`channeld/channeld.c`). Only a reconnect
+ * clears them:
  *
- * 1. It signs nothing after sending `stfu`, so an update of ours that crosses the `stfu` stays pending.
- * 2. It never sends the updates that it queued during quiescence. It then confuses its next HTLC with a queued HTLC,
- *    and cannot sign a valid commitment after a later reconnect. We cannot see its queue, so we always reconnect when
- *    quiescence ends.
+ * 1. The peer signs nothing after sending `stfu`. If one of our updates crosses that `stfu` on the wire, the update
+ *    stays pending.
+ * 2. The peer never sends the updates that it queued during quiescence. It later mistakes its next HTLC for one of the
+ *    queued HTLCs, and from then on cannot sign a valid commitment after a reconnect. We cannot tell whether the peer
+ *    queued anything, so we always reconnect as soon as quiescence ends.
  */
 export class ResumptionWatch {
   readonly #options: ResumptionWatchOptions;
@@ -76,7 +83,7 @@ export class ResumptionWatch {
       case 'paused':
         return undefined;
       case 'resumed':
-        // Use a timer, so that the messages that end quiescence are sent first.
+        // Defer the reconnect with a zero-delay timer, so that we first send the messages that end quiescence.
         return clock.setTimer(0, () => reconnect(channel.nodeId, 'Core Lightning needs a reconnect after quiescence'));
       case 'away':
         return clock.setTimer(RECONNECTION_MS, () => {

@@ -127,7 +127,8 @@ export const channelMigrations: readonly Migration[] = [
     sql: 'ALTER TABLE channels ADD COLUMN first_local_msat INTEGER;',
   },
   { name: 'extra fees of HTLCs', sql: 'ALTER TABLE htlc_onions ADD COLUMN extra_fee_msat INTEGER;' },
-  // This empty migration locks out earlier versions, which ignore the redo log and would use stale state after a crash.
+  // This empty migration stops earlier versions of Runnel from opening the database. Those versions ignore the redo
+  // log, so they would use stale state after a crash.
   { name: 'a redo log beside the database', sql: 'SELECT 1;' },
   { name: 'checksums of rows', sql: 'ALTER TABLE channels ADD COLUMN checksum INTEGER;' },
 ];

@@ -17,8 +17,8 @@ import type { OutputRow } from '../../../machines/onchain/output.ts';
 import { sumOf, toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
 
 /**
- * Each side's share of a channel, before the fee of the closing transaction. Both shares and the pending HTLCs make up
- * the capacity.
+ * Each side's share of a channel's funds, before deducting the closing fee. The two shares plus the pending HTLCs add
+ * up to the channel's capacity.
  */
 export interface Settlement {
   readonly localMsat: Msat;
@@ -46,8 +46,8 @@ export function settlementOf({ value, data }: Pick<ChannelSnapshot, 'value' | 'd
 }
 
 /**
- * Returns the owner and version of the confirmed commitment. Returns undefined if it is revoked, or if we cannot
- * reconstruct it.
+ * Identifies the commitment that confirmed: which side it belongs to, and whether it is that side's latest or previous
+ * commitment. Returns undefined if the commitment is revoked, or if we cannot reconstruct it.
  */
 export function confirmedCommitment(data: ChannelData): readonly [Side, Version] | undefined {
   const { ending, localSignatures, localCommitmentNumber, remoteCommitmentNumber } = onSpentFunding(data);
@@ -87,19 +87,24 @@ function byCommitment(data: ChannelData, htlcs: HtlcRows, side: Side, version: V
   return { localMsat, remoteMsat, pending };
 }
 
-/** Returns who got an HTLC of the confirmed commitment, or undefined while either side can still claim it. */
+/**
+ * Returns which side ended up with an HTLC in the confirmed commitment. Returns undefined while either side can still
+ * claim the HTLC.
+ */
 function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
   if (output?.htlc === undefined) return undefined;
   const { kind, state, spend, htlc } = output;
-  // An HTLC that is too small for an output goes to the miners, at the cost of the side that offered it.
+  // A trimmed HTLC has no output, and its amount goes to the miners. Shares are counted before fees, so assign the
+  // amount to the side that offered the HTLC and bears that cost.
   if (kind === 'no_output') return htlc.direction === 'offered' ? 'us' : 'peer';
-  // If nobody has claimed the peer's HTLC long after its expiry, it counts as the peer's.
+  // If the peer offered the HTLC and its output is still unspent long after the expiry, assign the amount to the peer.
   return spend?.by ?? (state === 'resolved' ? 'peer' : undefined);
 }
 
 /**
- * Computes the shares from the outputs of a commitment that is not in the channel's data. The opener paid its fee
- * (BOLT 3, "Fee Calculation"), and none of its HTLCs counts as pending.
+ * Computes the shares from the on-chain outputs, for use when we cannot rebuild the confirmed commitment from the
+ * channel's data. The commitment fee counts towards the opener's share, since the opener paid it
+ * (BOLT 3, "Fee Calculation"). No HTLC is reported as pending.
  */
 function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { outputs, isOpener, fundingSatoshis } = data;
@@ -120,7 +125,10 @@ function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement
   return shares(fundingSatoshis, sumOf(ours.map(({ amountSat }) => amountSat)) + costSat);
 }
 
-/** Computes the shares after a mutual close. If the spend is not a recognizable mutual close, our share is 0. */
+/**
+ * Computes the shares after a mutual close. If we do not recognize the spending transaction as a mutual close, our
+ * share is 0.
+ */
 function withoutCommitment(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { isRecovered, fundingSatoshis, toLocalMsat, toRemoteMsat, localShutdownScript } = data;
   const closing = Transaction.fromBuffer(transaction);

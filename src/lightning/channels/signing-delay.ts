@@ -1,7 +1,8 @@
 /**
- * Batches signatures during bursts of payments. Sometimes our `commitment_signed` would only acknowledge fulfilled
- * HTLCs. Sending it at once would block the next payment for a round trip, and cost both nodes a turn. We therefore
- * delay the signature briefly, so that it can also cover the next HTLC.
+ * Batches signatures during bursts of payments. Sometimes our next `commitment_signed` would do nothing but acknowledge
+ * fulfilled HTLCs. If we sent it at once, the next payment would have to wait a round trip for the peer's
+ * `revoke_and_ack`, and both nodes would run an extra turn. We therefore delay the `commitment_signed` briefly, so that
+ * it can also cover the next HTLC.
  */
 import { isFull } from '../../../machines/channel/commitments/balances.ts';
 import { negotiated } from '../../../machines/channel/context.ts';
@@ -12,7 +13,7 @@ import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelTurnEvent } from '../../common/runtime/turn.ts';
 import type { LiveChannel } from './live-channel.ts';
 
-/** This is long enough for an app on the same machine to ask for an invoice, and to pay it. */
+/** The default delay. It gives an app on the same machine enough time to request and pay the next invoice. */
 export const SIGNING_DELAY_MS = 25;
 
 export interface SigningDelayOptions {
@@ -32,9 +33,12 @@ const signing = (channelIndex: number): ChannelTurnEvent => ({
 export class SigningDelay {
   readonly #options: SigningDelayOptions;
   readonly #fulfilledMs = new WeakMap<LiveChannel, number>();
-  /** Channels in a burst: their last HTLC was offered within `delayMs` of the previous fulfillment. */
+  /**
+   * The channels that are in a burst of payments. A channel is in a burst if we offered its latest HTLC within
+   * `delayMs` after an earlier HTLC was fulfilled.
+   */
   readonly #busy = new WeakSet<LiveChannel>();
-  /** The cancel function of each delayed signature's timer, by channel index. */
+  /** For each channel with a delayed signature, maps the channel index to a function that cancels the timer. */
   readonly #waiting = new Map<number, () => void>();
 
   constructor(options: SigningDelayOptions) {
@@ -51,7 +55,10 @@ export class SigningDelay {
     else this.#busy.delete(channel);
   }
 
-  /** Returns whether to delay a channel's signature. If so, the channel is sent `turnEnded` after the delay. */
+  /**
+   * Returns whether to delay a channel's signature. If so, a timer sends `turnEnded` to the channel after the delay,
+   * which makes the channel sign.
+   */
   holds(channel: LiveChannel): boolean {
     const { delayMs, tasks, dispatcher } = this.#options;
     const { index } = channel;
@@ -69,8 +76,8 @@ export class SigningDelay {
   }
 
   /**
-   * Sends all delayed signatures before shutdown. A peer would otherwise have to force close to claim the HTLCs that it
-   * fulfilled. Returns undefined if no signature is delayed.
+   * Sends all delayed signatures before the node shuts down. Without our signature, a peer would have to force close to
+   * collect the HTLCs that it has fulfilled. Returns undefined if no signature is delayed.
    */
   finish(): Promise<void> | undefined {
     const indexes = [...this.#waiting.keys()];
@@ -81,8 +88,9 @@ export class SigningDelay {
 }
 
 /**
- * Returns whether the next signature only acknowledges fulfillments, so that delaying it blocks nothing. It is urgent
- * if it commits a failure, or frees a slot in a full channel.
+ * Returns true if our next `commitment_signed` would only acknowledge fulfilled HTLCs, so that nothing is waiting on
+ * it. The signature must not be delayed if, for example, it commits an HTLC failure or frees an HTLC slot in a full
+ * channel.
  */
 function onlyAcknowledges({ data, htlcs, isUsable }: LiveChannel): boolean {
   const isNeeded = (['SENT_ADD_HTLC', 'SENT_REMOVE_HTLC', 'SENT_ADD_REVOCATION'] as const).some(

@@ -32,16 +32,19 @@ import type { ChannelManager } from './channel-manager.ts';
 import type { LiveChannel } from './live-channel.ts';
 import { UnverifiedStore, EVERY_CHANNEL } from './unverified-store.ts';
 
-/** The upper byte of a commitment's locktime (BOLT 3, "Commitment Transaction"). No cooperative close has it. */
+/**
+ * The upper byte of every commitment's locktime (BOLT 3, "Commitment Transaction"). We use this byte to tell a
+ * commitment from a cooperative close.
+ */
 const COMMITMENT_LOCKTIME = 0x20;
 
 /**
- * The number of channel indexes to skip after an unclean stop. The database may be stale, and may lack channels that
- * have used those indexes.
+ * The minimum number of channel indexes to skip after an unclean shutdown. If the database is stale, channels that are
+ * missing from it may already have used the next indexes.
  */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
-/** After startup, peers have this long to reconnect. We then raise an alarm for HTLCs in unverified channels. */
+/** How long we wait after startup for peers to reconnect, before raising alarms about HTLCs in unverified channels. */
 const ALARM_DELAY_MS = 30_000;
 
 interface Parts {
@@ -57,9 +60,10 @@ interface Parts {
 type Options = Pick<LightningOptions, 'database' | 'chainHash' | 'randomBytes' | 'repaired'>;
 
 /**
- * Prevents force closes of unverified channels, according to `machines/doubt`. If the stored state is stale, our
- * commitment may be revoked, and broadcasting it would forfeit the whole channel. A channel is trusted again when the
- * peer's `channel_reestablish` matches our state (BOLT 2, "Message Retransmission"), or when the owner overrides.
+ * Prevents force closes of unverified channels, following the rules in `machines/doubt`. If the stored state is stale,
+ * our commitment may be revoked, and broadcasting it would forfeit the whole channel. A channel is trusted again when
+ * the peer's `channel_reestablish` matches our state (BOLT 2, "Message Retransmission"), or when the node's owner
+ * overrides this protection.
  */
 export class UnverifiedChannels {
   readonly #options: Options;
@@ -68,8 +72,8 @@ export class UnverifiedChannels {
   #states: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
-   * Channels whose state has not been confirmed by a peer or a tower since startup. Trusted channels are included. They
-   * all become `suspect` if the database turns out to be stale.
+   * The channels that neither a peer nor a watchtower has verified since startup, including channels that we currently
+   * trust. If the database turns out to be stale, every channel in this set becomes `suspect`.
    */
   readonly #uncheckedSinceStart = new Set<number>();
   #alarmsEarly = false;
@@ -116,8 +120,8 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Called on proof that the database is stale. All channels share the database, so every channel whose state has not
-   * been confirmed since startup becomes `suspect`.
+   * Called when we have proof that the database is stale. All channels share the database, so we mark each channel as
+   * `suspect` unless a peer or watchtower has verified its state since startup.
    */
   databaseIsStale(): void {
     const uncheckedSinceStart = [...this.#uncheckedSinceStart]
@@ -132,30 +136,35 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Returns whether a channel is unverified and still awaits its peer. While it waits, we must not enforce its HTLCs on
-   * chain.
+   * Returns whether a channel is unverified and is still waiting for its peer to verify the state. Until the peer does,
+   * we cannot safely enforce the channel's HTLCs on chain.
    */
   isWaiting(index: number): boolean {
     const channel = this.#states.has(index) ? this.#parts.channels.get(index) : undefined;
     if (channel === undefined || isSpent(channel)) return false;
-    // If the channel is online, `channel_reestablish` has verified its state, even if the turn is not committed yet.
+    // An online channel is no longer waiting, because `channel_reestablish` has verified its state. The channel may
+    // still be in `#states`, which is only updated after the turn is committed.
     return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
   }
 
-  /** Returns the verification state to show to the owner. Before `start`, the `EVERY_CHANNEL` mark applies too. */
+  /**
+   * Returns the verification state to show to the owner. Also considers the `EVERY_CHANNEL` mark, which applies to all
+   * channels until `start` replaces it with a mark per channel.
+   */
   stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
     const both = [this.#states.get(index), this.#states.get(EVERY_CHANNEL)];
     if (both.includes('suspect')) return 'suspect';
     return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
   }
 
-  /** Returns whether a transaction is our commitment for an unverified channel, and must not be broadcast. */
+  /** Returns true if `transaction` must not be broadcast because it is our commitment for an unverified channel. */
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
     const isInput = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
       funding?.outputIndex === input.index && equals(funding.txid, input.hash);
-    // Check all funding outputs, since a commitment is rebroadcast at each block, even after a splice or a reorg.
+    // Match against each channel's current, pending and former funding outputs. We rebroadcast a commitment at every
+    // block, even after a splice or a reorg has changed the funding output.
     const channel = this.#channels().find(({ data }) =>
       [data, ...attemptsOf(data), ...(data.formerFundings ?? [])].some(isInput),
     );
@@ -173,8 +182,9 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Checks the peer's `channel_reestablish` against our state. The channel's statechart skips this check once the
-   * channel has failed. An unverified channel fails, for example, when one of its HTLCs expires.
+   * Checks the peer's `channel_reestablish` against our state. We cannot rely on the channel's statechart for this,
+   * because the statechart skips the check once the channel has failed. A channel can fail while it is unverified, for
+   * example when one of its HTLCs expires.
    */
   heard(channel: LiveChannel, message: MessageOf<'channel_reestablish'>, turn: Turn): void {
     if (!this.has(channel) && !this.#uncheckedSinceStart.has(channel.index)) return;
@@ -188,21 +198,23 @@ export class UnverifiedChannels {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'outdated' } });
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Call this for each channel that a turn changed, once the turn is on disk. */
   changed(channel: LiveChannel): void {
     if (this.#uncheckedSinceStart.has(channel.index) && showsDataLoss(channel)) this.databaseIsStale();
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
-      // The channel stays unverified, since a reorg may undo the spend. We must then withhold the commitment again.
+      // The funding output is spent, but keep the channel marked as unverified. If a reorg undoes the spend, we must
+      // withhold our commitment again.
       this.#withheld.delete(channel.index);
       this.#parts.alarms.clear('state_unconfirmed', String(channel.index));
     }
   }
 
   /**
-   * Must be called before we send any update to the owner's tower. `agreed` lists the channels for which the tower has
-   * the same state as our database.
+   * Records the result of comparing our database with the owner's watchtower. `agreed` lists the channels whose state
+   * matched. Must be called before we send any update to the watchtower, since afterwards the watchtower would only
+   * echo our database.
    */
   compared(agreed: LiveChannel[]): void {
     this.end('towerAgrees', agreed);
@@ -210,8 +222,8 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Marks channels as trusted if `reason` is sufficient for them, and broadcasts their withheld commitments. Returns
-   * the channels that became trusted.
+   * Sends the event `reason` to the verification statechart of each channel in `channels`. If a channel becomes trusted
+   * as a result, broadcasts any commitment that we withheld for it. Returns the channels that became trusted.
    */
   end(
     reason: Exclude<DoubtEvent['type'], 'processCrashed' | 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
@@ -228,18 +240,20 @@ export class UnverifiedChannels {
     return ended;
   }
 
-  /** Replaces the `EVERY_CHANNEL` mark by a mark on each channel whose stored state could be stale. */
+  /** Removes the `EVERY_CHANNEL` mark, and instead marks each individual channel whose stored state could be stale. */
   async #markEachUnverified(doubt: Doubt): Promise<void> {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
-    // Skip indexes that lost channels may have used, since keys must not be reused. The gap is random, in case the same
-    // stale database is restored twice. The gap is smaller after a crash, since crashes may be frequent.
+    // Skip a range of channel indexes. A stale database may be missing channels that used those indexes, and their keys
+    // must not be reused. The size of the range is random, so that restoring the same stale database twice does not
+    // lead to the same indexes. We skip fewer indexes after a mere crash, since crashes may be frequent.
     const [high = 0, low = 0] = randomBytes(2);
     const nextIndex =
       doubt === 'suspect'
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
-    // A channel that had failed or was closing accepted no update afterwards, so its commitment is the latest.
+    // Do not mark a channel that is stored as failed or closing. Such a channel accepts no more updates, so its stored
+    // commitment is the latest even if the database is stale.
     const open = [...channels.all()].filter(({ lifecycle }) => !isResolvingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     database.transaction(() => {
@@ -260,7 +274,9 @@ export class UnverifiedChannels {
     return nextDoubt(this.#states.get(index) ?? 'trusted', event);
   }
 
-  /** Sends an event to an unverified channel's verification statechart. Returns whether it became trusted. */
+  /**
+   * Sends an event to the verification statechart of an unverified channel. Returns true if the channel became trusted.
+   */
   #send(index: number, event: DoubtEvent): boolean {
     const doubt = this.#states.get(index);
     if (doubt === undefined) return false;
@@ -276,7 +292,10 @@ export class UnverifiedChannels {
     return true;
   }
 
-  /** Raises an alarm for HTLCs that we will not enforce by a force close, while the owner still has time to act. */
+  /**
+   * Raises an alarm for each unverified channel that has HTLCs at stake but that we would not force close. Raising the
+   * alarm early gives the owner time to act.
+   */
   #alarmWaiting(): void {
     for (const channel of this.#channels()) {
       const { index } = channel;
@@ -312,14 +331,15 @@ export class UnverifiedChannels {
 }
 
 /**
- * Returns whether the channel can never broadcast a commitment again. A spent funding output is not enough, since a
- * reorg may undo the spend.
+ * Returns true if the channel will never broadcast a commitment again. A spent funding output does not guarantee this,
+ * since a reorg may undo the spend.
  */
 const isSettled = ({ isEnded, lifecycle }: LiveChannel): boolean => isEnded || lifecycle === 'fallenBehind';
 
 /**
- * Returns whether the peer, a tower or the chain has proven a later channel state, with one of our own secrets or
- * signatures. An unknown funding or splice transaction is not proof, since the peer could have created it alone.
+ * Returns true if we have proof of a channel state that is newer than our stored state. The proof can come from the
+ * peer, a watchtower or the chain, but must include one of our own secrets or signatures. An unknown funding or splice
+ * transaction is not proof, since the peer could have created it without us.
  */
 function showsDataLoss({ value: { lifecycle }, data }: LiveChannel): boolean {
   if (lifecycle === 'fallenBehind') return data.seeksFunding !== true && data.foundSplices === undefined;

@@ -7,7 +7,10 @@ export const unverifiedMigrations: readonly Migration[] = [
   { name: 'time to object', sql: 'ALTER TABLE doubted_channels ADD COLUMN since_height INTEGER;' },
 ];
 
-/** A pseudo-index that marks all channels as unverified. The next startup replaces it by one row per channel. */
+/**
+ * A special channel index whose row marks all channels as unverified. At the next startup, that row is replaced with
+ * one row per channel.
+ */
 export const EVERY_CHANNEL = -1;
 
 /** Stores which channels are unverified, meaning that the database may lack their latest state. */
@@ -19,7 +22,10 @@ export class UnverifiedStore {
     database.migrate('doubts', unverifiedMigrations);
   }
 
-  /** Marks all channels as unverified at the next startup. An existing mark is never downgraded. */
+  /**
+   * Arranges for all channels to be marked as unverified at the next startup. If a more severe mark is already stored,
+   * that mark is kept.
+   */
   markAllUnverified(doubt: Doubt = 'suspect'): void {
     this.save(EVERY_CHANNEL, nextDoubt(this.all().get(EVERY_CHANNEL) ?? 'trusted', START_EVENTS[doubt]));
   }
@@ -35,8 +41,8 @@ export class UnverifiedStore {
   }
 
   /**
-   * Returns the channels that have been `crashed` for at least `blocks` blocks. The count starts at the first call
-   * after the crash, and further crashes do not reset it.
+   * Returns the channels that have been in the `crashed` state for at least `blocks` blocks. Blocks are counted from
+   * the `height` of the first call after the crash. Further crashes do not restart the count.
    */
   crashedFor(blocks: number, height: number): number[] {
     this.#database.run(

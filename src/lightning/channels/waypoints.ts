@@ -3,19 +3,22 @@ import type { ChannelReplay } from './replay.ts';
 /** A cached state from which a journal replay can resume. */
 export interface Waypoint {
   readonly channelIndex: number;
-  /** The number of the entry that comes next. */
+  /** The sequence number of the next journal entry to replay. */
   readonly next: number;
   /** The last block height mentioned by an entry since the checkpoint. */
   readonly blockHeight: number | undefined;
   readonly resume: () => ChannelReplay;
 }
 
-/** A replay caches its state every 20 entries, so this covers two checkpoint intervals. */
+/**
+ * The maximum number of cached waypoints. A replay adds a waypoint every 20 entries, so the cache spans 2,000 entries,
+ * or two default checkpoint intervals.
+ */
 const MAX_KEPT = 100;
 
 /**
- * Caches intermediate states of recent replays. Stepping through a journal in either direction then replays only a few
- * entries, instead of all entries since the last checkpoint.
+ * Caches intermediate states of recent replays. When a user steps forwards or backwards through a journal, each step
+ * only has to replay a few entries, instead of all entries since the last checkpoint.
  */
 export class Waypoints {
   readonly #kept: Waypoint[] = [];

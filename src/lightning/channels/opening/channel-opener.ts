@@ -29,19 +29,25 @@ export interface OpenRequest {
   readonly amountSat: Sat;
   readonly pushMsat: Msat;
   readonly announce: boolean;
-  /** Use the channel before its funding transaction confirms. The peer must trust us not to double-spend it. */
+  /**
+   * Whether the channel may be used before its funding transaction confirms. The peer must trust us not to double-spend
+   * the funding inputs.
+   */
   readonly isZeroConf?: boolean;
-  /** Use the v2 (dual-funded) protocol, in which the peer may contribute funds. `open` sets this. */
+  /**
+   * Whether to use the v2 (dual-funded) protocol, in which the peer may contribute funds. Set by `ChannelOpener.open`.
+   */
   readonly isDualFunded?: boolean;
   /**
-   * The peer bought the channel from us. That peer may have no UTXOs for CPFP, so zero-fee commitments are not used.
+   * True if the peer bought this channel from us. A sold channel never uses zero-fee commitments, because the buyer may
+   * have no UTXOs for CPFP.
    */
   readonly isSold?: boolean;
   /** Our upfront shutdown script. */
   readonly closeTo?: Uint8Array;
   /** The feerate of the funding transaction. All channels of a batch have the same feerate. */
   readonly fundingFeeratePerKw: number;
-  /** The feerate of the commitment transactions, if their format has one. */
+  /** The feerate of the commitment transactions. It does not apply to zero-fee commitments. */
   readonly feeratePerKw: number;
 }
 
@@ -56,34 +62,43 @@ export interface ChannelOpenerOptions {
   readonly peers: Pick<PeerManager, 'isUp' | 'canFundTogether' | 'fundsTogether' | 'renegotiate'>;
   /** Returns whether funding the channel would require unconfirmed change. */
   readonly needsChange: (request: OpenRequest) => boolean;
-  /** Returns whether a new channel with this peer is to have zero-fee commitments (default: no). */
+  /** Returns whether a new channel with this peer should use zero-fee commitments (default: no). */
   readonly isZeroFeeWith?: (nodeId: NodeId) => boolean;
-  /** Asks the wallet for one funding transaction for these channel indexes. Each gets the result in a later turn. */
+  /**
+   * Asks the wallet to fund several channels with one transaction. `requests` is keyed by channel index. Each channel
+   * receives the result in a later turn.
+   */
   readonly fund: (requests: ReadonlyMap<number, FundRequest>) => void;
-  /** Returns a new wallet script, to which a mutual close pays our balance. */
+  /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
   readonly blockHeight: () => number;
-  /** Returns the feerate estimate that bounds commitment feerates, in sat/kw. */
+  /** Returns our feerate estimate in sat/kw. The limits on commitment feerates are based on this estimate. */
   readonly feeEstimate: () => number;
   readonly logger: Pick<Logger, 'error'>;
 }
 
-/** This reason is sent to the batch's other peers, so it does not say which peer failed. */
+/**
+ * The reason that we send to the remaining peers when one channel of a batch fails. It deliberately does not reveal
+ * which peer failed.
+ */
 export const BATCH_ABORTED = 'another channel in the same funding batch could not be opened';
 
 /** The callbacks and options of the caller that requested an open. */
 export interface OpenCaller {
   readonly resolve: (channels: readonly LiveChannel[]) => void;
   readonly reject: (error: Error) => void;
-  /** The peers have this long to answer (default `OPENING_TIMEOUT_MS`). */
+  /** How long to wait for the peers to respond (default `OPENING_TIMEOUT_MS`). */
   readonly patienceMs?: number;
   /**
-   * Called when all peers have accepted. The callback must either abort a channel or call `fund`. Calling `fund`
-   * restarts the peers' timeout.
+   * Called when all peers have accepted their channels. The callback must either call `fund` to proceed, or abort one
+   * of the channels. Calling `fund` restarts the `patienceMs` timeout.
    */
   readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
-  /** Replaces the `fund` option when an external wallet funds the channels. We then broadcast nothing. */
+  /**
+   * Used instead of `ChannelOpenerOptions.fund` when an external wallet funds the channels. In that case, opening the
+   * channels does not broadcast the funding transaction.
+   */
   readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
 }
 
@@ -91,7 +106,7 @@ export interface OpenCaller {
 interface Batch extends OpenCaller {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
-  /** The effects of the last event, until they are performed. */
+  /** The effects that the last event produced and that have not been performed yet. */
   readonly effects: BatchEffect[];
   cancelTimer: () => void;
 }
@@ -101,7 +116,10 @@ export class ChannelOpener {
   readonly #options: ChannelOpenerOptions;
   /** Maps each opening channel's index to its batch. */
   readonly #batches = new Map<number, Batch>();
-  /** The latest pending open with each peer that supports both the v1 and the v2 protocol. */
+  /**
+   * The most recent open in progress with each peer. Tracked only for peers that support both the v1 and the v2 opening
+   * protocol.
+   */
   readonly #lastOpenings = new Map<NodeId, Promise<unknown>>();
 
   constructor(options: ChannelOpenerOptions) {
@@ -109,15 +127,17 @@ export class ChannelOpener {
   }
 
   /**
-   * Resolves with the channels, in request order, once the funding transaction is broadcast or is safe for an external
-   * wallet to sign. Rejects with `OpenError`, which has each peer's reason.
+   * Opens the channels, and resolves with them in request order once the funding transaction is broadcast. With an
+   * external wallet, resolves as soon as the transaction is safe to sign. Rejects with an `OpenError` that gives the
+   * reason for each peer.
    */
   async open(asked: readonly OpenRequest[], fundOutside?: OpenCaller['fundOutside']): Promise<readonly LiveChannel[]> {
     const nodeIds = asked
       .map(({ nodeId }) => nodeId)
       .filter((nodeId) => this.#lastOpenings.has(nodeId) || this.#options.peers.canFundTogether(nodeId));
     if (nodeIds.length === 0) return this.#open(asked, fundOutside);
-    // Switching between v1 and v2 needs a reconnect, so wait for earlier opens with these peers to finish.
+    // Wait for earlier opens with these peers to finish. Switching between the v1 and v2 opening protocols requires a
+    // reconnect, which would interrupt those opens.
     const opening = Promise.allSettled(nodeIds.flatMap((nodeId) => this.#lastOpenings.get(nodeId) ?? []))
       .then(() => this.#chooseProtocol(asked, fundOutside !== undefined))
       .then((requests) => this.#open(requests, fundOutside));
@@ -148,26 +168,29 @@ export class ChannelOpener {
     return channels;
   }
 
-  /** Handles a channel's request for its funding output, which follows the peer's `accept_channel`. */
+  /**
+   * Handles a channel's request for a funding output. The channel makes this request after the peer's `accept_channel`.
+   */
   fund(channelIndex: number, request: FundRequest): void {
     const batch = this.#batches.get(channelIndex);
     if (batch !== undefined) this.#send(batch, { type: 'accepted', channelIndex, request });
   }
 
   /**
-   * Handles a peer's `funding_signed`. It is held back until all peers of the batch have signed, so that one turn opens
-   * all channels. Must be called within a turn.
+   * Handles a peer's `funding_signed`. The message is held back until all peers in the batch have signed, so that all
+   * channels open in the same turn. Must be called within a turn.
    */
   signed(channel: LiveChannel, message: MessageOf<'funding_signed'>, bytes: Uint8Array, turn: Turn): void {
     const { index: channelIndex } = channel;
     const batch = this.#batches.get(channelIndex);
-    // In a batch, check the signature in advance. Otherwise another channel could broadcast the shared funding
-    // transaction although this signature is invalid. A single channel checks the signature itself.
+    // If the batch has several channels, verify the signature before counting this peer as signed. Otherwise another
+    // channel could broadcast the shared funding transaction while this channel has no valid commitment. A lone channel
+    // needs no early check, since it verifies the signature before it broadcasts.
     if (!batch || !channel.awaitsFundingSigned || (batch.channels.length > 1 && !channel.isFundedBy(message))) {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
     }
-    // A channel may have ended earlier in this turn.
+    // First tell the batch about any of its channels that were abandoned earlier in this turn.
     for (const each of batch.channels) this.#noteEnd(batch, each);
     this.#send(batch, { type: 'signed', channelIndex, signed: { message, bytes } }, turn);
   }
@@ -177,11 +200,15 @@ export class ChannelOpener {
     const batch = this.#batches.get(channel.index);
     if (batch === undefined || channel.lifecycle === 'opening') return;
     if (channel.lifecycle === 'abandoned') this.#noteEnd(batch, channel);
-    // An interrupted dual-funded open counts as opened, since signing resumes when the peer reconnects.
+    // If the peer disconnects while a dual-funded open is being signed, report the channel as opened. Signing will
+    // resume when the peer reconnects.
     else if (!isSigningSplice(channel) || channel.value.connection === 'offline') this.#send(batch, { type: 'opened' });
   }
 
-  /** Fails the pending opens whose channels were dropped by a discarded turn. */
+  /**
+   * Fails any pending open whose channel no longer exists. A channel that is still opening is lost if its turn is
+   * discarded.
+   */
   abortLost(reason: string): void {
     for (const [channelIndex, batch] of this.#batches) {
       if (this.#options.channels.get(channelIndex) !== undefined) continue;
@@ -197,7 +224,10 @@ export class ChannelOpener {
     }
   }
 
-  /** Selects v1 or v2. Pushes, batches, external wallets, unconfirmed inputs and zero-conf channels all need v1. */
+  /**
+   * Selects the v1 or the v2 (dual-funded) opening protocol. We must use v1 for a non-zero `push_msat`, a batch, an
+   * external wallet, unconfirmed inputs or a zero-conf channel.
+   */
   async #chooseProtocol(requests: readonly OpenRequest[], isOutside: boolean): Promise<readonly OpenRequest[]> {
     const { peers, needsChange } = this.#options;
     const isPlain = (each: OpenRequest): boolean =>
@@ -228,7 +258,8 @@ export class ChannelOpener {
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,
-      // Cap the feerate, since the peer may not have seen a fee spike yet. Later blocks trigger `update_fee`.
+      // Cap the initial feerate, since the peer may not have seen a recent fee spike yet. As new blocks arrive, we
+      // adjust the feerate with `update_fee`.
       feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
@@ -260,12 +291,15 @@ export class ChannelOpener {
     this.#send(batch, { type: 'ended', channelIndex, failure });
   }
 
-  /** Sends an event to the batch's statechart and performs its effects. Only `signed` needs `turn`. */
+  /**
+   * Sends an event to the batch's statechart and performs the resulting effects. `turn` is required only for the
+   * `signed` event.
+   */
   #send(batch: Batch, event: BatchEvent, turn?: Turn): void {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    // In `awaitingOwner`, `PsbtOpens` takes over the batch.
+    // Our work also ends in the `awaitingOwner` state, because `PsbtOpens` handles the batch from there.
     if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
     if (value !== 'failed') batch.resolve(batch.channels);

@@ -11,8 +11,8 @@ export const contributionMigrations: readonly Migration[] = [
 const DAY_MS = 24 * 60 * 60_000;
 
 /**
- * Records each offer of our UTXOs for a channel that a peer opens. The record is kept for a day, even if the channel
- * itself was never stored.
+ * Records each time that we offer to contribute UTXOs to a peer's dual-funded channel. The record is kept for a day,
+ * even if the channel itself was never stored.
  */
 export class ContributionStore {
   readonly #database: Database;
@@ -22,19 +22,25 @@ export class ContributionStore {
     database.migrate('contributions', contributionMigrations);
   }
 
-  /** `entry` names the entry of `channel.contribute` that allowed the contribution. */
+  /**
+   * Records a contribution. `entry` says which item of the `channel.contribute` setting allowed it: the peer's node id,
+   * or `any`.
+   */
   add(entry: NodeId | 'any', channelIndex: number, nowMs: number): void {
     const database = this.#database;
     atomically(database, () => {
       database.run('DELETE FROM contributions WHERE time_ms <= ?', nowMs - DAY_MS);
-      // This channel may be reusing the index of an aborted open. Clear the index in that open's row, or both
-      // contributions would count as confirmed once this channel confirms.
+      // This channel may be reusing the index of an aborted open, so remove the index from any older record. Otherwise
+      // the aborted contribution would also count as confirmed once this channel confirms.
       database.run('UPDATE contributions SET channel_index = NULL WHERE channel_index = ?', channelIndex);
       database.run('INSERT INTO contributions VALUES (?, ?, ?)', entry, channelIndex, nowMs);
     });
   }
 
-  /** Returns the channel index of each contribution in the last day, or undefined where the index has been reused. */
+  /**
+   * Returns the channel index of each contribution made under `entry` in the last 24 hours. An element is undefined if
+   * another channel has since reused the index.
+   */
   ofLastDay(entry: NodeId | 'any', nowMs: number): (number | undefined)[] {
     const sql = 'SELECT channel_index AS at FROM contributions WHERE entry = ? AND time_ms > ?';
     return this.#database.all<{ at: number | null }>(sql, entry, nowMs - DAY_MS).map(({ at }) => at ?? undefined);

@@ -31,7 +31,7 @@ import {
 import { openingWeight, replacementOf } from '../splicing/splice-plans.ts';
 import { ContributionStore } from './contribution-store.ts';
 
-/** The owner's settings for our contributions to dual-funded channels that peers open. */
+/** The owner's settings for how much we contribute when a peer opens a dual-funded channel. */
 export interface ContributionRule {
   /** The maximum total contribution per peer. The entry `any` applies to each peer that is not listed. */
   readonly amountsSat: ReadonlyMap<NodeId | 'any', Sat>;
@@ -54,18 +54,20 @@ export interface ContributionsOptions {
 }
 
 /**
- * Limits UTXO probing, since a peer learns our inputs at no cost. Each peer listed in `amountsSat` may leave this many
- * of our contributions unconfirmed per day. All unlisted peers share one such quota.
+ * We stop contributing to a peer's channels once this many of our contributions from the last 24 hours have not
+ * confirmed. This limits UTXO probing, in which a peer starts an open just to learn our inputs at no cost. Each peer
+ * listed in `amountsSat` has its own quota, and all unlisted peers share a single quota.
  */
 export const UNCONFIRMED_A_DAY = 3;
 /**
- * The peer chooses the feerate that we pay for our inputs and outputs. We accept up to this multiple of our estimate.
+ * The highest funding feerate that we accept, as a multiple of our own estimate. We need a limit because the peer
+ * chooses the feerate, but we pay the fee for our own inputs and outputs.
  */
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
 /**
- * We add at most this multiple of the opener's amount. The channel reserve, which is 1 % of the capacity, then takes at
- * most half of the opener's balance.
+ * We contribute at most this multiple of the opener's amount, so the opener has at least 2 % of the capacity. The
+ * channel reserve is 1 % of the capacity, and therefore locks up at most half of the opener's balance.
  */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
@@ -74,7 +76,8 @@ export class Contributions {
   readonly #options: ContributionsOptions;
   readonly #store: ContributionStore;
   /**
-   * The amounts that we have offered. A channel's row records the amount only once the funding transaction is built.
+   * The amount that we have offered to contribute to each channel. We track it here because the channel's row records
+   * the amount only once the funding transaction is built.
    */
   readonly #offeredSat = new WeakMap<LiveChannel, Sat>();
 
@@ -115,7 +118,10 @@ export class Contributions {
       : undefined;
   }
 
-  /** The RBF initiator pays for the common fields (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+  /**
+   * Adjusts our earlier contribution to the feerate of the peer's RBF attempt. We pay nothing for the transaction's
+   * common fields, since the RBF initiator pays for them (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf").
+   */
   #repriced(channel: LiveChannel, before: Contribution, { feeratePerKw }: SpliceCheck): Contribution {
     return replacementOf(before, feeratePerKw, dustLimitOf(channel), openingWeight(false));
   }
@@ -133,14 +139,15 @@ export class Contributions {
       allowedSat - this.#givenSat(({ nodeId }) => nodeId === channel.nodeId),
       totalOf(rule) - this.#givenSat(() => true),
       this.#maxCapacitySat(channel) - openerSat,
-      // An unlisted peer must lock up at least as much as we do.
+      // If the peer is not listed in `amountsSat`, contribute no more than the peer does.
       entry === 'any' ? openerSat : openerSat * MAX_FACTOR_OF_OPENER,
     ].reduce(minOf);
     if (amountSat <= 0n)
       throw refused('the limit of channel.contribute, of its total, or of channel.max_funding_sat is reached');
     return this.#take(channel, amountSat, check, () => {
-      // The wallet must cover its fee reserve without counting our change output, since the peer can keep that output
-      // unconfirmed for a day. Without the fee reserve, we would have to reject HTLCs.
+      // For an unlisted peer, require that the wallet's remaining UTXOs still cover the fee reserve. Our change output
+      // does not count, because the peer can keep the funding transaction unconfirmed for a day. If the fee reserve
+      // fell short, we would have to reject HTLCs.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${formatSat(neededSat)} in confirmed UTXOs`);
@@ -152,15 +159,16 @@ export class Contributions {
   #numUnconfirmed(entry: NodeId | 'any'): number {
     const { channelStore, clock } = this.#options;
     const hasConfirmed = (index: number | undefined): boolean => {
-      // Read from the store, which also has the channels that are closed by now.
+      // Read from the store rather than from memory, since the channel may have closed by now.
       const data = index === undefined ? undefined : channelStore.load(index)?.data;
-      // A channel without our contribution may have taken the index of an aborted opening.
+      // Also check that we contributed to this channel. If the original open was aborted, an unrelated channel may have
+      // reused its index.
       return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);
     };
     return this.#store.ofLastDay(entry, clock.now()).filter((index) => !hasConfirmed(index)).length;
   }
 
-  /** Sums our actual and offered contributions to the live channels that peers opened. */
+  /** Sums what we have contributed or offered to contribute, over the live inbound channels that match `isCounted`. */
   #givenSat(isCounted: (channel: LiveChannel) => boolean): Sat {
     const givenSat = (channel: LiveChannel): Sat => {
       const { funding, dualFunding } = channel.data;
@@ -186,7 +194,8 @@ export class Contributions {
     taken?: () => void,
   ): Promise<OwnPart> {
     const { wallet, chain, channels } = this.#options;
-    // If the open was aborted, its UTXOs are already released, and another channel may be reusing its index.
+    // Reserve or release UTXOs only while this channel still exists. After an aborted open, the UTXOs are already
+    // released, and the channel index that names the reservation may belong to another channel.
     const isLive = (): boolean => channels.get(channel.index) === channel;
     if (!isLive()) throw refused('the open was aborted');
     try {

@@ -36,7 +36,10 @@ export function offeredTerms(
   };
 }
 
-/** Returns the reason why this node refuses the channel type that a peer asks for (BOLT 2, "The open_channel Message"). */
+/**
+ * Returns the reason to refuse the peer's proposed `channel_type`, or undefined if we accept it
+ * (BOLT 2, "The open_channel Message").
+ */
 export function typeRefusal(
   message: OpenChannel,
   isTrusted: boolean,
@@ -57,8 +60,9 @@ export function typeRefusal(
 }
 
 /**
- * Returns the terms of a channel that a peer opens. A trusted peer gets zero-conf even without requesting it in
- * `channel_type`, because LDK cannot request it and relies on a `minimum_depth` of 0.
+ * Returns the terms of a channel that a peer opens. If the peer is trusted and has negotiated `option_zeroconf`, the
+ * channel is zero-conf even if `channel_type` does not say so. This is for LDK, which cannot request zero-conf in
+ * `channel_type` and instead relies on us sending a `minimum_depth` of 0.
  */
 export function acceptedTerms(features: ChannelData['features'], message: OpenChannel, isTrusted: boolean): Terms {
   const isZeroConf =

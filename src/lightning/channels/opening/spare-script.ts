@@ -1,8 +1,8 @@
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 
 /**
- * Gives all attempts to open a channel the same script until one attempt succeeds. Otherwise an attacker could use up
- * the wallet's addresses.
+ * Reuses one wallet script for all channel opens until an open succeeds. If each attempt got a fresh script, an
+ * attacker could use up the wallet's addresses with failed opens.
  */
 export class SpareScript {
   readonly #wallet: Pick<Wallet, 'newAddress'>;
@@ -17,7 +17,7 @@ export class SpareScript {
     return this.#script;
   }
 
-  /** Must be called when a channel keeps the script: the next attempt gets a new one. */
+  /** Call this when a channel has opened with the current script, so that the next open gets a fresh script. */
   used(): void {
     this.#script = undefined;
   }

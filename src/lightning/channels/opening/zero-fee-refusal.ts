@@ -1,6 +1,7 @@
 /**
- * Decides who may open a channel with zero-fee commitments. Such a commitment is relayed only with a CPFP transaction, so
- * a node without confirmed UTXOs cannot leave the channel unless the peer agrees.
+ * Decides which peers may open a channel with zero-fee commitments. A zero-fee commitment is only relayed together with
+ * a CPFP transaction. Without confirmed UTXOs to fund the CPFP transaction, we could not force close, and would depend
+ * on the peer's cooperation to close the channel.
  */
 import type { NodeId } from '../../../../protocols/units.ts';
 import { relaysZeroFee, type RelayOptions } from '../../chain/zero-fee-relay.ts';
@@ -11,7 +12,7 @@ type Settings = RelayOptions &
   Pick<LightningOptions, 'refusesZeroFee' | 'zeroConfPeers' | 'splicePeers' | 'contributions'>;
 
 interface Parts {
-  /** Returns whether the owner has configured this LSP, or the node is buying a channel from it. */
+  /** Returns true if the owner has configured this peer as an LSP, or if we are buying a channel from this peer. */
   readonly isOwnLsp: (nodeId: NodeId) => boolean;
   readonly couldCloseAnother: () => boolean;
   readonly peerLog: PeerLog;
@@ -34,7 +35,10 @@ const REFUSALS = {
   },
 } as const;
 
-/** Returns the text of the `error` for a peer that may not open a zero-fee channel now, and logs the reason. */
+/**
+ * If the peer may not open a zero-fee channel now, logs the reason and returns the text for our `error` message.
+ * Otherwise returns undefined.
+ */
 export function zeroFeeRefusal(settings: Settings, parts: Parts, nodeId: NodeId): string | undefined {
   const cause = causeOf(settings, parts, nodeId);
   if (cause === undefined) return undefined;
@@ -49,6 +53,9 @@ function causeOf(settings: Settings, parts: Parts, nodeId: NodeId): keyof typeof
   return isNamed(settings, nodeId) || parts.isOwnLsp(nodeId) || parts.couldCloseAnother() ? undefined : 'funds';
 }
 
-/** Only the settings make a peer known. A connection or an earlier channel does not, since anybody can create those. */
+/**
+ * Returns true if the owner's settings list this peer. An existing connection or an earlier channel is not enough to
+ * trust a peer, since anybody can connect to us or open a channel.
+ */
 const isNamed = ({ zeroConfPeers = [], splicePeers = [], contributions }: Settings, nodeId: NodeId): boolean =>
   zeroConfPeers.includes(nodeId) || splicePeers.includes(nodeId) || contributions?.amountsSat.has(nodeId) === true;

@@ -30,10 +30,12 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
 }
 
 /**
- * Returns the confirmation height of the current funding transaction. The short channel id alone does not prove a
- * confirmation, since it survives a reorg. A reorg may also revert the channel to an earlier funding output, and
- * `confirmation` is then unset. In that case, a confirmed spend of that output proves that the funding transaction is
- * confirmed too.
+ * Returns the confirmation height of the current funding transaction, or undefined if it is unconfirmed.
+ *
+ * The height normally comes from `confirmation`. However, that field is unset after a reorg reverts the channel to an
+ * earlier funding output. We then take the height from the short channel id, but only if a spend of the funding output
+ * has confirmed. The spend proves that the funding transaction is confirmed. The short channel id alone would not,
+ * because we keep the id after a reorg.
  */
 const fundedHeight = ({ confirmation, fundingSpend, shortChannelId }: ChannelData): number | undefined =>
   confirmation?.blockHeight ?? (fundingSpend && heightOf(shortChannelId));
@@ -49,7 +51,7 @@ function ownSplice(
   return [{ txid: displayTxid(funding.txid), kind, contributionSat, feeSat, blockHeight }];
 }
 
-/** Returns the height of the block that a short channel id names. */
+/** Returns the block height encoded in a short channel id. */
 export const heightOf = (shortChannelId: bigint | undefined): number | undefined =>
   shortChannelId === undefined ? undefined : scidToParts(shortChannelId).blockHeight;
 

@@ -14,7 +14,8 @@ import type { LiveChannel } from '../live-channel.ts';
 import { FUNDING_WEIGHT, spliceIn } from './splice-plans.ts';
 
 /**
- * `splice_refused`: nothing was sent to the peer. `splice_failed`: the negotiation failed. No funds moved either way.
+ * A splice did not happen, and no funds moved. The code is `splice_refused` if nothing was sent to the peer, and
+ * `splice_failed` if the negotiation with the peer failed.
  */
 export class SpliceError extends RunnelError {
   declare readonly code: 'splice_refused' | 'splice_failed';
@@ -22,7 +23,7 @@ export class SpliceError extends RunnelError {
 
 export const refused = (reason: string): SpliceError => new SpliceError('splice_refused', reason);
 
-/** The wallet reservation name for the UTXOs of a channel's splice or dual-funded open. */
+/** Returns the reference under which the wallet reserves UTXOs for a channel's splice or dual-funded open. */
 export const spliceReference = (channelIndex: number): string => `splice-${channelIndex}`;
 
 export const isSigningSplice = ({ value }: Pick<LiveChannel, 'value'>): boolean =>
@@ -32,10 +33,12 @@ export const hasReleasedUtxos = ({ value }: Pick<LiveChannel, 'value'>): boolean
   matchesState({ signing: 'withoutCoins' }, value.funding ?? 'single');
 
 /**
- * Returns whether the channel's UTXOs must stay reserved. A splice needs the reservation until the splice is signed and
- * recorded in the wallet. A dual-funded open needs it for as long as the funding transaction can still confirm, because
- * the wallet records that transaction only once it is confirmed. Until then, the peer could double-spend or replace the
- * transaction, and so invalidate any spend of our change.
+ * Returns whether the UTXOs that we contributed must stay reserved.
+ *
+ * - For a splice, they stay reserved until the splice is signed and recorded in the wallet.
+ * - For a dual-funded open, they stay reserved for as long as the funding transaction can still confirm, because the
+ *   wallet does not record that transaction until it confirms. Recording it earlier would be unsafe: the peer could
+ *   double-spend or replace the transaction, which would invalidate any spend of our change.
  */
 export function reservesUtxos(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
   const { openingAttempts: attempts } = channel.data;
@@ -43,7 +46,10 @@ export function reservesUtxos(channel: Pick<LiveChannel, 'value' | 'data' | 'isE
   return !channel.isEnded && (attempts.length === 0 || attempts.some(({ rival }) => rival?.isDeep !== true));
 }
 
-/** The peer may refuse an output below either side's dust limit (BOLT 2, "The tx_add_output Message"). */
+/**
+ * Returns the higher of the two sides' dust limits, since the peer may refuse an output below either limit
+ * (BOLT 2, "The tx_add_output Message").
+ */
 export const dustLimitOf = ({ data: { local, remote } }: LiveChannel): Sat =>
   maxOf(local.dustLimitSatoshis, remote?.dustLimitSatoshis ?? 0n);
 
@@ -54,7 +60,10 @@ export interface UtxoRequest {
   readonly commonWeight: number;
 }
 
-/** Reserves UTXOs and chooses change as for a new channel. Throws `SpliceError` or `WalletError`. */
+/**
+ * Selects and reserves UTXOs for our contribution, and adds change, in the same way as when funding a new channel.
+ * Throws `SpliceError` or `WalletError`.
+ */
 export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoRequest): Contribution {
   const { amountSat, feeratePerKw, commonWeight } = request;
   const { local, remote } = negotiated(channel.data);
@@ -71,8 +80,9 @@ export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoR
   const inputs = wallet.utxosSpentBy(transaction).flatMap((coin, place) => {
     const { hash: txid, index: outputIndex } = transaction.ins[place] ?? {};
     if (coin === undefined || txid === undefined || outputIndex === undefined) return [];
-    // The peer may require confirmed inputs (BOLT 2, "The splice_ack Message"). Replacing an unconfirmed parent would
-    // also invalidate the splice.
+    // Refuse to spend unconfirmed change, for two reasons. The peer may require confirmed inputs
+    // (BOLT 2, "The splice_ack Message"). Also, the splice would become invalid if its unconfirmed parent were
+    // replaced.
     if (waiting.some((each) => each.txid === displayTxid(txid)))
       throw refused(`a ${name} can spend only confirmed UTXOs, but this amount needs unconfirmed change`);
     const path = { chain: coin.chain, index: coin.index };

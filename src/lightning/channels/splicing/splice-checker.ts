@@ -38,13 +38,13 @@ export interface SpliceCheckerOptions {
   readonly ownParts: Pick<Contributions, 'partOf'>;
   readonly chain: Chain;
   readonly logger: Pick<Logger, 'debug'>;
-  /** Only these peers may splice. Without a list, all may. */
+  /** The peers that may initiate a splice. If undefined, any peer may. */
   readonly splicePeers?: readonly NodeId[] | undefined;
 }
 
 /**
- * Validates the terms and the peer's inputs of a splice or dual-funded open, while the channel waits in the state
- * `checking`. The rules are in machines/channel/splice/confirmable.ts.
+ * Validates a splice or dual-funded open: first its terms, and then each input that the peer adds. The channel waits
+ * for each result in the `checking` state. The rules are in machines/channel/splice/confirmable.ts.
  */
 export class SpliceChecker {
   readonly #options: SpliceCheckerOptions;
@@ -54,14 +54,15 @@ export class SpliceChecker {
     this.#options = options;
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Call this for each channel that a turn changed, once the turn is on disk. */
   changed(channel: LiveChannel): void {
     const { spliceConstruction: construction } = channel.data;
     if (construction === undefined || this.#asked.has(construction)) return;
     const check = dueCheck(channel.data);
     if (check === undefined || !matchesState({ negotiating: 'checking' }, channel.value.funding ?? 'single')) return;
     this.#asked.add(construction);
-    // If the check fails without a result, the quiescence timeout aborts the attempt after a minute.
+    // If we cannot deliver a result to the channel, just log the error. The quiescence timeout aborts the attempt after
+    // a minute.
     this.#answer(channel, construction, check).catch((error: unknown) =>
       this.#options.logger.debug({ err: error }, "could not respond to the peer's splice"),
     );
@@ -82,12 +83,13 @@ export class SpliceChecker {
       const isOpening = isDualFundingPending(present.data);
       const exposure = isTerms && !isOpening ? risk.spliceFault(present) : undefined;
       const result = typeof outcome === 'string' ? outcome : (exposure ?? outcome);
-      // Before interactive transaction construction has begun, the peer expects `error` rather than `tx_abort`.
+      // If a dual-funded open has not yet reached interactive transaction construction, the peer expects `error` rather
+      // than `tx_abort`. The `fundingUnavailable` event makes the channel send `error`.
       const type = isTerms && isOpening && attemptsOf(present.data).length === 0 ? 'fundingUnavailable' : 'abortSplice';
       turn.dispatch({
         to: 'channel',
         channelIndex,
-        // The reason is sent to the peer, so its amounts must be ASCII.
+        // Remove the non-ASCII thousands separators from amounts, because the reason is sent to the peer.
         event: typeof result === 'string' ? { type, reason: ungrouped(result) } : result,
       });
     });
@@ -113,9 +115,13 @@ export class SpliceChecker {
   }
 
   /**
-   * Stops a peer from merging two of our dual-funded opens into one transaction. Both may use the same change address,
-   * so the peer could pay our change once and keep the other amount. We reject a peer's input only if we contributed
-   * that UTXO to a dual-funded open. If we rejected all our UTXOs, the peer could probe which UTXOs are ours.
+   * Stops a peer from merging two of our dual-funded opens into one transaction. The two opens may use the same change
+   * address. In a merged transaction, the peer could include our change output only once and keep the other change
+   * amount.
+   *
+   * To merge the opens, the peer must add our UTXO from one open as its own input in the other. We therefore reject any
+   * input that we have contributed to a pending dual-funded open. We do not reject our other UTXOs, because the peer
+   * could use the rejections to probe which UTXOs are ours.
    */
   #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
     if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
@@ -143,7 +149,8 @@ export class SpliceChecker {
     const { outputIndex } = coin;
     const txid = displayTxid(coin.txid);
     const output = await chain.unspentOutput(txid, outputIndex);
-    // In an RBF attempt, the previous attempt may be in the mempool. The backend then reports the UTXO as spent.
+    // During an RBF attempt, the backend reports the UTXO as spent if an earlier attempt is in the mempool. Accept the
+    // input in that case.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
     return peerInputFault(`${txid}:${outputIndex}`, output);

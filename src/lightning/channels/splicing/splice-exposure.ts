@@ -1,7 +1,8 @@
 /**
- * Limits the value of a channel's HTLCs until its splice has enough confirmations. A peer can pin the splice in the
- * mempool, which keeps every commitment from confirming. No minimum feerate prevents this, since the peer can lower the
- * effective feerate with a large witness or a low-fee parent.
+ * Limits the total value of a channel's HTLCs until a pending splice has enough confirmations. The HTLCs are at risk
+ * because the peer can pin the splice in the mempool, and no commitment can confirm while the splice is pinned.
+ * Requiring a minimum feerate would not prevent pinning, since the peer can lower the effective feerate with a large
+ * witness or a low-fee parent.
  *
  * Dust HTLCs are exempt: they are never claimed on chain, and have their own limit.
  */
@@ -17,15 +18,16 @@ import type { LiveChannel } from '../live-channel.ts';
 type Channel = Pick<LiveChannel, 'data' | 'htlcs'>;
 
 /**
- * Returns whether a splice is pending. A splice is pending from the moment it is requested. It stops being pending once
- * it is confirmed and we have locked it, or once it can no longer confirm.
+ * Returns whether a splice is pending. A splice is pending from the moment it is requested until either:
+ * - it is confirmed and we have locked it, or
+ * - it can no longer confirm.
  */
 export const awaitsSplice = (data: ChannelData): boolean =>
   hasViableSplice(data)
     ? !splicesOf(data).some(({ isLockedLocally, confirmation }) => isLockedLocally && confirmation !== undefined)
     : data.spliceRequest !== undefined || data.spliceConstruction !== undefined;
 
-/** Returns the amount that counts towards the limit, which is 0 for a dust HTLC. */
+/** Returns how much of an HTLC counts towards the splice exposure limit: the full amount, or 0 for a dust HTLC. */
 export const exposedMsat = ({ data }: Channel, amountMsat: Msat): Msat =>
   amountMsat < toMsat(data.local.dustLimitSatoshis) ? 0n : amountMsat;
 
@@ -41,8 +43,9 @@ export function exposureFault(channel: Channel, limitSat: Sat): string | undefin
 }
 
 /**
- * Returns whether an incoming HTLC exceeds the limit. Unresolved HTLCs that arrived later are not counted, so the first
- * HTLCs of a batch can pass even if the whole batch exceeds the limit.
+ * Returns whether the incoming `htlc` takes the channel over the splice exposure limit. Unresolved HTLCs that arrived
+ * after `htlc` are not counted. This way, the first HTLCs of a batch can be accepted even if the whole batch exceeds
+ * the limit.
  */
 export function exceedsSpliceExposure(channel: Channel, htlc: HtlcDetails, limitSat: Sat): boolean {
   if (!awaitsSplice(channel.data) || exposedMsat(channel, htlc.amountMsat) === 0n) return false;

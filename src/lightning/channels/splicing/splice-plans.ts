@@ -13,15 +13,19 @@ import { feeFor, INPUT_WEIGHT } from '../../../bitcoin/wallet/coin-selection.ts'
 
 const FUNDING_OUTPUT_WEIGHT = outputWeight({ script: new Uint8Array(34) });
 /**
- * When Core Lightning weighs the shared input, it counts the byte with the number of witness items twice. It refuses a
- * fee that does not cover this extra weight (`psbt_input_get_weight` in bitcoin/psbt.c).
+ * Extra weight that we pay for to satisfy Core Lightning. When it computes the weight of the shared input, Core
+ * Lightning counts the one-byte witness item count twice (`psbt_input_get_weight` in bitcoin/psbt.c). It rejects our
+ * fee unless the fee covers that extra byte.
  */
 const SPARE_WEIGHT = 1;
 
 /** The weight of a funding transaction without its inputs and change. */
 export const FUNDING_WEIGHT = COMMON_WEIGHT + FUNDING_OUTPUT_WEIGHT;
 const SPLICE_WEIGHT = FUNDING_WEIGHT + SHARED_INPUT_WEIGHT + SPARE_WEIGHT;
-/** A margin for dual-funded opens, since implementations round each side's fee differently. */
+/**
+ * Extra weight that we pay for in a dual-funded open. This is a safety margin, since implementations round each side's
+ * fee differently.
+ */
 const ROUNDING_WEIGHT = 8;
 
 /**
@@ -30,7 +34,10 @@ const ROUNDING_WEIGHT = 8;
  */
 export const openingWeight = (isInitiator: boolean): number => (isInitiator ? FUNDING_WEIGHT : 0) + ROUNDING_WEIGHT;
 
-/** Returns an upper bound on the weight that we pay for. The default `commonWeight` is that of a splice's initiator. */
+/**
+ * Returns an upper bound on the weight that we pay for: our inputs, our outputs and `commonWeight`. By default,
+ * `commonWeight` covers the shared parts of a splice, which the initiator pays for.
+ */
 export const weightOf = (
   { inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>,
   commonWeight = SPLICE_WEIGHT,
@@ -51,16 +58,19 @@ export const spliceIn = (
 ): Contribution => ({ amountSat, inputs, outputs: change.filter((output) => output.amountSat >= dustLimitSat) });
 
 /**
- * The minimum feerate of an RBF attempt. It must satisfy the peer (BOLT 2, "The tx_init_rbf Message") and the mempools
- * (BIP 125, rule 4).
+ * Returns the minimum feerate for replacing the given attempt by RBF. The feerate must satisfy both the peer
+ * (BOLT 2, "The tx_init_rbf Message") and mempool policy (BIP 125, rule 4).
  */
 export const minFeerateAfter = ({ feeratePerKw }: Splice): number =>
   Math.max(minRbfFeerate(feeratePerKw), feeratePerKw + INCREMENTAL_FEERATE_PER_KW);
 
 /**
- * Returns whether the peer looks like LDK 0.2, which fails the channel when it receives `tx_init_rbf`. No feature bit
- * indicates this. We recognize LDK by two traits. Unlike Core Lightning, it rotates its funding key. Unlike eclair, it
- * lacks dual funding. Returns false if we have not received the peer's `init` since startup.
+ * Returns whether the peer appears to run LDK 0.2, which fails the channel on receiving `tx_init_rbf`. No feature bit
+ * signals this behavior, so we recognize LDK by two traits:
+ * - Unlike Core Lightning, LDK rotates its funding key in a splice.
+ * - Unlike eclair, LDK does not support dual funding.
+ *
+ * Returns false if we have not received the peer's `init` since startup.
  */
 export const mayLackRbf = (data: ChannelData, pending: Splice, peerFeatures: Uint8Array): boolean =>
   data.remote !== undefined &&
@@ -69,8 +79,9 @@ export const mayLackRbf = (data: ChannelData, pending: Splice, peerFeatures: Uin
   !hasFeature(peerFeatures, 'option_dual_fund');
 
 /**
- * Fee-bumps a splice-out of our whole balance. The output is reduced by the additional fee, since no balance is left to
- * pay it. The output is also reduced if the withdrawable amount has fallen since the last attempt.
+ * Fee-bumps a splice-out of our whole balance. No channel balance is left to pay the additional fee, so the fee is
+ * deducted from the amount paid out. That amount shrinks further if `maxSat`, the most that we may withdraw, has fallen
+ * since the last attempt.
  */
 export function replacementOfAll(before: Contribution, feeratePerKw: number, maxSat: Sat): Contribution {
   const amountSat = maxOf(before.amountSat, -maxSat);
@@ -79,8 +90,8 @@ export function replacementOfAll(before: Contribution, feeratePerKw: number, max
 }
 
 /**
- * Returns the same contribution at a higher feerate, without adding inputs. The additional fee comes from the change of
- * a splice-in if that is large enough, and otherwise from our channel balance.
+ * Returns the same contribution at a higher feerate, without adding inputs. If this is a splice-in with a large enough
+ * change output, the change pays the additional fee. Otherwise our channel balance pays it.
  */
 export function replacementOf(
   before: Contribution,
@@ -89,7 +100,8 @@ export function replacementOf(
   commonWeight = SPLICE_WEIGHT,
 ): Contribution {
   const weight = weightOf(before, commonWeight);
-  // Only the initiator must pay the incremental relay fee of BIP 125.
+  // Only the initiator must pay the incremental relay fee of BIP 125. We are the initiator if `commonWeight` includes
+  // `FUNDING_WEIGHT`.
   const minSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
   const moreSat = dueSat > minSat ? dueSat : minSat;

@@ -25,8 +25,8 @@ export interface SpliceProgress {
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 
 /**
- * Returns the confirmed splice attempt, or else the latest. Returns undefined once a close has spent the funding
- * output, although the attempts stay stored in case of a reorg.
+ * Returns the splice attempt that has confirmed, or the latest attempt if none has. Returns undefined once a close has
+ * spent the funding output, even though we keep the attempts in case of a reorg.
  */
 export const leadingSplice = (data: ChannelData): Splice | undefined =>
   data.fundingSpend === undefined ? (confirmedSplice(data) ?? data.splices?.at(-1)) : undefined;
@@ -53,8 +53,8 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
 }
 
 /**
- * Returns why RBF is impossible for a pending splice or dual-funded channel. It does not check whether the peer is
- * online.
+ * Returns the reason why a pending splice or dual-funded open cannot be fee-bumped by RBF, or undefined if it can. Does
+ * not check whether the peer is online.
  */
 export function whyNotReplaceable(
   channel: Channel,

@@ -5,13 +5,16 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import { RateLimiter } from '../../../common/runtime/rate-limiter.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
-/** Enough for four attempts with maximum-size `prevtx` fields, or for about a thousand typical splices. */
+/**
+ * Each channel's daily budget for splice negotiation messages. It is enough for four attempts with maximum-size
+ * `prevtx` fields, or for about a thousand typical splices.
+ */
 const BYTES_A_DAY = 4_000_000;
-/** The minimum charge per message, since even a short message needs a full journal entry. */
+/** Each message counts as at least this many bytes, since even a short message needs a full journal entry. */
 const MIN_BYTES = 500;
 /**
- * A message of an inbound dual-funded open is charged at this multiple of its size, since anybody can start such opens
- * for free.
+ * When a peer opens a dual-funded channel, each message counts as this multiple of its size. The limit is stricter
+ * because anybody can start such an open for free.
  */
 const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;
@@ -27,14 +30,14 @@ const COUNTED: ReadonlySet<Message['type']> = new Set([
 ] as const);
 
 /**
- * In these `funding` states, `tx_abort` is accepted even over the limit. The channel could otherwise get stuck, since
- * some of these states survive a reconnect.
+ * The states of the `funding` region in which we accept `tx_abort` even if the peer is over the rate limit. Some of
+ * these states survive a reconnect, so the channel could get stuck in them without a `tx_abort`.
  */
 const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures', 'signing.withoutCoins'];
 
 /**
- * Rate-limits splice negotiation messages, with which a peer could fill the journal at no cost. The limit lives outside
- * the statechart, which has no clock.
+ * Rate-limits splice negotiation messages, so that a peer cannot fill the journal with them at no cost. The limit is
+ * enforced here because the statechart has no clock.
  */
 export class SpliceRateLimit {
   readonly #bytes: RateLimiter;
@@ -43,7 +46,10 @@ export class SpliceRateLimit {
     this.#bytes = new RateLimiter(clock, { burst: BYTES_A_DAY, perSecond: BYTES_A_DAY / 86_400 }, MAX_CHANNELS);
   }
 
-  /** Charges a message of `size` bytes to the limit. Returns the reason for rejecting it, or undefined. */
+  /**
+   * Counts a message of `size` bytes against the rate limit. Returns the reason to reject the message, or undefined if
+   * the message is allowed.
+   */
   refusal(
     channel: Pick<LiveChannel, 'index' | 'nodeId' | 'value' | 'data'>,
     { type }: Message,
@@ -52,7 +58,8 @@ export class SpliceRateLimit {
     if (!COUNTED.has(type)) return undefined;
     const { index, nodeId, value, data } = channel;
     const factor = isDualFundingPending(data) && !data.isOpener ? OPENING_FACTOR : 1;
-    // The key includes the peer, since the index of a failed open may be reused for another peer.
+    // Key the limit by peer as well as by channel index, since the index of a failed open may be reused for another
+    // peer.
     if (this.#bytes.take(`${nodeId}/${index}`, factor * Math.max(size, MIN_BYTES))) return undefined;
     if (type === 'tx_abort' && ABORTABLE.some((state) => matchesState(state, value.funding ?? 'single')))
       return undefined;

@@ -101,35 +101,38 @@ const utxosOf = ({ splices }: ChannelData): Outpoint[] =>
   }));
 
 /**
- * Starts the splices and RBF attempts that the owner requests. Their UTXOs stay reserved until the wallet has recorded
- * the transaction.
+ * Starts splices and RBF attempts at the owner's request. The UTXOs that we contribute stay reserved until the wallet
+ * has recorded the transaction.
  */
 export class Splicer {
   readonly #options: SplicerOptions;
-  /** The `splice` calls in progress, by channel index. The value is undefined until the channel has the request. */
+  /**
+   * The `splice` calls in progress, by channel index. The value is undefined until the request has been dispatched to
+   * the channel.
+   */
   readonly #calls = new Map<number, Waiter | undefined>();
-  /** The cancel functions of the `SIGNING_MINUTES` timers, by channel index. */
+  /** Maps a channel index to the function that cancels the channel's `SIGNING_MINUTES` timer. */
   readonly #cancelTimers = new Map<number, () => void>();
 
   constructor(options: SplicerOptions) {
     this.#options = options;
   }
 
-  /** Returns what the splice would do, and changes nothing. Throws `SpliceError` or `WalletError`. */
+  /** Returns the plan for a splice as a dry run, without changing anything. Throws `SpliceError` or `WalletError`. */
   preview(channel: LiveChannel, order: SpliceOrder): SplicePlan {
     const contribution = this.#options.wallet.dryRun(() => this.#plan(channel, order));
     return { contribution, feeSat: feeOf(contribution) };
   }
 
-  /** Returns the maximum amount that a splice can pay to the script now, after its fee. */
+  /** Returns the maximum amount that we can splice out to `script` now, after deducting the splice fee. */
   maxSpliceOutSat({ data, htlcs }: LiveChannel, script: Uint8Array, feeratePerKw: number): Sat {
     const freeSat = withdrawableSat({ data, htlcs, environment: this.#options });
     return maxOf(freeSat + spliceOut({ script, amountSat: 0n }, feeratePerKw).amountSat, 0n);
   }
 
   /**
-   * Splices the channel, within the quiescence timeout of one minute. Rejects with `SpliceError`, `WalletError` or a
-   * chain backend error.
+   * Splices the channel. The negotiation must finish within the one-minute quiescence timeout. Rejects with
+   * `SpliceError`, `WalletError` or a chain backend error.
    */
   async splice(channel: LiveChannel, order: SpliceOrder): Promise<SpliceOutcome> {
     const { wallet, chain, dispatcher, channels } = this.#options;
@@ -155,7 +158,10 @@ export class Splicer {
     }
   }
 
-  /** Must be called just before the channel receives `tx_signatures`. Reserves released UTXOs again if possible. */
+  /**
+   * Must be called just before the channel receives `tx_signatures`. If we released our UTXOs because the peer was slow
+   * to sign, tries to reserve them again.
+   */
   signed(channel: LiveChannel, turn: Turn): void {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
@@ -165,20 +171,22 @@ export class Splicer {
     if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
     wallet.reserveUtxos(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
-    // The channel ignores a `tx_signatures` that arrives before `commitment_signed`. In that case, release the UTXOs
-    // again.
+    // Release the UTXOs again if the channel ignored the `tx_signatures`. The channel does so if the message arrives
+    // before `commitment_signed`.
     turn.afterCommit(() => {
       if (hasReleasedUtxos(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
     });
   }
 
-  /** Must be called when an attempt has ended before this node signed it. */
+  /**
+   * Rejects the pending `splice` call. Must be called when a splice or RBF attempt is aborted before we have signed it.
+   */
   failed({ index, data }: LiveChannel, reason: string): void {
     const name = isDualFundingPending(data) ? 'RBF attempt' : 'splice';
     this.#calls.get(index)?.reject(new SpliceError('splice_failed', `the ${name} failed: ${reason}`));
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Call this for each channel that a turn changed, once the turn is on disk. */
   changed(channel: LiveChannel, before: ChannelStateValue): void {
     const { index, value, data } = channel;
     const waiter = this.#calls.get(index);
@@ -186,13 +194,14 @@ export class Splicer {
     this.#limitSigning(channel);
     const splice = attemptsOf(data).at(-1);
     if (channel.isEnded) waiter?.reject(new SpliceError('splice_failed', 'the channel is closed'));
-    // Identify our attempt by its feerate. After a failed RBF attempt, the latest attempt has a lower feerate.
+    // Use the feerate to check that `splice` is the attempt that the caller requested. If the caller's RBF attempt
+    // failed, `splice` is an earlier attempt with a lower feerate.
     if (waiter === undefined || splice?.feeratePerKw !== waiter.feeratePerKw) return;
     if (!isSigningSplice(channel) || value.connection !== 'online')
       waiter.resolve({ splice, isBroadcast: splice.remoteSignatures !== undefined });
   }
 
-  /** Rejects the calls that are under way. */
+  /** Rejects all `splice` calls in progress. */
   stop(): void {
     for (const cancel of this.#cancelTimers.values()) cancel();
     for (const waiter of this.#calls.values()) waiter?.reject(new RunnelError('node_stopping', 'the node is stopping'));
@@ -202,7 +211,8 @@ export class Splicer {
     const { clock, dispatcher } = this.#options;
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
-    // An RBF attempt needs no timer, since the previous attempt already spends the same UTXOs.
+    // Only a splice's first attempt needs a timer to release our UTXOs. In an RBF attempt there is nothing to release,
+    // since the previous attempt already spends the same UTXOs.
     if (data.splices?.length !== 1 || utxosOf(data).length === 0 || !reservesUtxos(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);
@@ -245,7 +255,8 @@ export class Splicer {
     const { data, htlcs, index } = channel;
     requireReady(channel);
     if (this.#options.channels.isFrozen(index)) throw refused('the channel is frozen');
-    // A peer could merge the two splices into one transaction, pay the output once, and keep the other amount.
+    // Refuse an output if a pending splice of another channel has an identical output. A peer could merge the two
+    // splices into one transaction, pay the output once, and keep the other amount.
     const others = [...this.#options.channels.all()].filter((other) => other.index !== index).flatMap(pendingOutputs);
     const isPending = ({ script, amountSat }: Output): boolean =>
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
