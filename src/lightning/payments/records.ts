@@ -22,7 +22,7 @@ export interface AttemptRecord {
 /** A payment that this node made or is making. */
 export interface PaymentRecord {
   readonly paymentHash: Uint8Array;
-  /** The owner's name for the payment, if it has one. */
+  /** The owner's label for the payment, if any. */
   readonly label?: string;
   readonly status: PaymentStatus;
   readonly payee: NodeId;
@@ -32,7 +32,10 @@ export interface PaymentRecord {
   /** The fees of the parts that succeeded or are in flight. */
   readonly feeMsat: Msat;
   readonly isKeysend: boolean;
-  /** The payment uses blinded paths. `payee` is then the invoice's signing key, which may not be a node id. */
+  /**
+   * Whether the payment uses blinded paths. If so, `payee` is the invoice's signing key, which is not necessarily a
+   * node id.
+   */
   readonly isBlinded: boolean;
   /** For a refund, the payment hash of the refunded invoice. */
   readonly refundOf: Uint8Array | undefined;
@@ -48,20 +51,21 @@ export interface PaymentRecord {
   readonly attempts: readonly AttemptRecord[];
 }
 
-/** `arrived`: the payment would have reached the payee. */
+/** The status `arrived` means that the probe reached the payee, so a real payment would have arrived too. */
 export type ProbeStatus = 'inFlight' | 'arrived' | 'failed';
 
 /** One HTLC of a probe, and how it ended. */
 export interface ProbeAttemptRecord extends Omit<AttemptRecord, 'status'> {
   /**
-   * `stopped`: a node of the route failed it. `notSent`: it never left this node, which says nothing about the route.
+   * - `stopped`: a node on the route failed the HTLC.
+   * - `notSent`: the HTLC never left this node, so the attempt tells us nothing about the route.
    */
   readonly status: 'inFlight' | 'arrived' | 'stopped' | 'notSent';
   /** Undefined until the channel has offered the HTLC. */
   readonly htlc: HtlcLocation | undefined;
 }
 
-/** A probe that this node made or is making. No probe ever pays. */
+/** A probe that this node made or is making. A probe never transfers funds. */
 export interface ProbeRecord extends Pick<
   PaymentRecord,
   | 'paymentHash'
@@ -79,8 +83,9 @@ export interface ProbeRecord extends Pick<
 }
 
 /**
- * `accepted`: some MPP parts have arrived and the rest are awaited. For a hold invoice, it means that all parts have
- * arrived and the owner must settle or cancel.
+ * The meaning of `accepted` depends on the kind of invoice:
+ * - For an ordinary invoice, some MPP parts have arrived, and we are waiting for the rest.
+ * - For a hold invoice, all parts have arrived, and the owner must settle or cancel.
  */
 export type InvoiceStatus = 'open' | 'accepted' | 'paid' | 'expired' | 'canceled';
 
@@ -98,32 +103,38 @@ export interface InvoiceRecord {
   /** The restricted token that made the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly isTemporary: boolean;
-  /** Set for an invoice with blinded paths. False if we are the introduction node of a path, which reveals our id. */
+  /**
+   * Whether the invoice's blinded paths hide our node id. False if we are the introduction node of any path. Undefined
+   * for an invoice without blinded paths.
+   */
   readonly isHidden?: boolean | undefined;
   /** The custom TLV records of a keysend payment. */
   readonly customRecords: readonly RawRecord[];
   readonly amountMsat: Msat | undefined;
-  /** The price in another currency from which the amount was converted. */
+  /** The original price, if the amount was converted from another currency. */
   readonly price?: Conversion | undefined;
   /** The channel opening fee that an LSP deducted from the payment. */
   readonly liquidityFeeMsat?: Msat;
   readonly isHold: boolean;
   /**
-   * The accepted payment of a hold invoice, set from the arrival of all parts until the owner settles or cancels. The
-   * node cancels the invoice automatically at block `cancelHeight`.
+   * The accepted payment of a hold invoice. This field is set once all parts have arrived, and cleared when the owner
+   * settles or cancels. The node cancels the invoice automatically at block `cancelHeight`.
    */
   readonly held: { readonly amountMsat: Msat; readonly cancelHeight: number } | undefined;
   readonly createdAtMs: number;
   readonly expiresAtMs: number | undefined;
   readonly paidAtMs: number | undefined;
   readonly receivedMsat: Msat | undefined;
-  /** The total of all refunds, including routing fees. A refund in flight counts with its fee limit. */
+  /**
+   * The total of all refunds, including routing fees. For a refund that is still in flight, we count its fee limit as
+   * its fee.
+   */
   readonly refundedMsat?: Msat;
   /** Undefined until the invoice is paid. */
   readonly preimage: Uint8Array | undefined;
 }
 
-/** `lost`: the outgoing HTLC was paid, the incoming one was not. */
+/** The status `lost` means that we paid the outgoing HTLC but could not claim the incoming HTLC. */
 export type ForwardStatus = 'inFlight' | 'settled' | 'failed' | 'lost';
 
 /** An HTLC that this node forwarded, or was asked to forward. */
@@ -135,16 +146,22 @@ export interface ForwardRecord {
   readonly incomingChannelIndex: number;
   readonly incomingHtlcId: bigint;
   readonly incomingMsat: Msat;
-  /** The short channel id that the onion gave. */
+  /** The outgoing short channel id, as specified in the onion. */
   readonly outgoingShortChannelId: bigint;
   readonly outgoingChannelIndex: number | undefined;
   readonly outgoingHtlcId: bigint | undefined;
   readonly outgoingMsat: Msat;
   /** The fee earned: 0 unless the forward is settled, and negative if it is lost. */
   readonly feeMsat: Msat;
-  /** BOLT 4's name of the failure if this node failed the HTLC, or `downstream`. */
+  /**
+   * If this node failed the HTLC, the BOLT 4 name of the failure. If a later node on the route failed the HTLC, the
+   * string `downstream`.
+   */
   readonly failureCode: string | undefined;
-  /** Set if this node failed the HTLC because the incoming peer had used up its share of the outgoing channel. */
+  /**
+   * Set if we failed the HTLC because the incoming peer had used up its share of the outgoing channel. The value says
+   * whether the peer ran out of HTLC slots or of liquidity.
+   */
   readonly limit: ShareLimit | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
@@ -157,13 +174,16 @@ export type PaymentsNotice =
   | { readonly type: 'invoice'; readonly invoice: InvoiceRecord }
   | { readonly type: 'forward'; readonly forward: ForwardRecord }
   | JamNotice
-  /** The jam that was reported with this key has ended. */
+  /** A channel jam has ended. `key` identifies the earlier `JamNotice`. */
   | { readonly type: 'jamOver'; readonly key: string }
   | LossNotice
   /** The funds are safe again. `key` identifies the earlier notice that reported them at risk. */
   | { readonly type: 'lossAverted'; readonly key: string };
 
-/** Reports that a forward was rejected because its incoming peer has used up its share of the outgoing channel. */
+/**
+ * Reports that we rejected a forward because the incoming peer has used up its share of the outgoing channel's HTLC
+ * slots or liquidity.
+ */
 export interface JamNotice {
   readonly type: 'jam';
   readonly key: string;
@@ -177,7 +197,7 @@ export interface JamNotice {
 /** A report for the node's owner: money is lost or may be lost. */
 export interface LossNotice {
   readonly type: 'loss';
-  /** Names the HTLC or forward that the notice concerns. A later notice of the same key replaces this one. */
+  /** Identifies the affected HTLC or forward. A later notice with the same key replaces this notice. */
   readonly key: string;
   readonly isCertain: boolean;
   readonly paymentHash: Uint8Array;
@@ -190,7 +210,10 @@ export interface LossNotice {
  */
 export interface UnexpectedEvent {
   readonly actor: 'payment' | 'invoice' | 'forwarding' | 'tip' | 'offer' | 'payout';
-  /** The payment hash, the HTLC, the payee of a tip, or the id of an offer or a payout. */
+  /**
+   * Identifies the actor. Depending on `actor`, this is a payment hash, an HTLC, the payee of a tip, or the id of an
+   * offer or a payout.
+   */
   readonly key: string;
   readonly state: string;
   readonly event: string;
@@ -199,7 +222,7 @@ export interface UnexpectedEvent {
 export interface Page {
   /** The maximum number of entries to return, newest first. The default is 100. */
   readonly limit?: number;
-  /** The number of newest entries that are left out. */
+  /** The number of entries to skip, starting from the newest. */
   readonly offset?: number;
   /** The `next` value of the previous page. */
   readonly cursor?: string;
@@ -207,10 +230,13 @@ export interface Page {
   readonly sinceMs?: number;
   /** Omits entries that were made after this time. */
   readonly untilMs?: number;
-  /** Omits entries that were not settled in this period. Applies only to payments, invoices and forwards. */
+  /**
+   * Selects only the entries that were settled between `paidSinceMs` and `paidUntilMs`. Applies only to payments,
+   * invoices and forwards.
+   */
   readonly paidSinceMs?: number;
   readonly paidUntilMs?: number;
-  /** Omits entries that have no HTLC in this channel. */
+  /** Selects only the entries that have an HTLC in this channel. */
   readonly channelIndex?: number;
 }
 

@@ -17,8 +17,8 @@ export interface InvoiceExpiryOptions {
 }
 
 /**
- * Expires open invoices, and later deletes the temporary ones. Each of these two tasks has a single timer, set for the
- * next invoice that is due according to the database.
+ * Expires open invoices, and later deletes temporary invoices that were not paid. Expiry and deletion each use a single
+ * timer. Each timer is set to the earliest due time in the database.
  */
 export class InvoiceExpiry {
   readonly #options: InvoiceExpiryOptions;
@@ -32,7 +32,7 @@ export class InvoiceExpiry {
     if (expiresAtMs < (this.#options.timers.timeOf('expiry') ?? Infinity)) this.watch();
   }
 
-  /** Sets the timers for the invoices that expire or are deleted next. */
+  /** Sets one timer for the next invoice expiry, and another timer for the next invoice deletion. */
   watch(): void {
     const { store, expire, remove } = this.#options;
     this.#await('expiry', store.nextExpiryMs(), (nowMs) => {

@@ -24,22 +24,28 @@ import { routeHints } from './route-hints.ts';
 export interface InvoiceRequest {
   /** If left out, the payer chooses the amount. */
   readonly amountMsat?: Msat;
-  /** The price in another currency from which the amount was converted. */
+  /** The original price, if the amount was converted from another currency. */
   readonly price?: Conversion;
   readonly description?: string;
-  /** SHA-256 of a description that the payer gets by other means. Only the owner then sees `description`. */
+  /**
+   * The SHA-256 of a description that the payer gets by other means. If set, the encoded invoice contains this hash
+   * instead of `description`, and `description` is visible only to the node's owner.
+   */
   readonly descriptionHash?: Uint8Array;
   /** The default is one hour. */
   readonly expirySeconds?: number;
   /** Set for a hold invoice, whose payment is held until the owner settles or cancels it. */
   readonly hold?: HoldTerms;
-  /** The restricted token that makes the invoice. A restricted token may refund only its own invoices. */
+  /** The restricted API token that creates the invoice. A restricted token may refund only its own invoices. */
   readonly tokenId?: number;
-  /** The invoice is deleted some time after its expiry, unless it is paid. */
+  /** If true, the invoice is deleted some time after it expires unpaid. */
   readonly isTemporary?: boolean;
-  /** The invoice has blinded paths in place of this node's id, and can be paid over these alone. */
+  /** If true, the invoice contains blinded paths instead of our node id, and can be paid only over those paths. */
   readonly blind?: boolean;
-  /** The default is `wanted`. With `required`, the request is refused if no peer can begin a blinded path. */
+  /**
+   * How important it is that the blinded paths hide our node id. The default is `wanted`. With `required`, the request
+   * is refused if we cannot build a blinded path through any peer.
+   */
   readonly hiding?: Hiding;
   readonly jit?: JitHint;
   /** A custom encoder for an invoice with blinded paths, such as BOLT 12. If it throws, no invoice is created. */
@@ -47,8 +53,8 @@ export interface InvoiceRequest {
 }
 
 /**
- * The route hint for a just-in-time channel, which an LSP opens when the payment arrives (bLIP 52). The invoice has no
- * other hint.
+ * The route hint for a just-in-time channel (bLIP 52). An LSP opens this channel when the payment arrives. An invoice
+ * with this hint contains no other route hints.
  */
 export interface JitHint {
   readonly hop: RouteHint;
@@ -61,17 +67,19 @@ export interface JitHint {
 export interface BlindedTerms {
   readonly paymentHash: Uint8Array;
   readonly paths: readonly PayablePath[];
-  /** False if one of the paths begins at this node. */
+  /** False if this node is the introduction node of any of the paths. */
   readonly isHidden: boolean;
-  /** The invoice was made at this time, in seconds since 1970. */
+  /** The invoice's creation time, in seconds since 1970. */
   readonly timestamp: number;
   readonly expirySeconds: number;
 }
 
 export interface HoldTerms {
-  /** The hash of a preimage that the owner keeps. If left out, this node generates and stores the preimage. */
+  /**
+   * The payment hash, if the node's owner keeps the preimage. If left out, this node generates and stores the preimage.
+   */
   readonly paymentHash?: Uint8Array;
-  /** The minimum number of blocks that the owner has to settle or cancel. The default is one day. */
+  /** The owner gets at least this many blocks to settle or cancel the payment. The default is one day's worth. */
   readonly blocks?: number;
 }
 
@@ -89,15 +97,17 @@ export interface MadeInvoice {
   readonly paymentSecret: Uint8Array;
   readonly minFinalCltvExpiryDelta: number;
   readonly expiresAtMs: number;
-  /** Undefined for an invoice without blinded paths. */
+  /** Whether the blinded paths hide our node id. Undefined for an invoice without blinded paths. */
   readonly isHidden: boolean | undefined;
 }
 
 export const DEFAULT_EXPIRY_SECONDS = 3_600;
 /**
- * BOLT 2, "`cltv_expiry_delta` Selection": the `min_final_cltv_expiry_delta` of our invoices. It exceeds the BOLT 11
- * default. With that default, an HTLC would arrive so close to its expiry that we would force close to claim it. Our
- * value also includes a margin for blocks that are mined while we wait for the remaining parts of an MPP payment.
+ * BOLT 2, "`cltv_expiry_delta` Selection": the `min_final_cltv_expiry_delta` of our invoices.
+ *
+ * Our value exceeds the BOLT 11 default. With the default, an HTLC would arrive so close to its expiry that we would
+ * force close the channel to claim the HTLC. Our value also includes a margin, because blocks may be mined while we
+ * wait for the remaining parts of an MPP payment.
  */
 export const MIN_FINAL_CLTV_EXPIRY_DELTA = MIN_BLOCKS_TO_FULFILL + 3;
 
@@ -106,7 +116,8 @@ export const DEFAULT_HOLD_BLOCKS = 144;
 /** BOLT 11, "Feature Bits": this node accepts multi-part payments (MPP). */
 const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
 /**
- * bLIP 52: MPP is disabled if the LSP does not know the amount, since it could not tell when all parts have arrived.
+ * The invoice features without MPP, for a just-in-time channel (bLIP 52). We use them if the LSP does not know the
+ * payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
  */
 const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
 /** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
@@ -150,7 +161,8 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
       secp256k1.signRecoverable(hash, randomBytes(32)),
     );
-  // Payers never learn this secret, so they cannot identify us by paying the invoice outside its blinded paths.
+  // The payment secret is derived from the `path_id`, and payers never learn it. A payer therefore cannot test whether
+  // we are the payee by paying us directly, outside the blinded paths.
   return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
 }
 
@@ -197,7 +209,10 @@ function textWithHints(
   );
 }
 
-/** Throws `PaymentError` if hiding is required but impossible, and `chain_old` if our chain tip is stale. */
+/**
+ * Builds the blinded paths of an invoice. Throws `no_blinded_path` if `hiding` is `required` and no path can hide our
+ * node id. Throws `chain_old` if our chain tip is stale.
+ */
 function blindedPaths(
   { signer, directory, randomBytes }: InvoiceMakerOptions,
   { amountMsat, hiding = 'wanted' }: InvoiceRequest,
@@ -226,7 +241,7 @@ function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<Mad
   return { preimage, paymentHash: sha256(preimage) };
 }
 
-/** Throws `PaymentError` unless the amount can be paid. */
+/** Throws `PaymentError` unless the amount is between 1 msat and `MAX_MSAT`. */
 export function checkAmount(amountMsat: Msat): void {
   if (amountMsat >= 1n && amountMsat <= MAX_MSAT) return;
   const expected = amountMsat < 1n ? 'more than 0' : `at most ${formatMsat(MAX_MSAT)}`;

@@ -16,8 +16,8 @@ const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
 };
 
 /**
- * A hold invoice is reported as accepted only once all parts have arrived, since the owner may deliver the goods on
- * seeing that status.
+ * Returns the invoice status that the API reports. A hold invoice stays `open` until all MPP parts have arrived,
+ * because the owner may deliver the goods as soon as the status is `accepted`.
  */
 export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
   state === 'collecting' && data.isHold ? 'open' : STATUS[state];

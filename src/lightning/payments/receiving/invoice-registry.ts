@@ -53,17 +53,20 @@ export interface InvoiceRegistryOptions extends InvoiceMakerOptions {
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
   readonly publish: (notice: PaymentsNotice) => void;
-  /** Deletes an invoice's data from other tables. It runs in the turn that deletes the invoice. */
+  /** Deletes an invoice's related data from other tables. Called in the same turn that deletes the invoice. */
   readonly onDeleted: (paymentHash: Uint8Array) => void;
   readonly onReceived: PaymentsListener['received'];
-  /** Called once all HTLCs of a paid invoice are irrevocably resolved, and that state is on disk. */
+  /** Called once all HTLCs of a paid invoice are irrevocably resolved and their resolution is stored on disk. */
   readonly onSettled: (paymentHash: Uint8Array) => void;
   readonly onMoney?: MoneyListener;
   readonly jit?: () => JitGate;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
-/** The cache size for new open invoices. Most are paid within moments, so the cache saves a database read. */
+/**
+ * The number of recent open invoices that we cache. Most invoices are paid right after they are created, so the cache
+ * usually saves a database read.
+ */
 const RECENT_INVOICES = 1_024;
 
 /**
@@ -98,7 +101,7 @@ export class InvoiceRegistry {
     return this.#live;
   }
 
-  /** Creates an invoice. Throws `PaymentError` or `InvoiceError`, and then nothing is made. */
+  /** Creates an invoice. On failure, throws `PaymentError` or `InvoiceError` and stores nothing. */
   create(request: InvoiceRequest): InvoiceRecord {
     const nowMs = this.#options.clock.now();
     const made = makeInvoice(this.#options, request, nowMs);
@@ -119,7 +122,10 @@ export class InvoiceRegistry {
     return true;
   }
 
-  /** Cancels an invoice, unless it is already expired or canceled. Throws `PaymentError` if it is unknown or paid. */
+  /**
+   * Cancels an invoice. Does nothing if the invoice is already expired or canceled. Throws `PaymentError` if the
+   * invoice is unknown or paid.
+   */
   cancel(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.#known(paymentHash);
     if (isPaid(invoice)) {
@@ -131,8 +137,10 @@ export class InvoiceRegistry {
   }
 
   /**
-   * Settles a hold invoice. `given` is the preimage, which may be omitted if we generated it. Throws `PaymentError`,
-   * without revealing the preimage, if the preimage is wrong or the invoice has no accepted payment.
+   * Settles a hold invoice with the preimage `given`. The caller may omit `given` if this node generated the preimage.
+   *
+   * Throws `PaymentError` if the preimage is wrong or the invoice has no accepted payment. In both cases, the preimage
+   * is not revealed to the payer.
    */
   settle(paymentHash: Uint8Array, given: Uint8Array | undefined, tokenId?: number): InvoiceRecord {
     const { clock, directory } = this.#options;
@@ -140,8 +148,8 @@ export class InvoiceRegistry {
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
-      // Settling obliges the invoice's creator to deliver the goods. A restricted token that did not create the invoice
-      // must therefore provide the preimage.
+      // Settling obliges the invoice's creator to deliver the goods. A restricted token may therefore settle somebody
+      // else's invoice only by providing the preimage.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
         throw new PaymentError(
           'invoice_of_another',
@@ -151,7 +159,8 @@ export class InvoiceRegistry {
       invoice.preimage = preimage;
       const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
       this.#send(invoice, { type: 'settle', blockHeight, nowMs, isLost: isLost(invoice, directory) });
-      // The statechart cancels instead of settling if a part was lost on chain or is too close to its expiry.
+      // If a part was lost on chain or is too close to its expiry, the statechart has canceled the invoice instead of
+      // settling it.
       if (!isPaid(invoice)) throw notAccepted(storedInvoice(invoice));
     }
     return invoiceRecord(storedInvoice(invoice));
@@ -163,7 +172,7 @@ export class InvoiceRegistry {
     if (invoice !== undefined && !isPaid(invoice)) this.cancel(paymentHash);
   }
 
-  /** Returns an invoice as it is in the current turn. */
+  /** Returns an invoice, including any uncommitted changes from the current turn. */
   get(paymentHash: Uint8Array): InvoiceRecord | undefined {
     const invoice = this.#find(paymentHash);
     return invoice && invoiceRecord(storedInvoice(invoice));
@@ -192,7 +201,9 @@ export class InvoiceRegistry {
       : store.archived.invoice(htlc.paymentHash)?.substituteHash;
     const known = substitute === undefined ? named : this.#find(substitute);
     const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), substitute);
-    // The preimage of an archived invoice is public, so anybody could send it again as a keysend payment.
+    // Fail the HTLC if it matches no invoice and is not a valid keysend payment. Also fail it if its hash belongs to an
+    // archived invoice. The preimage of an archived invoice is public, so anybody could reuse that preimage in a
+    // keysend payment.
     if (made === undefined || (known === undefined && store.archived.invoice(substitute ?? htlc.paymentHash)))
       return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const invoice = known ?? this.#add(made);
@@ -292,7 +303,7 @@ export class InvoiceRegistry {
     return row && liveInvoice(row);
   }
 
-  /** Throws `PaymentError` `invoice_unknown`. */
+  /** Returns the invoice, or throws a `PaymentError` with the code `invoice_unknown`. */
   #known(paymentHash: Uint8Array): LiveInvoice {
     const invoice = this.#find(paymentHash);
     if (invoice !== undefined) return invoice;
@@ -346,7 +357,8 @@ export class InvoiceRegistry {
       if (lostMsat > 0n) publish(lossNotice(invoice, lostMsat));
       if (isRefused || (state === before && lostMsat <= 0n)) return;
       if (before === 'settling' && state !== before) onSettled(paymentHash);
-      // `settling` was already reported as paid. A second event could make a shop deliver twice.
+      // We already reported the invoice as paid when it entered `settling`. Do not publish a second event, because a
+      // shop might then deliver twice.
       if (before === 'settling' && state === 'paid' && lostMsat === 0n) return;
       publish({ type: 'invoice', invoice: invoiceRecord(storedInvoice(invoice)) });
       if (state === 'open') this.#expiry.opened(data.expiresAtMs);

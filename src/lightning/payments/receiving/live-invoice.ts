@@ -15,13 +15,13 @@ import { LiveActor } from '../../../common/runtime/live-actor.ts';
 import { hashKey, type StoredInvoice } from '../storage/invoice-store.ts';
 import type { InvoiceRequest, MadeInvoice } from './invoice-maker.ts';
 
-/** An invoice in memory: its actor, and the data that the statechart does not need. */
+/** An invoice in memory. It consists of the invoice's actor and of extra data that is kept outside the statechart. */
 export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'preimage' | 'invoice'> {
   readonly key: string;
   /** The encoded invoice. It changes when the route hints are refreshed. */
   invoice: string | undefined;
   readonly actor: LiveActor<InvoiceEvent, InvoiceEffect, InvoiceState, InvoiceData>;
-  /** May be undefined for a hold invoice, since the owner need not provide the preimage before settling. */
+  /** May be undefined for a hold invoice, since the owner can withhold the preimage until settlement. */
   preimage: Uint8Array | undefined;
   readonly partSecrets: Map<string, Uint8Array>;
   /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
@@ -74,7 +74,8 @@ export function spontaneousInvoice(
       paymentHash: recordHash,
       paymentSecret: undefined,
       amountMsat: undefined,
-      // A keysend payer has seen no invoice, so require only our minimum CLTV delta.
+      // A keysend payer has no invoice from which to learn our usual final CLTV delta. We therefore require only the
+      // minimum that we need to fulfill the HTLC.
       minFinalCltvExpiryDelta: MIN_BLOCKS_TO_FULFILL,
       isHold: false,
       expiresAtMs: undefined,
@@ -92,11 +93,13 @@ export function spontaneousInvoice(
 }
 
 /**
- * Returns a secret substitute hash for an HTLC that matches a blinded invoice but did not arrive over one of its paths.
- * The HTLC is looked up and recorded under the substitute, so we behave as if the invoice did not exist.
+ * Returns a secret substitute for the payment hash if an HTLC matches a blinded invoice but bypassed the invoice's
+ * blinded paths. The caller looks up and records the HTLC under the substitute hash, so we behave as if the invoice did
+ * not exist.
  *
- * Otherwise a payer could reuse the invoice's preimage in keysend payments to many nodes. We would be the only node to
- * reject such a payment, which would identify us.
+ * This protects our identity. After paying the invoice, a payer could reuse its preimage in keysend payments to many
+ * nodes. Without the substitute, we would be the only node to reject the keysend payment, and the payer would learn
+ * that the invoice was ours.
  */
 export function substituteHash(
   { isHidden, actor: { data } }: LiveInvoice,

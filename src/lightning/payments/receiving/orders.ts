@@ -14,7 +14,7 @@ export const orderMigrations: readonly Migration[] = [
   },
 ];
 
-/** An invoice with a checkout page. The order has no status of its own, only that of the invoice. */
+/** An invoice with a checkout page. An order stores no status, because its status is always the invoice's status. */
 export interface Order {
   /**
    * The secret in the checkout URL. The payment hash cannot serve as this secret, since every node on the route learns

@@ -3,13 +3,17 @@ import { bytesOf } from '../../../../protocols/hex.ts';
 import type { RouteHint } from '../../../../protocols/invoice/invoice.ts';
 import type { ChannelDirectory, OwnChannel } from '../switch/directory.ts';
 
-/** The maximum number of route hints in an invoice: enough that one of them works, and few enough for a QR code. */
+/**
+ * The maximum number of route hints in an invoice. More hints make it likelier that a payer can reach us, but the
+ * invoice must still fit in a QR code.
+ */
 const MAX_ROUTE_HINTS = 4;
 
 export function routeHints(directory: ChannelDirectory): RouteHint[] {
   const open = [...directory.channels()].filter(({ isDisabled, inbound }) => !isDisabled && inbound !== undefined);
   const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
-  // lnd re-enables a channel in gossip about 20 minutes after a reconnect, but forwards over it immediately.
+  // Also add hints for announced channels that the peer has disabled in gossip. After a reconnect, lnd forwards over a
+  // channel immediately, but takes about 20 minutes to re-enable the channel in gossip.
   const disabled = open.filter(({ isAnnounced, isDisabledByPeer }) => isAnnounced && isDisabledByPeer === true);
   const hinted = [unannounced, disabled].flatMap((channels) => hintedAmong(channels, (channel) => channel));
   return hinted

@@ -63,8 +63,9 @@ export function notAccepted(invoice: StoredInvoice): PaymentError {
 }
 
 /**
- * Creates the error for settling with a stale tip. If we settled, the payer could learn the preimage and still time out
- * the HTLC.
+ * Creates the error with which we refuse to settle a hold invoice while our chain tip is stale. The HTLC may already
+ * have expired. If we settled, the payer could learn the preimage and still take the funds back through the HTLC's
+ * timeout.
  */
 export const chainOld = (): PaymentError =>
   new PaymentError('chain_old', 'this node lacks the latest blocks, so the payment may have expired already');

@@ -1,12 +1,13 @@
 /**
- * Detects remote hops that are busy, meaning out of HTLC slots.
+ * Detects busy hops. A remote hop is busy if it has run out of HTLC slots.
  *
  * A forwarding node returns `temporary_channel_failure` both when it lacks liquidity and when it lacks a free slot
- * (BOLT 4, "Failure Messages"). We distinguish the two by the outcomes of our other HTLCs over the same hop.
+ * (BOLT 4, "Failure Messages"). To tell the two causes apart, we look at the outcomes of our other HTLCs over the same
+ * hop.
  *
- * All channels between two nodes count as one hop, since the forwarding node may use any of them
+ * All channels between two nodes count as one hop, since the forwarding node may use any of these channels
  * (BOLT 4, "Non-strict Forwarding"). All blinded paths from one introduction node to one payee also count as one hop,
- * since their failures are indistinguishable.
+ * since the failures of these paths are indistinguishable.
  */
 import type { PaymentPart } from '../../../../machines/payment/payment.ts';
 import type { Route } from '../../../../machines/payment/route.ts';
@@ -23,18 +24,21 @@ import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 
 /**
- * For each payment, we attribute at most this many failures to busy hops. Later failures count as a lack of liquidity,
- * which limits how long a malicious node can delay the payment.
+ * For each payment, we attribute at most this many failures to busy hops. We treat any further failure as a lack of
+ * liquidity. This cap limits how long a malicious node can delay the payment.
  */
 export const MAX_BUSY_REFUSALS = 32;
 /**
- * Fewer HTLCs than this are unlikely to fill a hop's slots. We blame them for another payment's failure only if they
- * add up to at least 10 % of that payment's amount.
+ * The number of HTLCs at which we suspect that our other payments have filled a hop's slots. If they have fewer HTLCs
+ * over the hop, we blame those HTLCs for a failure only if their total is at least 10 % of the failed payment's amount.
  */
 const FEW_HTLCS = 5;
 /** A hop may stay full for this long after an HTLC settles, since the preimage is relayed before the slot is freed. */
 const LINGER_MS = 2_000;
-/** If no HTLC passes a hop for this long, the waiting payments try parallel channels and smaller parts. */
+/**
+ * If none of our HTLCs gets through a busy hop for this long, the waiting payments stop avoiding the whole hop. They
+ * may then try parallel channels and smaller parts.
+ */
 const PATIENCE_MS = 5_000;
 /** The polling interval for waiting payments, and the minimum delay before retrying a hop that just failed an HTLC. */
 const TICK_MS = 250;
@@ -44,7 +48,10 @@ interface Flight {
   readonly payment: LivePayment;
   readonly amountMsat: Msat;
   readonly sentAtMs: number;
-  /** Orders the events of all hops. Timestamps cannot, since two events may have the same timestamp. */
+  /**
+   * A sequence number that orders events across all hops. We do not order events by time, since two events may have the
+   * same timestamp.
+   */
   readonly sequence: number;
   /** Whether our earlier HTLCs may already have filled the hop when this HTLC was sent. */
   readonly isCrowded: boolean;
@@ -55,11 +62,12 @@ interface Hop {
   readonly flights: Map<string, Flight>;
   readonly waiting: Set<LivePayment>;
   lastPass?: Pick<Flight, 'amountMsat' | 'sequence'> & { readonly atMs: number; readonly paymentKey: string };
-  /** The hop's latest failure, if we concluded from it that the hop is busy. */
+  /** The hop's latest failure. Set only if we took that failure to mean that the hop is busy. */
   lastRefusal?: { readonly atMs: number; readonly sequence: number } | undefined;
   /**
-   * The sequence number of the hop's first failure after the last HTLC that passed the hop. If all HTLCs sent before
-   * that failure also fail, the hop lacks liquidity.
+   * The sequence number of the hop's first failure since an HTLC last got through. Other HTLCs of ours may have been in
+   * flight over the hop at that moment. If all of them fail too, we conclude that the hop lacks liquidity rather than
+   * slots.
    */
   firstFailureSequence?: number | undefined;
   /** The number of waiting payments that may retry because slots were freed. */
@@ -71,8 +79,9 @@ interface Detour {
   readonly exclusions: Exclusions[];
   readonly sinceMs: number;
   /**
-   * Whether to avoid the whole hop. True if our other HTLCs over the hop carry at least the failed amount. In that
-   * case, neither a smaller part nor a parallel channel would help.
+   * Whether the payment avoids the whole hop, including parallel channels. True if the total of our other HTLCs over
+   * the hop is at least the amount of the failed part. In that case, neither a smaller part nor a parallel channel
+   * would help.
    */
   avoidsHop: boolean;
 }
@@ -82,10 +91,14 @@ interface Refused {
   readonly detours: Map<string, Detour>;
 }
 
-/** Returns a key for each hop after our own channel. A blinded path with hidden nodes counts as the last hop. */
+/**
+ * Returns a key for each hop of the route, except for our own channel. If the route ends in a blinded path with hidden
+ * nodes, that whole path counts as one final hop.
+ */
 function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): string[] {
   const keys = hops.slice(1).map(({ nodeId }, at) => `${hops[at]?.nodeId}/${nodeId}`);
-  // A blinded BOLT 11 invoice is signed with an ephemeral key, which does not identify the payee.
+  // Include `payee` in the hop's key only for BOLT 12. For a blinded BOLT 11 invoice, `payee` is an ephemeral signing
+  // key, which does not identify the recipient.
   if (blindedPath !== undefined && blindedPath.hiddenHops > 0)
     keys.push(`${hops.at(-1)?.nodeId}/blinded/${isBolt12(invoice) ? payee : ''}`);
   return keys;
@@ -94,7 +107,8 @@ function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): 
 const flightKey = (payment: LivePayment, part: number): string => `${payment.key}/${part}`;
 
 /**
- * Returns how many of the route's hops the HTLC is known to have passed, and whether the next hop may have been full.
+ * Returns how far an HTLC got along its route. `passed` is the number of hops that the HTLC is known to have passed.
+ * `isRefused` is true if the next hop may have failed the HTLC for lack of a free slot.
  */
 function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: number; readonly isRefused: boolean } {
   if (outcome?.type !== 'failed')
@@ -106,7 +120,7 @@ function progressOf(route: Route, outcome?: AttemptOutcome): { readonly passed: 
 }
 
 /**
- * Tracks our HTLCs in remote channels, and queues the payments that wait for a free slot there. This state is not
+ * Tracks our HTLCs over remote hops, and queues payments until a busy hop has a free slot. None of this state is
  * persisted: after a restart, a waiting payment simply retries.
  */
 export class BusyHops {
@@ -139,7 +153,10 @@ export class BusyHops {
     }
   }
 
-  /** Records a part's outcome. Returns the hop that failed the part, if that hop seems to lack slots, not liquidity. */
+  /**
+   * Records the outcome of a part. If a hop failed the part and seems to be out of HTLC slots rather than liquidity,
+   * returns the key of that hop.
+   */
   ended({ payment, part }: LivePart, outcome?: AttemptOutcome): string | undefined {
     const { passed, isRefused } = progressOf(part.route, outcome);
     const name = flightKey(payment, part.number);
@@ -173,7 +190,10 @@ export class BusyHops {
     return [...this.#detoursOf(payment)].flatMap(([, { exclusions }]) => exclusions);
   }
 
-  /** Returns the route's channels whose whole hop the payment avoids (see `Detour.avoidsHop`). */
+  /**
+   * Checks whether `route` crosses a hop that the payment avoids entirely (see `Detour.avoidsHop`). Returns the channel
+   * that the route uses at each such hop.
+   */
   avoidedIn(payment: LivePayment, route: Route): ChannelDirection[] {
     const detours = this.#refused.get(payment)?.detours;
     return hopsOf(payment, route).flatMap((key, at) => {
@@ -184,7 +204,10 @@ export class BusyHops {
     });
   }
 
-  /** Queues the payment at every busy hop that it avoids. Returns false if the queue is full. */
+  /**
+   * Makes the payment wait for a free slot at any of the busy hops that it is avoiding. Returns false if the queue is
+   * full.
+   */
   wait(payment: LivePayment): boolean {
     if (this.#waiting.size >= MAX_QUEUED) return false;
     if (this.#waiting.size === 0) this.#tick();
@@ -242,8 +265,9 @@ export class BusyHops {
   }
 
   /**
-   * Returns whether a waiting payment may retry the hop. We notice a freed slot only through our other payments over
-   * the hop. If there are none, one payment retries anyway after `TICK_MS`.
+   * Returns whether a waiting payment may retry the hop. We learn of a freed slot only when another of our payments
+   * gets through the hop. If no other payment is in flight over the hop, there is nothing to wait for. In that case,
+   * one payment may retry `TICK_MS` after the hop's last failure.
    */
   #hasRoom(hop: Hop, payment: LivePayment, nowMs: number): boolean {
     if (hop.freed > 0) return true;
@@ -253,12 +277,13 @@ export class BusyHops {
   #passed(hop: Hop, { payment, amountMsat, sequence }: Flight): void {
     hop.lastPass = { paymentKey: payment.key, amountMsat, atMs: this.#clock.now(), sequence: ++this.#sequence };
     hop.firstFailureSequence = undefined;
-    // The hop may have spare slots if it rejected no HTLC while this one was in flight. Then let two payments retry.
+    // This HTLC has freed one slot, so one waiting payment may retry. If the hop rejected nothing while this HTLC was
+    // in flight, the hop may have more free slots, so two payments may retry.
     const freed = sequence > (hop.lastRefusal?.sequence ?? 0) ? 2 : 1;
     hop.freed = Math.min(hop.freed + freed, hop.waiting.size);
   }
 
-  /** Returns whether the hop that has refused this HTLC seems busy. */
+  /** Called when a hop has failed an HTLC. Returns true if the hop seems to be out of slots rather than liquidity. */
   #judge(key: string, hop: Hop, flight: Flight): boolean {
     const { payment, sentAtMs, sequence } = flight;
     if ((this.#refused.get(payment)?.count ?? 0) >= MAX_BUSY_REFUSALS) return false;
@@ -271,7 +296,8 @@ export class BusyHops {
       lastPass.paymentKey !== payment.key &&
       (lastPass.sequence > sequence || (lastRefusal !== undefined && sentAtMs - lastPass.atMs < LINGER_MS));
     if (hasOtherPassed || (oldestBeside(hop, payment)?.sequence ?? Infinity) < hop.firstFailureSequence) {
-      // Busy hops stay in the map for a while after their last HTLC. Remove the expired entries here.
+      // A busy hop stays in `#hops` for a while after its last HTLC has ended. Whenever another hop becomes busy,
+      // remove the entries that have expired.
       if (lastRefusal === undefined) for (const each of this.#hops) if (each[1] !== hop) this.#forgetIfIdle(...each);
       hop.lastRefusal = refusal;
       return true;
@@ -302,7 +328,10 @@ export class BusyHops {
     if (lastRefusal === undefined || this.#clock.now() - (lastPass?.atMs ?? 0) >= LINGER_MS) this.#hops.delete(key);
   }
 
-  /** Waiting payments are checked at the end of every turn, so the timer only needs to trigger a turn. */
+  /**
+   * Triggers a turn every `TICK_MS` while payments are waiting. The timer has nothing else to do, because waiting
+   * payments are checked at the end of every turn.
+   */
   #tick(): void {
     this.#timers.at('tick', this.#clock.now() + TICK_MS, () => {
       if (this.hasWaiting) this.#tick();
@@ -323,8 +352,8 @@ function isCrowded({ flights, lastPass }: Hop, payment: LivePayment): boolean {
 }
 
 /**
- * Returns the oldest HTLC of any other payment. This payment's own parts are ignored, since they keep their slots until
- * the whole payment completes.
+ * Returns the oldest HTLC that any other payment has in flight over the hop. The parts of `payment` itself are ignored,
+ * since they will not free their slots until `payment` completes.
  */
 function oldestBeside({ flights }: Hop, payment: LivePayment): Flight | undefined {
   for (const flight of flights.values()) if (flight.payment !== payment) return flight;

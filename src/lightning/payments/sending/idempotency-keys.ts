@@ -35,12 +35,14 @@ interface KeyRow {
 const OWNER = 0;
 
 /**
- * Maps idempotency keys to payments. An offer yields a new invoice each time, so the payment hash cannot detect a
- * repeated call. A key is written in the turn that starts its payment, and is kept after the payment is archived.
+ * Maps idempotency keys to payments. The payment hash is not enough to detect a repeated API call, because each call to
+ * pay an offer fetches a new invoice with a new hash.
+ *
+ * A key is written in the same turn that starts the payment. The key is kept even after the payment is archived.
  */
 export class IdempotencyKeys {
   readonly #database: Database;
-  /** The keys of this turn, which are not on disk yet. */
+  /** The keys that were added in this turn and are not on disk yet. */
   readonly #new = new Map<string, readonly [IdempotencyKey, paymentHash: Uint8Array]>();
 
   constructor(database: Database) {
@@ -49,7 +51,8 @@ export class IdempotencyKeys {
   }
 
   /**
-   * Returns the hash of the key's latest payment. Throws `PaymentError` if the key was used with different parameters.
+   * Returns the payment hash of the latest payment made with this key. Throws `PaymentError` if the key was used with
+   * different parameters.
    */
   paymentOf(key: IdempotencyKey): Uint8Array | undefined {
     const row = this.#find(key);

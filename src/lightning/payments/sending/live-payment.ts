@@ -13,7 +13,7 @@ import { hashKey } from '../storage/invoice-store.ts';
 import type { PartSecrets, PaymentSearch, SavedPayment, StoredPayment } from '../storage/payment-store.ts';
 import type { PaymentPlan } from './payment-request.ts';
 
-/** A payment in memory: its actor, and the data that the statechart does not need. */
+/** A payment in memory. It consists of the payment's actor and of extra data that is kept outside the statechart. */
 export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly key: string;
   readonly actor: LiveActor<PaymentEvent, PaymentEffect, PaymentState, PaymentData>;
@@ -24,7 +24,8 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   /** The payment's state as last written to disk. Undefined if it is not stored yet. */
   saved: SavedPayment | undefined;
   /**
-   * A failed payment with the same hash is on disk. The failed payment is deleted when this payment is first written.
+   * Whether an earlier, failed payment with the same hash is on disk. If so, the failed payment is deleted when this
+   * payment is first written.
    */
   readonly replacesFailed: boolean;
 }
@@ -105,7 +106,10 @@ export function storedPayment(payment: LivePayment): StoredPayment {
 
 const REFERENCE = /^pay\/([0-9a-f]{64})\/(\d+)$/;
 
-/** Returns the id of a part's HTLC request. The channel echoes this id in its response. */
+/**
+ * Returns the id that we attach when we ask a channel to add the part's HTLC. The channel echoes this id in its
+ * response.
+ */
 export const referenceOf = ({ key }: LivePayment, { number }: PaymentPart): string => `pay/${key}/${number}`;
 
 /** Parses the result of `referenceOf`. Returns undefined if the reference does not belong to a payment. */

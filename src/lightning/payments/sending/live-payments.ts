@@ -42,7 +42,8 @@ export class LivePayments {
   }
 
   /**
-   * Finds a part by its HTLC request reference. Returns undefined unless the reference belongs to a payment in memory.
+   * Finds a part by the id that `referenceOf` created for it. Returns undefined if the id does not belong to a payment
+   * in memory.
    */
   byReference(reference: string): LivePart | undefined {
     const asked = parseReference(reference);
@@ -67,7 +68,8 @@ export class LivePayments {
   /** Updates the indexes. Must be called after each change of the payment. */
   index(payment: LivePayment): void {
     const { state, data } = payment.actor;
-    // While a payment fails or settles, other parts of it may still wait for a channel's response.
+    // Check the parts in every state. Even a payment that is already failing or settling may have parts that still
+    // await a channel's response.
     const isAsking = state === 'routing' || outstanding(data).some(({ htlc }) => htlc === undefined);
     if (isAsking) this.#asking.add(payment);
     else this.#asking.delete(payment);
@@ -76,7 +78,8 @@ export class LivePayments {
       const key = htlcKey(part.htlc);
       const known = this.#byHtlc.get(key);
       if (part.outcome === undefined) this.#byHtlc.set(key, { payment, part });
-      // If the HTLC was dropped before being signed, another part may have reused the HTLC's id.
+      // Delete the entry only if it still points to this part. If this part's HTLC was dropped before being signed,
+      // another part may have reused the HTLC id.
       else if (known?.payment === payment && known.part.number === part.number) this.#byHtlc.delete(key);
     }
   }

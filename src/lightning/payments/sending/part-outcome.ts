@@ -23,7 +23,7 @@ export interface PartReport {
   readonly failure: PaymentFailure;
 }
 
-/** BOLT 4, "Origin node": reads why a part that was in flight failed. */
+/** BOLT 4, "Origin node": decodes the failure that came back for a part. */
 export function readPartFailure(
   route: Route,
   sharedSecrets: readonly Uint8Array[],
@@ -44,7 +44,10 @@ export function readPartFailure(
   };
 }
 
-/** Decodes the hold times of a successful part. They are skipped for a direct payment, which has no hop to score. */
+/**
+ * Returns the outcome of a successful part, with the hold times from its attribution data. We skip the hold times for a
+ * payment to a direct peer, since there is no forwarding node to score.
+ */
 export function readPartSuccess(
   route: Route,
   sharedSecrets: readonly Uint8Array[],
@@ -87,7 +90,10 @@ export function notTaken(route: Route, code: ReturnCode): PartReport {
   return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, { code, ...RETURNED[code] }) };
 }
 
-/** The code of BOLT 4's `incorrect_or_unknown_payment_details`, whatever data comes with it. */
+/**
+ * The numeric failure code of `incorrect_or_unknown_payment_details` (BOLT 4). Comparing codes recognizes this failure
+ * regardless of its data fields.
+ */
 const UNKNOWN_DETAILS = PERM | 15;
 
 /** Whether the payee itself returned `incorrect_or_unknown_payment_details`, which proves that the HTLC arrived. */
@@ -97,9 +103,11 @@ export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
   failureCode(outcome.failure) === UNKNOWN_DETAILS;
 
 /**
- * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports that the
- * peer could not read the onion. The HTLC then went no further. The exception is a peer inside a blinded path, which
- * reports every failure as malformed.
+ * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports an
+ * `update_fail_malformed_htlc` from our peer.
+ *
+ * Normally, this message means that the peer could not read the onion and did not forward the HTLC. A peer inside a
+ * blinded path, however, sends this message for every kind of failure.
  */
 function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
   if (route.hops.length === 1 && isInBlindedPath(route, -1, failure))
@@ -109,7 +117,10 @@ function fromOurPeer(route: Route, failure: FailureMessage): PartReport {
   return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, failed) };
 }
 
-/** Names the introduction node to identify the path, although any node in the path may have caused the failure. */
+/**
+ * Describes a failure inside a blinded path. The description names the introduction node only to identify the path. Any
+ * node in the path may have caused the failure.
+ */
 function inBlindedPath(route: Route, failure: FailureMessage): PaymentFailure {
   const code = codeOf(failure);
   const { nodeId } = nodeAt(route, route.hops.length - 1);

@@ -19,7 +19,7 @@ import type { PayeeDetails } from '../../routing/hop-payloads.ts';
 import { DEFAULT_EXPIRY_MARGIN, type RouteHintHop } from '../../routing/route-request.ts';
 import { PaymentError } from '../errors.ts';
 
-/** BOLT 11 names a network by a prefix, and BOLT 12 by the hash of its first block. */
+/** The payer's network. BOLT 11 identifies a network by a currency prefix. BOLT 12 uses the genesis block hash. */
 export interface PayerNetwork {
   readonly currency: Currency;
   readonly chainHash: Uint8Array;
@@ -53,7 +53,10 @@ interface HiddenPayee {
 export const readPayable = (text: string, network: PayerNetwork, nowMs: number): Payable =>
   /^lni1/i.test(text) ? ofBolt12(text, network, nowMs) : ofBolt11(text, network, nowMs);
 
-/** Returns the payment hash of an invoice, payable or not. Throws `InvoiceError` or `OfferError` if it is malformed. */
+/**
+ * Returns the payment hash of an invoice, even if the invoice cannot be paid. Throws `InvoiceError` or `OfferError` if
+ * the invoice is malformed.
+ */
 export const paymentHashOf = (text: string): Uint8Array =>
   /^lni1/i.test(text) ? readBolt12Invoice(text).invoicePaymentHash : decodeInvoice(text).paymentHash;
 
@@ -61,7 +64,7 @@ export const paymentHashOf = (text: string): Uint8Array =>
 export const expiryMs = ({ timestamp, expirySeconds }: Pick<Invoice, 'timestamp' | 'expirySeconds'>): number =>
   (timestamp + expirySeconds) * 1_000;
 
-/** The rules are those of BOLT 11, "Payer / Payee Requirements". */
+/** Decodes an invoice and validates it according to BOLT 11, "Payer / Payee Requirements". */
 function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Payable {
   const invoice = decodeInvoice(text);
   if (invoice.currency !== currency) {
@@ -80,7 +83,8 @@ function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Paya
     expiresAtMs,
     // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
     parts: hasFeature(invoice.features, 'basic_mpp') ? 'allowed' : 'forbidden',
-    // lnd includes a margin in its paths' CLTV delta. Adding ours could exceed a short-lived path's maximum expiry.
+    // Add no expiry margin to these blinded paths, since lnd already includes a margin in their CLTV delta. A second
+    // margin could push the HTLC's expiry past the maximum that a short-lived path allows.
     way: blindedPaths === undefined ? namedPayee(invoice) : { paths: blindedPaths, expiryMargin: 0 },
   };
 }
@@ -94,8 +98,9 @@ const namedPayee = ({ paymentSecret, paymentMetadata, minFinalCltvExpiryDelta, r
 const hintHop = ({ nodeId, ...hop }: RouteHint): RouteHintHop => ({ nodeId: hexOf(nodeId), ...hop });
 
 /**
- * Validates an invoice by BOLT 12, "Invoices". If the user pasted the invoice, we have no `invoice_request` to compare
- * it with. We therefore check the issuer and amount against the request fields that are mirrored in the invoice.
+ * Validates an invoice according to BOLT 12, "Invoices". The user may have pasted the invoice, in which case we do not
+ * have the original `invoice_request`. We therefore check the issuer and the amount against the invoice's own copy of
+ * the request fields.
  */
 function ofBolt12(text: string, { chainHash }: PayerNetwork, nowMs: number): Payable {
   const invoice = readBolt12Invoice(text);

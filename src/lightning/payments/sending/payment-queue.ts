@@ -7,14 +7,20 @@ import type { LivePayment } from './live-payment.ts';
  */
 export const MAX_QUEUED = 5_000;
 
-/** A failed route search is slow, so the retry interval grows with the number of payments that wait for gossip sync. */
+/**
+ * The retry interval of payments that are waiting for gossip sync. The interval grows with the number of waiting
+ * payments, because each unsuccessful route search is expensive.
+ */
 const GRAPH_WAIT = { minMs: 1_000, perPaymentMs: 200 };
 
-/** Queues payments that wait for a free HTLC slot in one of our channels (first in, first out), or for gossip sync. */
+/**
+ * Queues payments that cannot be sent yet. A payment waits either for a route to appear, as during gossip sync, or for
+ * a free HTLC slot in one of our channels. Free slots are assigned first in, first out.
+ */
 export class PaymentQueue {
   readonly #timers: Tasks;
   readonly #onTimeUp: (payment: LivePayment, shortChannelId: bigint) => void;
-  /** The keys are short channel ids. A channel for which no payment waits has no entry. */
+  /** The waiting payments, by short channel id. Channels without waiting payments have no entry. */
   readonly #byChannel = new Map<bigint, Set<LivePayment>>();
   readonly #forGraph = new Set<LivePayment>();
 
@@ -27,7 +33,7 @@ export class PaymentQueue {
     return [...this.#byChannel.values()].reduce((sum, { size }) => sum + size, 0) < MAX_QUEUED;
   }
 
-  /** Returns the short channel ids of the channels for which payments wait. */
+  /** Returns the short channel ids of all channels that have waiting payments. */
   channels(): bigint[] {
     return [...this.#byChannel.keys()];
   }
@@ -39,7 +45,10 @@ export class PaymentQueue {
     });
   }
 
-  /** Calls `search` after a while, and at the payment's deadline at the latest. */
+  /**
+   * Makes the payment wait for gossip sync. Calls `search` after the retry interval or at the payment's deadline,
+   * whichever comes first.
+   */
   addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
     const waitMs = Math.max(GRAPH_WAIT.minMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
     this.#timers.at(payment.key, Math.min(nowMs + waitMs, payment.actor.data.deadlineMs), () => {
@@ -47,7 +56,7 @@ export class PaymentQueue {
     });
   }
 
-  /** Dequeues the oldest payment of a channel that is no longer full. */
+  /** Finds a channel that is no longer full, and dequeues the payment that has waited longest for that channel. */
   takeNext(fullChannels: readonly bigint[]): LivePayment | undefined {
     for (const [shortChannelId, [payment]] of this.#byChannel) {
       if (payment === undefined || fullChannels.includes(shortChannelId)) continue;

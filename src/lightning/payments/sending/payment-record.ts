@@ -31,7 +31,7 @@ export function probeRecord(probe: Stored): ProbeRecord {
   };
 }
 
-/** Returns the notice of a changed payment or probe. */
+/** Returns the notice to publish when a payment or probe has changed. */
 export const noticeOf = (stored: Stored): PaymentsNotice =>
   stored.data.purpose === 'probe'
     ? { type: 'probe', probe: probeRecord(stored) }

@@ -27,9 +27,9 @@ export interface PaymentLimits {
   readonly maxFeeMsat?: Msat;
   /** The maximum number of blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
   readonly maxCltvExpiryDelta?: number;
-  /** No attempt begins after this time. The default is 60 seconds. */
+  /** No new attempt starts once this many seconds have passed. The default is 60. */
   readonly timeoutSeconds?: number;
-  /** The maximum total number of HTLCs to try. Each part counts. */
+  /** The maximum total number of HTLCs to try. Each MPP part counts as one attempt. */
   readonly maxAttempts?: number;
   /** The maximum number of HTLCs in flight at once. The default is 16, or 1 if the payee does not support MPP. */
   readonly maxParts?: number;
@@ -78,7 +78,7 @@ export interface PaymentPlan {
   readonly search: PaymentSearch;
 }
 
-/** The information about our own node that is needed to plan a payment. */
+/** What we need to know about our own node to plan a payment. */
 export interface Payer extends PayerNetwork, PathReader {
   /** Returns whether this node made the invoice with that hash and text. */
   readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
@@ -94,14 +94,14 @@ export const DEFAULT_TIMEOUT_SECONDS = 60;
 const DEFAULT_MAX_ATTEMPTS = 100;
 const DEFAULT_MAX_PARTS = 16;
 /**
- * The final CLTV delta of a keysend payment, whose payee has not said how many blocks it needs. Eclair refuses fewer
- * than 30, and Core Lightning sends 42.
+ * The final CLTV delta of a keysend payment. Without an invoice, we do not know which delta the payee requires. Eclair
+ * rejects a delta below 30 blocks, and Core Lightning uses 42 when it sends.
  */
 const KEYSEND_FINAL_CLTV_DELTA = 42;
 
 const limitsOf = (amountMsat: Msat, { maxFeeMsat, maxCltvExpiryDelta = MAX_HTLC_CLTV }: PaymentLimits) => ({
   maxFeeMsat: maxFeeMsat ?? defaultMaxFeeMsat(amountMsat),
-  // BOLT 4, "`max_htlc_cltv` Selection": nodes refuse HTLCs that expire later.
+  // BOLT 4, "`max_htlc_cltv` Selection": nodes reject HTLCs that expire more than `MAX_HTLC_CLTV` blocks from now.
   maxTotalCltvDelta: Math.min(maxCltvExpiryDelta, MAX_HTLC_CLTV),
 });
 
@@ -115,8 +115,8 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
-  // We cannot see from a blinded path that it ends at this node. We recognize our own invoices by their signing key or
-  // their text instead.
+  // Refuse to pay our own blinded invoice. A blinded path does not show which node it ends at, so we recognize our own
+  // invoice by its signing key or by its text.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
   const { details, ...end } =
@@ -158,8 +158,8 @@ function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: numbe
 }
 
 /**
- * Plans a keysend payment (bLIP 3): we make the preimage, and it travels in the onion. Throws `PaymentError` or
- * `RoutingError`.
+ * Plans a keysend payment (bLIP 3), in which we choose the preimage and send it to the payee in the onion. Throws
+ * `PaymentError` or `RoutingError`.
  */
 export function planKeysend(
   request: KeysendRequest,
@@ -202,7 +202,7 @@ export function planWithoutInvoice(
   };
 }
 
-/** Returns the router's request for a payee who made no invoice. Throws `PaymentError` or `RoutingError`. */
+/** Builds the route request for a payment without an invoice. Throws `PaymentError` or `RoutingError`. */
 export function routeRequestFor(request: FindRouteRequest, blockHeight: number): RouteRequest {
   const { nodeId, amountMsat } = request;
   checkAmount(amountMsat);

@@ -42,7 +42,7 @@ import type { PaymentPlan } from './payment-request.ts';
 import { giveUp, searchRoutes } from './search-routes.ts';
 import type { PaymentSenderOptions } from './sender-options.ts';
 
-/** The payments of this node that are in flight. */
+/** Sends this node's payments, and tracks them while they are in flight. */
 export class PaymentSender {
   readonly #options: PaymentSenderOptions;
   readonly #live = new LivePayments();
@@ -67,25 +67,34 @@ export class PaymentSender {
     return this.#live.size;
   }
 
-  /** Returns the payments in flight, and those that have ended in the current turn. */
+  /** Returns all payments that are in flight or that ended in the current turn. */
   live(): Iterable<LivePayment> {
     return this.#live.all();
   }
 
-  /** Returns a payment from the cache of the last write. The API reads these payments right away for its responses. */
+  /**
+   * Returns the payment if it was part of our most recent write to the database. We cache these payments because the
+   * API reads them back immediately to build its responses.
+   */
   justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#written.get(hashKey(paymentHash));
   }
 
-  /** Returns the state of a payment as it is in the current turn, or undefined if none has the payment hash. */
+  /**
+   * Returns a payment's state, including uncommitted changes from the current turn. Returns undefined if no payment has
+   * this hash.
+   */
   stateOf(paymentHash: Uint8Array): StoredPayment['state'] | undefined {
     return this.#live.get(hashKey(paymentHash))?.actor.state ?? this.#options.store.stateOf(paymentHash);
   }
 
   /**
-   * Begins a payment. If a payment with this hash has already succeeded, nothing is sent and no budget is charged. If
-   * an earlier payment failed, the new payment replaces it. Throws `PaymentError` `payment_in_flight`,
-   * `payment_archived` or `budget_exceeded`, and `TokenError`.
+   * Starts a payment. An earlier payment may have the same hash:
+   * - If the earlier payment succeeded, nothing is sent and no budget is charged.
+   * - If the earlier payment failed, the new payment replaces it.
+   *
+   * Throws `TokenError`, or a `PaymentError` with the code `payment_in_flight`, `payment_archived` or
+   * `budget_exceeded`.
    */
   pay(plan: PaymentPlan): void {
     const { paymentHash, purchase } = plan;
@@ -104,7 +113,10 @@ export class PaymentSender {
     this.#send(payment, { type: 'search' });
   }
 
-  /** Handles `htlcOffered` for the request `reference`. Returns false if no payment made that request. */
+  /**
+   * Called when a channel has offered an HTLC. `reference` identifies the request for that HTLC. Returns false if the
+   * request did not come from one of our payments.
+   */
   offered(reference: string, htlc: HtlcLocation): boolean {
     const found = this.#live.byReference(reference);
     if (found === undefined) return false;
@@ -144,7 +156,8 @@ export class PaymentSender {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
     const report = notTaken(found.part.route, code);
-    // A peer that disconnected during a splice will reconnect shortly, so the next attempt may reuse the channel.
+    // If the peer disconnected during a splice, we expect it to reconnect shortly. We then do not report the failure to
+    // the router, so that the next attempt may use the same channel.
     if (this.#options.directory.isPaused(htlc.channelIndex))
       this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
     else this.#failed(found, report);
@@ -152,8 +165,10 @@ export class PaymentSender {
   }
 
   /**
-   * Runs at the start of a turn, and resolves the unanswered requests of earlier turns. A route search is repeated. For
-   * an HTLC request, the hash of the unique onion shows whether the channel has offered the HTLC.
+   * Runs at the start of a turn, and follows up on requests from earlier turns that got no response.
+   * - An unanswered route search is repeated.
+   * - For an unanswered HTLC request, we check whether the channel has offered the HTLC. Every onion is unique, so we
+   *   recognize the HTLC by the hash of its onion.
    */
   reconcile(): void {
     for (const payment of this.#live.asking()) {
@@ -166,14 +181,14 @@ export class PaymentSender {
     return this.#queue.channels().length > 0 || this.#busy.hasWaiting;
   }
 
-  /** Continues one payment whose channel is not full any more. Returns false if there is none. */
+  /** Resumes one queued payment whose wait for a free HTLC slot is over. Returns false if no payment is ready. */
   continueQueued(): boolean {
     const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
-    // A part may have ended since the payment was loaded.
+    // The payment may no longer be `queued`, if one of its parts has ended since we loaded the payment.
     if (payment.actor.state !== 'queued') return true;
-    // The deadline may have passed before its timer could run.
+    // Check the deadline here too, since the deadline's timer may be overdue and not have fired yet.
     const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
     this.#send(payment, isLate ? { type: 'giveUp', isRouteBusy: queued === undefined } : { type: 'search' });
     return true;
@@ -199,8 +214,9 @@ export class PaymentSender {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
-      // If a block settles several parts of a failed payment, the payment is loaded once per part. Report its success
-      // only once.
+      // A single block may settle several parts of a payment that we had marked as failed. We then load a separate copy
+      // of the payment for each part. Compare with the copy that we just wrote, so that the payment's success is
+      // reported only once.
       const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
       if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
@@ -226,9 +242,8 @@ export class PaymentSender {
       purchases.resume(payment);
       this.#live.add(payment);
       for (const part of outstanding(row.data)) this.#busy.sent(payment, part);
-      // We do not store which channel was full, so the payment is queued for the dummy channel id 0. That channel is
-      // never full, so the next turn searches for a route again. After a restart, no peer is connected by then, and the
-      // payment fails.
+      // We do not store which channel the payment was waiting for, so we queue the payment under the dummy channel id
+      // 0. That dummy channel is never full, so the next turn dequeues the payment and searches for a route again.
       if (row.state === 'queued') this.#queue.add(0n, payment);
     }
   }
@@ -301,7 +316,10 @@ export class PaymentSender {
     }
   }
 
-  /** A new payment must not jump the queue, so it treats a channel as full if other payments wait for that channel. */
+  /**
+   * Returns which of our channels a payment must treat as full. For a new payment, these include every channel that
+   * already has payments waiting, so that the new payment cannot jump the queue.
+   */
   #busyChannels(isNew: boolean): readonly bigint[] {
     const full = this.#options.directory.fullChannels();
     return isNew ? [...new Set([...full, ...this.#queue.channels()])] : full;
@@ -361,14 +379,14 @@ export class PaymentSender {
     this.#partFailed(found, { failure, mayRetry: advice.retry, isUnknownToPayee: isUnknownToPayee(outcome) });
   }
 
-  /** Fails a part before its HTLC was requested from a channel. */
+  /** Fails a part for which we have not yet asked any channel to add an HTLC. */
   #notSent(found: LivePart, { code, message }: Pick<PaymentFailure, 'code' | 'message'>): void {
     this.#partFailed(found, { failure: { code, message, isLocal: true }, mayRetry: false, isUnknownToPayee: false });
   }
 
   /**
-   * Gives the part's outcome to the router. A part may have two outcomes, if it is settled after it seemed to have
-   * failed permanently. We keep what the router learned from both outcomes.
+   * Reports the part's outcome to the router, and records what the router learned. A part has two outcomes if it seems
+   * to fail permanently but is later settled after all. In that case, we keep the findings from both outcomes.
    */
   #learn({ payment, part }: LivePart, outcome: AttemptOutcome): RetryAdvice {
     const advice = this.#options.router.reportOutcome(outcome);

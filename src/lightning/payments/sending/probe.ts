@@ -24,8 +24,9 @@ const NODE_ID = /^[0-9a-f]{66}$/;
 const BOLT12 = /^ln[io]1/i;
 
 /**
- * Plans a single-part probe. The payment hash and secret are random even if the target is an invoice, since the payee
- * would otherwise settle the HTLC. Throws `InvoiceError`, `PaymentError` or `RoutingError`.
+ * Plans a single-part probe. The payment hash and secret are random even if the target is an invoice. If we used the
+ * invoice's real hash and secret, the payee would settle the HTLC. Throws `InvoiceError`, `PaymentError` or
+ * `RoutingError`.
  */
 export function planProbe(request: ProbeRequest, payer: Payer, randomBytes: RandomBytes, moment: Moment): PaymentPlan {
   const paymentHash = randomBytes(32);

@@ -26,8 +26,8 @@ export function checkRebalancing({ from, to }: RebalanceRequest, { channels }: O
 }
 
 /**
- * Turns the plan for paying our own invoice into a circular rebalance: the payment leaves over one channel and comes
- * back over another, in one part.
+ * Takes a plan for paying our own invoice, and turns it into a circular rebalance. The payment has a single part, which
+ * leaves over one of our channels and returns over another.
  */
 export function planRebalancing(
   plan: PaymentPlan,
@@ -37,7 +37,8 @@ export function planRebalancing(
   const { request } = plan.search;
   const mayReturn = ({ shortChannelId }: LocalChannel): boolean =>
     to === undefined ? shortChannelId !== from : shortChannelId === to;
-  // Match the peer too: a hint uses an scid alias chosen by the peer, and two peers may choose the same alias.
+  // Keep only the route hints for channels over which the payment may return. Compare the peer as well as the short
+  // channel id, because each peer chooses its own scid aliases and two peers may choose the same alias.
   const routeHints = (request.routeHints ?? []).filter(([hop]) =>
     channels.some(
       (channel) =>

@@ -17,7 +17,7 @@ import type { PaymentRouter } from './search-routes.ts';
 export interface RefundRequest extends PaymentLimits {
   /** The payment hash of the invoice to refund. */
   readonly paymentHash: Uint8Array;
-  /** An invoice that the payer made to get the money back. */
+  /** The invoice that the refund pays. It was created by the original payer. */
   readonly invoice: string;
   /** The maximum cost of the refund, including fees. Defaults to the amount that is not refunded yet. */
   readonly amountMsat?: Msat;
@@ -27,9 +27,9 @@ export interface RefundsOptions {
   readonly payer: Payer;
   readonly invoices: Pick<InvoiceStore, 'get'>;
   readonly payments: Pick<PaymentStore, 'get' | 'refundedMsat'>;
-  /** The payments in flight, and those that have ended in the current turn. */
+  /** Returns all payments that are in flight or that ended in the current turn. */
   readonly live: () => Iterable<LivePayment>;
-  /** Returns what an LSP deducted from the payment of an invoice. */
+  /** Returns the fee that an LSP deducted when the invoice was paid. */
   readonly liquidityFeeMsat: (paymentHash: Uint8Array) => Msat;
   readonly router: Pick<PaymentRouter, 'findParts'>;
   readonly clock: Clock;
@@ -59,8 +59,10 @@ export class Refunds {
   }
 
   /**
-   * Plans a refund, which must begin in the same turn. Returns undefined if this refund is in flight or has succeeded:
-   * a repeated request pays once. Throws `InvoiceError`, `PaymentError` or `RoutingError`.
+   * Plans a refund. The caller must start the planned payment in the same turn.
+   *
+   * Returns undefined if this refund is already in flight or has succeeded, so a repeated request never pays twice.
+   * Throws `InvoiceError`, `PaymentError` or `RoutingError`.
    */
   plan(request: RefundRequest, tokenId: number | undefined, moment: Moment): PaymentPlan | undefined {
     const { paymentHash } = request;
@@ -80,8 +82,9 @@ export class Refunds {
     });
     if (returned.amountMsat === undefined) {
       const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
-      // The LSP deducted its fee before the payment reached us, so a new node may lack the funds to refund that fee. In
-      // that case, refund the rest now and leave the fee for a later refund.
+      // A full refund includes the LSP's fee, which we never received because the LSP deducted it from the payment. A
+      // new node may therefore lack the funds for a full refund. If we find no route for the full amount, we refund
+      // everything except the LSP's fee, and leave that fee for a later refund.
       const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
       if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
@@ -91,10 +94,12 @@ export class Refunds {
   }
 
   /**
-   * Plans a refund of `takenMsat` minus routing fees. Over a route without fees, the full amount is refunded.
+   * Plans a refund that costs us at most `takenMsat`, including routing fees. If there is a route without fees, the
+   * recipient gets all of `takenMsat`.
    *
-   * Otherwise we deduct the best route's fee, plus up to 1 % of the amount to allow retries over more expensive routes.
-   * The deduction is fixed in advance, since all attempts must deliver the same amount.
+   * Otherwise we deduct the best route's fee from the refund. We also deduct a margin of up to 1 % of `takenMsat`, so
+   * that retries can use more expensive routes. The deduction is fixed in advance, since all attempts must deliver the
+   * same amount.
    */
   #planAll(
     takenMsat: Msat,
@@ -102,7 +107,7 @@ export class Refunds {
     limited: (amountMsat: Msat, maxFeeMsat: Msat) => PaymentPlan,
   ): PaymentPlan {
     const withoutFee = limited(takenMsat, 0n);
-    // The payee gets at least 1 msat.
+    // Cap the fee so that the payee gets at least 1 msat.
     const limitMsat = min(maxFeeMsat, takenMsat - 1n);
     if (limitMsat < 1n || this.#feeOf(withoutFee) !== undefined) return withoutFee;
     const feeMsat = this.#feeOf(limited(takenMsat, limitMsat)) ?? limitMsat;
@@ -115,7 +120,10 @@ export class Refunds {
     return result.found ? result.totalFeeMsat : undefined;
   }
 
-  /** Returns the invoice if it is irrevocably settled, and the token may refund it. */
+  /**
+   * Returns the invoice to refund. Throws `PaymentError` unless the invoice is irrevocably settled and the token is
+   * allowed to refund it.
+   */
   #invoiceOf(paymentHash: Uint8Array, tokenId: number | undefined): StoredInvoice {
     const invoice = this.#options.invoices.get(paymentHash);
     const key = hashKey(paymentHash);
@@ -133,7 +141,10 @@ export class Refunds {
     throw new PaymentError('invoice_not_paid', message, { paymentHash: key, status });
   }
 
-  /** Returns whether a refund of the invoice `invoiceHash` to `returnHash` is in flight or has succeeded. */
+  /**
+   * Returns whether this refund is already in flight or has succeeded. `invoiceHash` identifies our original invoice,
+   * and `returnHash` identifies the invoice that the refund pays.
+   */
   #isBegun(returnHash: Uint8Array, invoiceHash: Uint8Array): boolean {
     const { invoices, payments, live } = this.#options;
     const paymentHash = hashKey(returnHash);

@@ -22,8 +22,9 @@ import type { BusyHops } from './busy-hops.ts';
 import type { LivePayment } from './live-payment.ts';
 
 /**
- * The search is repeated if a route uses a parallel channel of a busy hop. This limits the number of searches, since
- * route hints may list hundreds of such channels.
+ * The maximum number of searches for a route around busy hops. Whenever a route crosses a busy hop over a parallel
+ * channel, we exclude that channel and search again. We need a limit because route hints may list hundreds of parallel
+ * channels.
  */
 const MAX_DETOURS = 10;
 
@@ -46,8 +47,9 @@ export interface RouteSources {
 const STILL_LOADING = 'this node is still loading the graph';
 
 /**
- * Finds routes for the amount that a payment has yet to send, and returns the result as a statechart event. If every
- * route needs one of our `busy` channels or a busy remote hop, the event makes the payment wait.
+ * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busy` lists our own
+ * channels that cannot take another HTLC right now. If every route needs one of these channels or a busy remote hop,
+ * the returned event makes the payment wait.
  */
 export function searchRoutes(
   { router, directory, clock, isGraphLoading, awaitsPeer }: RouteSources,
@@ -68,7 +70,7 @@ export function searchRoutes(
     }
     if (!plain.found) {
       const { message, cause, ruledOut } = plain;
-      // Right after startup, the owner may pay before our peers have reconnected.
+      // Right after startup, our peers may not have reconnected yet. Let the payment wait for them instead of failing.
       const isEarly =
         ruledOut.local_offline > 0 && [...directory.channels()].some(({ channelIndex }) => awaitsPeer?.(channelIndex));
       const mayWait = isEarly && clock.now() < data.deadlineMs;
@@ -90,20 +92,25 @@ export function searchRoutes(
     if (best === undefined) return { type: 'routeBusy' };
     const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
     if (shortChannelId === undefined) return routesFound(best);
-    // A failed search is the slowest case, so search again only if we have a usable channel that is not busy.
+    // The best route starts with a busy channel of ours. Search for an alternative only if we have a usable channel
+    // that is not busy, because a search is slowest when it finds nothing.
     if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
       if (other !== undefined) return routesFound(other);
     }
     return { type: 'channelFull', shortChannelId };
   } catch (error) {
-    // An invoice may ask for more than any route can give, such as a time lock of 2^32 blocks.
+    // The router throws if an invoice makes impossible demands, such as a time lock of 2^32 blocks. Treat such an error
+    // as a failed search.
     if (!(error instanceof RunnelError)) throw error;
     return { type: 'noRoute', failure: { code: error.code, message: error.message } };
   }
 }
 
-/** Returns the event for a payment that cannot wait for this channel any longer, with the reason for the wait. */
+/**
+ * Returns the `giveUp` event for a payment that cannot wait for this channel any longer. The event says why the channel
+ * was unavailable.
+ */
 export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent => ({
   type: 'giveUp',
   isChainOld: directory.isChainOld(),
@@ -137,8 +144,9 @@ function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest 
 }
 
 /**
- * Bases expiries on the current height, or on the payee's height if that is higher (`RetryAdvice.blockHeight`). The
- * limit on how long funds are locked is always measured from our own height.
+ * Sets the block height from which the request's HTLC expiries are computed. We use our current `height`, unless the
+ * payee has reported a greater height (`RetryAdvice.blockHeight`). The limit on how long funds may be locked is always
+ * measured from our own height.
  */
 function requestAt(request: RouteRequest, height: number): RouteRequest {
   const blockHeight = Math.max(height, request.blockHeight);
@@ -146,7 +154,10 @@ function requestAt(request: RouteRequest, height: number): RouteRequest {
   return { ...request, blockHeight, maxTotalCltvDelta: Math.max(maxTotalCltvDelta, 0) };
 }
 
-/** Subtracts the amounts and fees of the routes in flight from a request, and reserves the liquidity that they use. */
+/**
+ * Adjusts a request for the `routes` that are already in flight. Their amounts are subtracted from the request's
+ * amount, and their fees from its fee limit. The liquidity used by these routes is marked as reserved.
+ */
 export function requestBeside(request: RouteRequest, routes: readonly Route[]): RouteRequest {
   if (routes.length === 0) return request;
   const sum = (of: (route: Route) => Msat): Msat => routes.reduce((total, route) => total + of(route), 0n);

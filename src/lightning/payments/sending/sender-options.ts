@@ -18,7 +18,7 @@ export interface PaymentSenderOptions extends RouteSources {
   readonly randomBytes: RandomBytes;
   /** Runs `work` soon, in a separate turn. */
   readonly later: (work: () => void) => void;
-  /** Called when a rebalance has failed, possibly more than once. */
+  /** Called when a rebalance has failed. May be called more than once for the same rebalance. */
   readonly onRebalancingFailed: (paymentHash: Uint8Array) => void;
   readonly onEnded: PaymentsListener['ended'];
   readonly publish: (notice: PaymentsNotice) => void;

@@ -20,12 +20,15 @@ export const archivedMigration: Migration = {
 };
 
 /**
- * A 16-byte prefix is enough. Two prefixes do not collide by chance. A deliberate collision would only make us reject
- * the second hash.
+ * Returns the first 16 bytes of a payment hash, which is all that we store. Prefixes of this length do not collide by
+ * chance. If somebody crafted two hashes with the same prefix, the only effect would be that we reject the second hash.
  */
 const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
 
-/** `charges` is totaled per token and `forwards settled` per outgoing channel. The other totals have no `subject`. */
+/**
+ * The totals that we keep for archived records. Two of them are broken down by a `subject`: `charges` by token, and
+ * `forwards settled` by outgoing channel.
+ */
 export type TotalName =
   | `payments ${'succeeded' | 'failed'}`
   | `forwards ${'settled' | 'failed'}`
@@ -63,7 +66,7 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_payments VALUES (?)', startOf(paymentHash));
   }
 
-  /** Finds an archived invoice whose preimage is public. `substituteHash` is set if it had blinded paths. */
+  /** Finds an archived invoice whose preimage is public. `substituteHash` is set if the invoice had blinded paths. */
   invoice(paymentHash: Uint8Array): { readonly substituteHash: Uint8Array | undefined } | undefined {
     const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
     const row = this.#database.get<{ stand_in_hash: Uint8Array | null }>(sql, startOf(paymentHash));

@@ -8,11 +8,14 @@ import { Archived } from './archived.ts';
 import { all, paidWithin, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
 import { HOUR_MS } from './totals-schema.ts';
 
-/** A circuit's row: the statechart's data, and the secrets and times that the statechart does not need. */
+/**
+ * A circuit as stored in the database: the statechart's state and data, plus secrets and timestamps that are kept
+ * outside the statechart.
+ */
 export interface StoredCircuit {
   readonly state: CircuitState;
   readonly data: CircuitData;
-  /** The secret that this node shares with the payment's sender. Error packets are made and wrapped with it. */
+  /** The onion secret that we share with the payment's sender. We use the secret to create and wrap error packets. */
   readonly sharedSecret: Uint8Array;
   /** SHA-256 of the onion for the next node. Used to find the outgoing HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
@@ -46,13 +49,13 @@ interface CircuitRow {
 /** The totals of all forwards that this node ever made. */
 export interface ForwardTotals {
   readonly earnedMsat: Msat;
-  /** The total that we paid downstream in forwards for which we were not paid upstream. */
+  /** The total amount that we paid downstream without being paid upstream. */
   readonly lostMsat: Msat;
 }
 
 export interface ForwardList {
   readonly total: number;
-  /** The fees that all forwards ever earned, minus the amounts that some of them lost. */
+  /** The total fees ever earned by forwarding, minus the total amount lost in forwards. */
   readonly feeMsat: Msat;
   readonly forwards: readonly ForwardRecord[];
   readonly next: string | undefined;
@@ -112,7 +115,8 @@ export class CircuitStore {
       incoming.channelIndex,
       u64(incoming.id),
     ];
-    // Fast path for an unchanged outgoing channel and amount. Assigning the channel would rewrite an index page.
+    // Fast path for when the outgoing channel and amount are unchanged. This statement does not assign
+    // `outgoing_channel`, because even assigning the same value would make SQLite rewrite an index page.
     const { changes } = this.#database.run(
       `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
          shared_secret = ?, onion_hash = ?
@@ -179,7 +183,7 @@ export class CircuitStore {
     return { earnedMsat: this.earnedSince(0) + archivedMsat, lostMsat: lost?.lost_msat ?? 0n };
   }
 
-  /** Returns the fees of the forwards that were settled since `sinceMs`, without the archived ones. */
+  /** Returns the fees earned by forwards settled since `sinceMs`. Archived forwards are not included. */
   earnedSince(sinceMs: number): Msat {
     const wholeHour = Math.ceil(sinceMs / HOUR_MS);
     const earned = this.#database.get<{ fee_msat: Msat | null }>(
@@ -194,7 +198,7 @@ export class CircuitStore {
     return earned?.fee_msat ?? 0n;
   }
 
-  /** Counts the forwards of each status, also the archived ones. */
+  /** Counts the forwards by status, including archived forwards. */
   counts(): Readonly<Record<ForwardStatus, number>> {
     const count = (status: ForwardStatus): number => this.#page(status, { limit: 0 }).total;
     const ever = (status: 'settled' | 'failed'): number =>
@@ -209,7 +213,10 @@ export class CircuitStore {
   }
 }
 
-/** The unary `+` makes SQLite use the time index, instead of scanning the channel's whole history. */
+/**
+ * Returns the SQL condition that filters forwards by channel. If the query also filters by settlement time, a unary `+`
+ * disables the channel indexes. SQLite then uses the time index instead of scanning the channel's whole history.
+ */
 function over({ channelIndex, paidSinceMs, paidUntilMs }: Page): Condition[] {
   if (channelIndex === undefined) return [];
   const plus = (paidSinceMs ?? paidUntilMs) === undefined ? '' : '+';
@@ -244,8 +251,8 @@ function gainedMsat(state: CircuitState, { incoming, outgoing }: CircuitData): M
 }
 
 /**
- * Drops the error packet of a finished circuit. We no longer need the packet: it has been passed on irrevocably, and
- * only the payment's sender can read it. A peer can also make it as large as 64 kB.
+ * Drops the error packet of a finished circuit to save space, since a peer can make the packet as large as 64 kB. We no
+ * longer need the packet: we have irrevocably relayed it upstream, and only the payment's sender can decrypt it.
  */
 function withoutReason(failure: CircuitFailure): CircuitFailure {
   return failure.by === 'us' ? failure : { by: 'downstream', reason: new Uint8Array() };

@@ -1,6 +1,6 @@
 /**
- * Compact encodings for the long text columns of payments. They omit data that other columns already contain. Each
- * decoder also accepts the format of earlier versions, and throws `JsonError` for corrupt input.
+ * Compact encodings for the long text columns of payments. The encodings omit data that is already stored in other
+ * columns. Each decoder also accepts the format written by earlier versions, and throws `JsonError` for corrupt input.
  */
 import type { Route, RouteHop } from '../../../../machines/payment/route.ts';
 import { bytesToWords } from '../../../../protocols/invoice/words.ts';
@@ -30,8 +30,8 @@ export const readInvoice = (text: string | null, { paymentHash, paymentSecret }:
   text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
 
 /**
- * Encodes a route as its totals followed by its hops, separated by semicolons. The final hop has only a channel and an
- * expiry. SQL queries parse the first two totals.
+ * Encodes a route as its totals followed by its hops, separated by semicolons. For the final hop, we store only the
+ * channel and the expiry. The first two totals are also parsed in SQL, by `PART_MSAT` and `PART_FEE_MSAT`.
  */
 export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
   const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
@@ -72,7 +72,10 @@ const ofRoute = (field: string, compact: string): string =>
 export const PART_MSAT = ofRoute('totalAmountMsat', 'route');
 export const PART_FEE_MSAT = ofRoute('totalFeeMsat', "substr(route, instr(route, ' '))");
 
-/** Encodes what the router learned from a part. Each node id of the route is replaced by `@` and its hop index. */
+/**
+ * Encodes what the router learned from a part. To save space, the id of each node on the route is replaced by
+ * `@<hop index>`.
+ */
 export function findingsText(findings: readonly Finding[] | undefined, { hops }: Route): string | undefined {
   if (findings === undefined || findings.length === 0) return undefined;
   return hops.reduce((text, { nodeId }, hop) => text.replaceAll(`"${nodeId}"`, `"@${hop}"`), encodeJson(findings));
@@ -81,7 +84,10 @@ export function findingsText(findings: readonly Finding[] | undefined, { hops }:
 export const readFindings = (text: string, { hops }: Route): Finding[] =>
   decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
 
-/** The search data kept for a completed payment. For the final hop's TLV records, the API needs only the sizes. */
+/**
+ * What we keep of a `PaymentSearch` once the payment has completed. For the final hop's TLV records, we keep only their
+ * sizes, because the API does not need their values.
+ */
 interface EndedSearch {
   readonly secret?: number | undefined;
   readonly metadata?: number | undefined;
@@ -103,7 +109,10 @@ export function endedSearchText({ details, request }: PaymentSearch, routes: rea
   } satisfies EndedSearch);
 }
 
-/** Decodes a search. For a completed payment, the final hop's records are zero-filled and all limits are 0. */
+/**
+ * Decodes a stored `PaymentSearch`. A completed payment no longer stores its limits or the values of the final hop's
+ * TLV records, so both are returned as zeros.
+ */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;
   // Earlier versions stored no `maxParts`, since they sent one part at a time.

@@ -1,6 +1,7 @@
 /**
- * Converts payments, invoices and forwards stored by earlier versions to the compact format. The node reads both
- * formats, so this runs in the background. Each batch is committed together with the progress marker.
+ * Converts payments, invoices and forwards from the format of earlier versions to the compact format. The conversion
+ * can run in the background, because the node reads both formats. Each batch is committed in the same transaction as
+ * the progress marker.
  */
 import type { Logger } from '../../../common/logging.ts';
 import type { Tasks } from '../../../common/runtime/tasks.ts';
@@ -16,7 +17,7 @@ const PAUSE_MS = 50;
 
 const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore };
 
-/** The rowids in (`done`, `last`] of this table still need to be rewritten. */
+/** The remaining work for the table `name`. The rows with `done < rowid <= last` still need to be rewritten. */
 interface Pending {
   readonly name: keyof typeof stores;
   readonly done: number;

@@ -13,7 +13,10 @@ export interface HashMatch {
 const MAX_MATCHES = 100;
 const HASH_DIGITS = 64;
 
-/** Only the newest forwards are searched. An index by hash would cost an extra page write per forward. */
+/**
+ * A search by hash scans only this many of the newest forwards. Forwards have no index by payment hash, because such an
+ * index would cost an extra page write per forward.
+ */
 const MAX_FORWARDS = 100_000;
 export const RECENT_FORWARDS = `circuits WHERE rowid > (SELECT MAX(rowid) FROM circuits) - ${MAX_FORWARDS}`;
 
@@ -28,8 +31,8 @@ const ROWS = {
 export type Hashed = keyof typeof ROWS;
 
 /**
- * Returns the payments, probes, invoices or forwards whose payment hash begins with these hex digits. With `tokenId`,
- * only payments and probes that this token made are searched.
+ * Returns the payments, probes, invoices or forwards whose payment hash begins with these hex digits. If `tokenId` is
+ * given, the search covers only that token's payments and probes.
  */
 export function searchHashes(database: Database, kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
   const ofToken = tokenId === undefined ? '' : `AND token_id = ${tokenId}`;

@@ -4,7 +4,7 @@ import type { Database } from '../../../common/storage/database.ts';
 import { RECENT_FORWARDS } from './hash-search.ts';
 import { paidOver } from './invoice-store.ts';
 
-/** A period in which a channel added or contained the HTLCs of a payment, invoice or forward. */
+/** A period during which the HTLCs of a payment, invoice or forward were added to a channel or were pending in it. */
 export interface HtlcPeriod {
   readonly channelIndex: number;
   readonly sinceMs: number;
@@ -17,7 +17,10 @@ interface PeriodRow {
   readonly until_ms: number;
 }
 
-/** `channelIndexes` must list all channels, since the `invoice_channels` table can only be searched by channel. */
+/**
+ * Returns one period for each channel that carried an HTLC with this payment hash. `channelIndexes` must list all of
+ * our channels, since the `invoice_channels` table can only be searched by channel.
+ */
 export function htlcPeriods(
   database: Database,
   paymentHash: Uint8Array,
@@ -44,7 +47,8 @@ export function htlcPeriods(
       paymentHash,
     )
     .flatMap((row) => (row.outgoing_channel === null ? [row] : [row, { ...row, channel_index: row.outgoing_channel }]));
-  // A peer can forward the same hash any number of times, so merge all periods of a channel into one.
+  // Merge all periods of a channel into one. Otherwise the result would be unbounded, since a peer can send us any
+  // number of forwards with the same hash.
   const periods = new Map<number, HtlcPeriod>();
   for (const { channel_index: channelIndex, since_ms, until_ms } of [...ofPayment, ...ofInvoice, ...ofForwards]) {
     const { sinceMs = since_ms, untilMs = until_ms } = periods.get(channelIndex) ?? {};

@@ -14,13 +14,16 @@ import { invoiceText, readInvoice } from './compact-texts.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
 
-/** An invoice's row: the statechart's data, and the secrets and texts that the statechart does not need. */
+/**
+ * An invoice as stored in the database: the statechart's state and data, plus secrets and strings that are kept outside
+ * the statechart.
+ */
 export interface StoredInvoice {
   readonly state: InvoiceState;
   readonly data: InvoiceData;
   /** Undefined for a hold invoice whose owner has not provided the preimage yet. */
   readonly preimage: Uint8Array | undefined;
-  /** The secret that this node shares with the sender of each part, by the part's `htlcKey`. */
+  /** For each part, the onion secret that we share with the sender. Keyed by the part's `htlcKey`. */
   readonly partSecrets: ReadonlyMap<string, Uint8Array>;
   /** Undefined for a keysend payment. */
   readonly invoice: string | undefined;
@@ -30,9 +33,12 @@ export interface StoredInvoice {
   readonly createdAtMs: number;
   /** The restricted token that made the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
-  /** The invoice is deleted `TEMPORARY_KEPT_MS` after its expiry, unless it is paid. */
+  /** If true, the invoice is deleted `TEMPORARY_KEPT_MS` after it expires unpaid. */
   readonly isTemporary: boolean;
-  /** Set for an invoice with blinded paths. False if we are the introduction node of a path, which reveals our id. */
+  /**
+   * Whether the invoice's blinded paths hide our node id. False if we are the introduction node of any path. Undefined
+   * for an invoice without blinded paths.
+   */
   readonly isHidden?: boolean | undefined;
   /** The custom TLV records of a keysend payment. */
   readonly customRecords: readonly RawRecord[];
@@ -95,20 +101,24 @@ const WHERE: Readonly<Record<InvoiceStatus, string>> = {
 };
 
 /**
- * Open invoices by the time of their expiry. Without `INDEXED BY`, SQLite would choose `invoices_by_state`. It would
- * then read all open or all expired invoices to find the next one.
+ * Selects the open invoices through an index that is ordered by expiry time. Without `INDEXED BY`, SQLite would choose
+ * the index `invoices_by_state`, and would have to read every invoice in a state just to find the earliest expiry.
  */
 const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
-/** Anybody can create open invoices, so `openMsat` sums at most this many. */
+/** The maximum number of invoices that `openMsat` sums. We need a limit because anybody can make us create invoices. */
 const MAX_SUMMED = 200;
-/** Temporary invoices that are unpayable and have no HTLCs. Invoices in the state `lost` are kept for the ledger. */
+/**
+ * Selects the temporary invoices that may be deleted, because they can no longer be paid and have no HTLCs. Invoices in
+ * the state `lost` are not selected, since the ledger needs them.
+ */
 const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND state IN ('expired', 'cancelled')";
 /** An expired temporary invoice is kept for this long, so that a late payer sees "expired" rather than "unknown". */
 export const TEMPORARY_KEPT_MS = 3_600_000;
 
 /**
- * Returns an SQL condition that matches invoices paid over a channel. `channel` is an SQL expression for the channel
- * index. Invoices stored by earlier versions have their channels in the `invoice_channels` table.
+ * Returns an SQL condition that matches the invoices paid over a given channel. `channel` is an SQL expression for the
+ * channel index. The condition also checks the `invoice_channels` table, which is where earlier versions stored an
+ * invoice's channels.
  */
 export const paidOver = (channel: string): string => `(instr(taken_parts, '[' || ${channel} || ',') OR EXISTS (
   SELECT 1 FROM invoice_channels c WHERE c.channel_index = ${channel} AND c.created_ms = invoices.created_ms
@@ -117,7 +127,10 @@ export const paidOver = (channel: string): string => `(instr(taken_parts, '[' ||
 /** The `requested_invoices` table belongs to `src/lightning/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
-/** Encodes the amount received per channel for the ledger, since a part's row is deleted once its HTLC is resolved. */
+/**
+ * Encodes the channel and amount of each part, for the invoice's `taken_parts` column. The ledger needs this copy
+ * because a part's own row is deleted once its HTLC is resolved.
+ */
 const takenParts = (parts: readonly InvoicePart[]): string =>
   JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
 
@@ -149,7 +162,7 @@ export class InvoiceStore {
     return row?.next ?? undefined;
   }
 
-  /** Returns open invoices that have expired, at most `limit`. */
+  /** Returns the hashes of up to `limit` invoices that are still open but past their expiry time. */
   expired(nowMs: number, limit: number): Uint8Array[] {
     const rows = this.#database.all<{ payment_hash: Uint8Array }>(
       `SELECT payment_hash FROM ${OPEN} AND expires_ms <= ? ORDER BY expires_ms LIMIT ?`,
@@ -165,7 +178,7 @@ export class InvoiceStore {
     return typeof row?.next === 'number' ? row.next + TEMPORARY_KEPT_MS : undefined;
   }
 
-  /** Returns temporary invoices that are to be deleted, at most `limit`. */
+  /** Returns the hashes of up to `limit` temporary invoices that are due for deletion. */
   outdated(nowMs: number, limit: number): Uint8Array[] {
     const rows = this.#database.all<{ payment_hash: Uint8Array }>(
       `SELECT payment_hash FROM ${TO_DELETE} AND expires_ms <= ? ORDER BY expires_ms LIMIT ?`,
@@ -175,7 +188,10 @@ export class InvoiceStore {
     return rows.map((row) => row.payment_hash);
   }
 
-  /** Sums the amounts of the newest open invoices, skipping `except` and any invoice above `largestMsat`. */
+  /**
+   * Sums the amounts of the `MAX_SUMMED` open invoices that expire last. Skips the invoice with the hash `except`, and
+   * any invoice for more than `largestMsat`.
+   */
   openMsat(largestMsat: Msat, except: Uint8Array = NOT_KNOWN): Msat {
     const rows = this.#database.all<{ amount_msat: Msat | null }>(
       `SELECT amount_msat FROM ${OPEN} AND payment_hash != ? ORDER BY expires_ms DESC LIMIT ${MAX_SUMMED}`,
@@ -206,7 +222,10 @@ export class InvoiceStore {
     this.#database.run('DELETE FROM invoices WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Inserts or updates an invoice. `partsBefore` lists its stored parts, and is undefined for a new invoice. */
+  /**
+   * Inserts or updates an invoice. `partsBefore` lists the parts that are already in the database, and is undefined for
+   * a new invoice.
+   */
   save(stored: StoredInvoice, partsBefore: readonly InvoicePart[] | undefined): void {
     const { state, data, preimage = NOT_KNOWN, customRecords } = stored;
     const taken = state === 'settling' ? takenParts(data.parts) : undefined;
@@ -262,12 +281,14 @@ export class InvoiceStore {
 
   list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
-    // One channel may have received most invoices, so scan by time and stop once the page is full.
+    // Scan the invoices by time, test each for the channel, and stop once the page is full. Collecting all of the
+    // channel's invoices first could be slow, since most invoices may have been paid over that one channel.
     if (page.channelIndex !== undefined) conditions.push([paidOver('?'), page.channelIndex, page.channelIndex]);
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
     const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
-    // Load parts only for accepted hold invoices, whose records show the held amount and the cancel height.
+    // Load the parts only for accepted hold invoices. Their records need the parts to compute the held amount and the
+    // cancel height.
     const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
     return { total, invoices: stored.map(invoiceRecord), next };
   }
@@ -295,7 +316,7 @@ export class InvoiceStore {
   }
 }
 
-/** Returns a payment hash as the key of a map. */
+/** Converts a payment hash to a string, for use as a map key. */
 export const hashKey = (paymentHash: Uint8Array): string => hexOf(paymentHash);
 
 const secretsOf = (row: InvoiceRow) => ({

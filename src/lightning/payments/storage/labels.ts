@@ -18,7 +18,10 @@ export const labelMigrations: readonly Migration[] = [
   },
 ];
 
-/** In a rebalance, our invoice and our payment share a hash, but have separate labels. */
+/**
+ * The kind of record that a label belongs to. The payment hash alone is ambiguous: in a rebalance, our invoice and our
+ * payment share a hash but have separate labels.
+ */
 export type Labelled = 'invoice' | 'payment';
 
 interface NewLabel {
@@ -34,10 +37,12 @@ interface NewLabel {
  */
 export class Labels {
   readonly #database: Database;
-  /** The labels of this turn, which are not on disk yet. */
+  /** The labels that were changed in this turn and are not on disk yet. */
   readonly #new = new Map<string, NewLabel>();
 
-  /** Most nodes have no labels. This flag saves them several queries per payment. */
+  /**
+   * Whether any label may exist. Most nodes have no labels, and this flag saves such nodes several queries per payment.
+   */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -72,7 +77,10 @@ export class Labels {
       : row?.payment_hash;
   }
 
-  /** Throws `PaymentError` `label_taken` if an invoice other than `paymentHash` has the label. */
+  /**
+   * Throws a `PaymentError` with the code `label_taken` if an invoice already has this label. The invoice with the hash
+   * `paymentHash` is ignored.
+   */
   checkFree(label: string, paymentHash?: Uint8Array): void {
     const other = this.invoice(label);
     if (other === undefined || (paymentHash !== undefined && equals(other, paymentHash))) return;
@@ -80,7 +88,7 @@ export class Labels {
     throw new PaymentError('label_taken', message, { paymentHash: hexOf(other) });
   }
 
-  /** Sets or removes a label. The caller has checked that no other invoice has it. */
+  /** Sets or removes a label. For an invoice, the caller must first check that no other invoice has this label. */
   set(kind: Labelled, paymentHash: Uint8Array, label: string | undefined): void {
     this.#hasAny ||= label !== undefined;
     this.#new.set(keyOf(kind, paymentHash), { kind, paymentHash, label });
@@ -88,7 +96,8 @@ export class Labels {
 
   persist(): void {
     const changed = [...this.#new.values()];
-    // Delete all old labels first, since one invoice may take over the label of another within a turn.
+    // Delete all old labels before inserting any. A label may have moved from one invoice to another in this turn, and
+    // inserting it first would violate the unique index.
     for (const { kind, paymentHash } of changed)
       this.#database.run('DELETE FROM labels WHERE kind = ? AND payment_hash = ?', kind, paymentHash);
     for (const { kind, paymentHash, label } of changed) {

@@ -5,7 +5,7 @@ import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
 export type Condition = readonly [sql: string, ...parameters: readonly SqlParameter[]];
 
 export interface PageOfRows<Row> {
-  /** The number of rows that meet the conditions, on all pages. */
+  /** The total number of matching rows across all pages. */
   readonly total: number;
   readonly rows: readonly Row[];
   /** The `cursor` of the next page; undefined on the last page. */
@@ -19,7 +19,7 @@ interface Position {
   readonly position: number;
 }
 
-/** The tables that support pagination, each with the column that orders rows with equal timestamps. */
+/** Maps each table that supports pagination to its tie-breaker column, which orders rows with equal timestamps. */
 const positions = {
   payments: 'rowid',
   invoices: 'rowid',
@@ -32,11 +32,11 @@ const positions = {
 
 /**
  * Reads one page of a table, newest first. The cursor identifies the last row of the previous page, so no row is
- * repeated or skipped when new rows are inserted. The cursor also carries the total, so only the first page counts
- * rows.
+ * repeated or skipped when new rows are inserted. The cursor also carries the total row count, so we need to count the
+ * rows only for the first page.
  *
- * `totals` names a table of precomputed counts, which must have the columns used in `conditions`. The total is read
- * from that table unless the query has a time filter.
+ * `totals` names a table of precomputed counts. That table must have all columns used in `conditions`. We read the
+ * total row count from it unless the query has a time filter.
  */
 export function readPage<Row extends object>(
   database: Database,
@@ -76,7 +76,8 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
 }
 
 /**
- * For each table: the column with the settlement time, and the partial indexes of settled rows with their conditions.
+ * Describes how to find the settled rows of each table. An entry names the column that holds the settlement time, and
+ * maps each partial index over settled rows to that index's `WHERE` condition.
  */
 const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Readonly<Record<string, string>>]>> = {
   payments: ['finished_ms', { payments_succeeded: "state = 'succeeded'" }],
@@ -85,9 +86,11 @@ const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Rea
 };
 
 /**
- * Returns the SQL conditions that filter rows by settlement time. Lists are ordered by creation time. The conditions
- * therefore also give the earliest and latest creation time of the matching rows, so that SQLite can skip all rows
- * outside that range. Pass these two times in `made` if they are known.
+ * Returns the SQL conditions that filter rows by settlement time.
+ *
+ * SQLite scans a list in order of creation time, so a filter on settlement time does not shorten the scan. We therefore
+ * look up the earliest and latest creation time of the matching rows, and add that range to the conditions. If the
+ * caller already knows the range, it can pass the range in `made`.
  */
 export function paidWithin(
   database: Database,

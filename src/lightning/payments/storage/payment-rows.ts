@@ -79,7 +79,10 @@ function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
   };
 }
 
-/** Returns an empty list for a part that failed before its HTLC was requested. */
+/**
+ * Returns the part's secrets as a single map entry. Returns no entry if the part failed before we asked a channel to
+ * add its HTLC.
+ */
 function secretsFromRow(row: PartRow): [number, PartSecrets][] {
   const { number, channel_index: channelIndex, shared_secrets: joined, onion_hash: onionHash } = row;
   if (channelIndex === null) return [];

@@ -19,11 +19,11 @@ import { readPage, type Condition } from './list-page.ts';
 import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
 import { storedText } from './schema.ts';
 
-/** These secrets are stored with a part until its HTLC ends. */
+/** The onion secrets of a payment part. We store them until the part's HTLC is resolved. */
 export interface PartSecrets {
-  /** The channel that was asked for the part's HTLC. */
+  /** The channel that we asked to add the part's HTLC. */
   readonly channelIndex: number;
-  /** One secret for each hop. Error packets are read with them. */
+  /** One shared secret for each hop, used to decrypt error packets. */
   readonly sharedSecrets: readonly Uint8Array[];
   /** SHA-256 of the part's onion. Used to find the HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
@@ -37,7 +37,10 @@ export interface PaymentSearch {
   readonly maxParts: number;
 }
 
-/** A payment's row: the statechart's data, and the secrets and times that the statechart does not need. */
+/**
+ * A payment as stored in the database: the statechart's state and data, plus secrets and timestamps that are kept
+ * outside the statechart.
+ */
 export interface StoredPayment {
   readonly state: PaymentState;
   readonly data: PaymentData;
@@ -52,13 +55,15 @@ export interface StoredPayment {
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
   readonly search: PaymentSearch;
-  /** The secrets of the parts, by the parts' numbers. */
+  /** The secrets of each part, keyed by part number. */
   readonly partSecrets: ReadonlyMap<number, PartSecrets>;
   /** What the router learned from each part, by part number. Nothing is added after the payment has completed. */
   readonly learnt: ReadonlyMap<number, readonly Finding[]>;
 }
 
-/** A payment's parts and search as last written to disk. They are written again only if they change. */
+/**
+ * A payment's `parts` and `search` as last written to disk. `save` compares against them to write only what changed.
+ */
 export interface SavedPayment {
   readonly parts: readonly PaymentPart[];
   readonly search: PaymentSearch;
@@ -99,14 +104,19 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
 };
 
 /**
- * Matches payments that used a channel. For a successful payment, failed attempts do not count. The unary `+` stops
- * SQLite from turning this into a join, which would use only one bound of a time range.
+ * Matches the payments that used a given channel. For a successful payment, failed attempts are ignored.
+ *
+ * The unary `+` stops SQLite from turning the subquery into a join. With a join, SQLite would use only one of the two
+ * bounds of a time filter to limit its scan.
  */
 const USES_CHANNEL = `+EXISTS (
   SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
     AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
 
-/** The number of finished probes that are kept. Unlike payments, they are not part of the node's accounts. */
+/**
+ * The number of finished probes that we keep. Older probes can be deleted because, unlike payments, probes are not
+ * needed for accounting.
+ */
 const PROBES_KEPT = 1_000;
 
 export class PaymentStore {
@@ -121,13 +131,14 @@ export class PaymentStore {
   }
 
   /**
-   * Throws `storage_damaged` for a corrupt row, so that the caller does not conclude that the payment was never made.
+   * Returns the payment with this hash, if any. Throws `storage_damaged` if the payment's row is corrupt. Returning
+   * undefined in that case would wrongly tell the caller that the payment was never made.
    */
   get(paymentHash: Uint8Array): StoredPayment | undefined {
     const row = this.#rowOf(paymentHash);
     const payment = row && this.#fromRow(row);
     if (row === undefined || payment !== undefined) return payment;
-    // Not a `StorageError`, since that would shut down the node.
+    // We avoid `StorageError` here, because throwing that class would shut down the node.
     throw new RunnelError(
       'storage_damaged',
       `the record of the payment ${hexOf(paymentHash)} is damaged (check the disk, and ask the payee whether it arrived)`,
@@ -140,22 +151,24 @@ export class PaymentStore {
     return row && this.#fromRow(row);
   }
 
-  /** Unlike `get`, this also knows the archived payments that have succeeded. */
+  /**
+   * Returns the state of a payment. Unlike `get`, this method also finds successful payments that have been archived.
+   */
   stateOf(paymentHash: Uint8Array): PaymentState | undefined {
     return this.#rowOf(paymentHash)?.state ?? (this.archived.hasPayment(paymentHash) ? 'succeeded' : undefined);
   }
 
-  /** Omits the payments that cannot be read. */
+  /** Returns the payments in flight, omitting any payment whose rows are corrupt. */
   inFlight(): StoredPayment[] {
     return this.#rowsInFlight().flatMap((row) => this.#fromRow(row) ?? []);
   }
 
-  /** Returns the payment hashes that `inFlight` leaves out. */
+  /** Returns the hashes of the in-flight payments whose rows are corrupt. `inFlight` omits these payments. */
   damagedInFlight(): Uint8Array[] {
     return this.#rowsInFlight().flatMap((row) => (this.#fromRow(row) === undefined ? [row.payment_hash] : []));
   }
 
-  /** Deletes a failed payment that is tried again, an old probe, or a payment that is archived. */
+  /** Deletes a payment and its parts. Used when we retry a failed payment, drop an old probe, or archive a payment. */
   delete(paymentHash: Uint8Array): void {
     this.#database.run(
       `DELETE FROM payment_parts
@@ -165,7 +178,7 @@ export class PaymentStore {
     this.#database.run('DELETE FROM payments WHERE payment_hash = ?', paymentHash);
   }
 
-  /** Inserts a new payment, or writes the changes since the stored state `before`. */
+  /** Inserts or updates a payment. `before` is what we last stored, and is undefined for a new payment. */
   save(payment: StoredPayment, before: SavedPayment | undefined): void {
     const { data, tokenId, finishedAtMs } = payment;
     if (before === undefined) this.#insert(payment);
@@ -182,8 +195,8 @@ export class PaymentStore {
   }
 
   /**
-   * Rewrites the payments with rowids in (`after`, `upTo`] in the compact format. Assigning the rowid makes SQLite
-   * delete and reinsert each row, which frees unused pages.
+   * Rewrites the finished payments with `after < rowid <= upTo` in the compact format. The assignment `rowid = rowid`
+   * makes SQLite delete and reinsert each row. This frees database pages that are no longer needed.
    */
   compact(after: number, upTo: number): void {
     const sql = 'SELECT * FROM payments WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL';
@@ -202,7 +215,7 @@ export class PaymentStore {
     }
   }
 
-  /** Returns the total cost of an invoice's refunds. With `ended`, refunds in flight are excluded. */
+  /** Returns the total cost of an invoice's refunds. If `which` is `ended`, refunds in flight are excluded. */
   refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
     const sums = this.#database.get<{ refunded_msat: Msat }>(
       `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments
@@ -228,9 +241,10 @@ export class PaymentStore {
     status: string | undefined,
     { tokenId, ...page }: Omit<PaymentQuery, 'status'>,
   ): { readonly total: number; readonly stored: readonly StoredPayment[]; readonly next: string | undefined } {
-    // Few rows match a filter by token or by in-flight status. The unary `+` makes SQLite use the index of such a
-    // filter instead of the index on `purpose`. Most rows may match a channel filter, so in that case SQLite scans by
-    // time until the page is full.
+    // The fastest query plan depends on the filter:
+    // - A filter by token or by in-flight status matches few rows. The unary `+` makes SQLite use that filter's index
+    //   instead of the index on `purpose`.
+    // - A filter by channel may match most rows. We let SQLite scan by time until the page is full.
     const areFew = status === IN_FLIGHT || tokenId !== undefined;
     const conditions: Condition[] = [[`${areFew ? '+' : ''}purpose = '${purpose}'`]];
     if (status !== undefined) conditions.push([status]);
@@ -284,8 +298,9 @@ export class PaymentStore {
   }
 
   /**
-   * While a payment is in flight, its search is stored in a separate table. If the search were in the payment's own
-   * row, that row would shrink on completion. The freed space in the database page would never be reused.
+   * Stores the payment's `search` in a separate table while the payment is in flight. Most of `search` is dropped when
+   * the payment completes. If we kept `search` in the payment's own row, the row would shrink at that point and leave a
+   * gap in its database page. SQLite would never reuse that gap.
    */
   #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
     const key = [createdAtMs, data.paymentHash];
@@ -359,8 +374,8 @@ const endedSearchOf = ({ finishedAtMs, search, data }: StoredPayment): string | 
       );
 
 /**
- * The shared secrets are erased once the part has an outcome, and the onion hash is erased once the part's HTLC id is
- * known.
+ * Returns the SQL parameters for `PART_PROGRESS`. The shared secrets are erased once the part has an outcome. The onion
+ * hash is erased as soon as the part's HTLC id is known.
  */
 function progressAndKeyOf(payment: StoredPayment, { number, route, htlc, outcome }: PaymentPart): SqlParameter[] {
   const secrets = payment.partSecrets.get(number);
