@@ -2,8 +2,8 @@ import { CryptoError, type CryptoErrorCode } from './crypto-error.ts';
 import type { Secp256k1 } from './secp256k1-api.ts';
 
 /**
- * The functions that `checked` needs from a secp256k1 library. They receive only arguments of the right length, and may
- * throw any error for an out-of-range value.
+ * The functions that `checked` needs from a secp256k1 library. `checked` guarantees that all arguments have the right
+ * length. If a value is out of range, the library may throw any kind of error.
  */
 export type Secp256k1Library = Omit<Secp256k1, 'implementation' | 'sign' | 'signRecoverable'> & {
   /** The signature is 64 bytes r ‖ s with a low S and an RFC 6979 nonce. The recovery id is returned separately. */
@@ -23,8 +23,9 @@ const SCALAR: Kind = { code: 'invalid_scalar', name: 'scalar', length: 32 };
 const RECOVERABLE: Kind = { code: 'invalid_signature', name: 'recoverable signature', length: 65 };
 
 /**
- * Wraps a library in common argument checks, so that an invalid argument causes the same `CryptoError` with every
- * library. The exact cause is diagnosed only after the library has rejected the call.
+ * Adds argument checks to a secp256k1 library, so that an invalid argument causes the same `CryptoError` whichever
+ * library is in use. Lengths are checked before each call. For most other problems, we let the library reject the call
+ * first, and only then work out which argument was invalid.
  */
 export function checked(implementation: Secp256k1['implementation'], library: Secp256k1Library): Secp256k1 {
   const isSecretKey = (bytes: Uint8Array) => isBytes(bytes, 32) && library.isSecretKey(bytes);

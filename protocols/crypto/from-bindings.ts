@@ -14,13 +14,13 @@ export function fromBindings(bindings: typeof import('secp256k1')): Secp256k1 {
     },
     verify: (signature, hash, publicKey) => bindings.ecdsaVerify(signature, hash, publicKey),
     recover: (signature, hash) => bindings.ecdsaRecover(signature.subarray(0, 64), Number(signature[64]), hash),
-    // The package is built without libsecp256k1's module for BIP 340.
+    // Use noble for Schnorr signatures, since the `secp256k1` package is built without the BIP 340 module.
     signSchnorr: noble.signSchnorr,
     verifySchnorr: noble.verifySchnorr,
     ecdh: (publicKey, secretKey) => bindings.ecdh(publicKey, secretKey),
     addPoints: (points) => bindings.publicKeyCombine([...points]),
     multiplyPoint: (publicKey, scalar) => bindings.publicKeyTweakMul(publicKey, scalar),
-    // These two functions change their first argument in place, so they get a copy.
+    // These two bindings modify their first argument in place, so we pass them a copy.
     addScalars: (a, b) => bindings.privateKeyTweakAdd(Uint8Array.from(a), b),
     multiplyScalars: (a, b) => bindings.privateKeyTweakMul(Uint8Array.from(a), b),
   });

@@ -11,12 +11,12 @@ export function sha256(data: Uint8Array): Uint8Array {
 }
 
 /**
- * A reusable buffer for hashing strings without allocation. A character can need 3 bytes, so a string may have at most
- * a third as many characters as the buffer has bytes.
+ * A reusable buffer for hashing strings without allocation. We use it only if the string would fit even at 3 bytes per
+ * character, which is the worst case for UTF-8.
  */
 const textRoom = NodeBuffer?.alloc(32_768);
 
-/** Returns the SHA-256 hash of some bytes followed by a text in UTF-8. */
+/** Returns the SHA-256 hash of `before` concatenated with the UTF-8 encoding of `text`. */
 export function sha256OfText(before: Uint8Array, text: string): Uint8Array {
   if (textRoom === undefined || before.length + 3 * text.length > textRoom.length)
     return sha256(concat([before, fromString(text)]));
@@ -34,7 +34,7 @@ export function ripemd160(data: Uint8Array): Uint8Array {
   return nobleRipemd160(data);
 }
 
-/** Returns the 20-byte RIPEMD-160 of SHA-256, which Bitcoin uses for public keys. */
+/** Returns `RIPEMD-160(SHA-256(data))`, the 20-byte hash that Bitcoin uses for public keys. */
 export function hash160(data: Uint8Array): Uint8Array {
   return nobleRipemd160(sha256(data));
 }
@@ -46,8 +46,8 @@ const inner = new Uint8Array(innerRoom);
 const outer = new Uint8Array(BLOCK_BYTES + 32);
 
 /**
- * Returns the 32-byte HMAC-SHA-256, which BOLT 4 needs about thirty times per payment. We compute the two hashes of RFC
- * 2104 directly, which is three times as fast as setting up OpenSSL's HMAC.
+ * Returns the 32-byte HMAC-SHA-256. Speed matters here, since BOLT 4 needs about thirty HMACs per payment. We therefore
+ * compute the inner and outer hash of RFC 2104 ourselves. This is three times as fast as setting up OpenSSL's HMAC.
  */
 export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return hmac(nobleSha256, key, message);
@@ -65,15 +65,15 @@ export function hmacSha256(key: Uint8Array, message: Uint8Array): Uint8Array {
   return sha256(outer);
 }
 
-/** Returns HMAC-SHA-512, 64 bytes. BIP32 derives keys with it. */
+/** Returns the 64-byte HMAC-SHA-512, used for BIP32 key derivation. */
 export function hmacSha512(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (nodeCrypto === undefined) return hmac(nobleSha512, key, message);
   return digestOf(nodeCrypto.createHmac('sha512', key).update(message).digest('binary'));
 }
 
 /**
- * Converts a digest from a binary string to bytes. Digests are requested as strings because Node.js takes longer to
- * allocate a Buffer than to hash.
+ * Converts a digest from a binary string to bytes. We ask Node.js for a string rather than a Buffer, because allocating
+ * the Buffer would take longer than computing the hash.
  */
 function digestOf(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);

@@ -7,9 +7,10 @@ const { Point } = curve;
 const { Fn } = Point;
 
 /**
- * This is secp256k1 by @noble/curves. It is pure JavaScript and 10 to 50 times slower than libsecp256k1, so it serves
- * where neither a prebuilt library nor WebAssembly runs. `verify` refuses high-S signatures, as libsecp256k1 does;
- * `recover` accepts them, as BOLT 11 asks.
+ * The secp256k1 implementation from @noble/curves. It is pure JavaScript, and 10 to 50 times slower than libsecp256k1.
+ * We fall back to it when neither the native library nor WebAssembly is available.
+ *
+ * `verify` rejects high-S signatures, as libsecp256k1 does. `recover` accepts them, as BOLT 11 requires.
  */
 export const noble: Secp256k1 = checked('noble', {
   isSecretKey: (bytes) => curve.utils.isValidSecretKey(bytes),

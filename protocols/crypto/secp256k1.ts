@@ -1,6 +1,6 @@
 /**
- * Chooses the secp256k1 implementation. There is no top-level await, since a web page may load the bundle as a plain
- * script.
+ * Chooses the secp256k1 implementation. This module must not use top-level `await`, since a web page may load the
+ * bundle as a plain script rather than as an ES module.
  */
 import { fromBindings } from './from-bindings.ts';
 import { noble } from './noble.ts';
@@ -10,7 +10,10 @@ import { fromLibrary } from './wasm.ts';
 export type { Secp256k1 } from './secp256k1-api.ts';
 export { CryptoError, type CryptoErrorCode } from './crypto-error.ts';
 
-/** Loads a package in a way that bundlers cannot trace, to keep it out of browser bundles. */
+/**
+ * Loads a package at runtime, or returns undefined if that fails. Bundlers cannot trace this kind of import, so the
+ * package stays out of browser bundles.
+ */
 function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Secp256k1 | undefined {
   try {
     return adapt(process.getBuiltinModule('node:module').createRequire(import.meta.url)(name) as Package);
@@ -20,26 +23,30 @@ function load<Package>(name: string, adapt: (loaded: Package) => Secp256k1): Sec
 }
 
 /**
- * This is Bitcoin Core's own libsecp256k1, through the native bindings of the `secp256k1` package. It is undefined
- * outside Node.js, and where no prebuilt library fits the platform. `verify` refuses high-S signatures and `recover`
- * accepts them.
+ * Bitcoin Core's libsecp256k1, loaded through the native bindings of the `secp256k1` package. Undefined if we are not
+ * running in Node.js, or if the package has no prebuilt library for this platform. `verify` rejects high-S signatures,
+ * whereas `recover` accepts them.
  */
 export const libsecp256k1: Secp256k1 | undefined = load('secp256k1/bindings.js', fromBindings);
 
-/** Returns undefined outside Node.js, and where WebAssembly is not allowed. */
+/**
+ * Loads the WebAssembly build of libsecp256k1. Returns undefined if we are not running in Node.js, or if WebAssembly is
+ * disabled.
+ */
 export const loadWasm = (): Secp256k1 | undefined => load('tiny-secp256k1', fromLibrary);
 
 /**
- * All of Runnel uses this secp256k1. The first choice is the prebuilt native libsecp256k1. If that does not load, we
- * use its WebAssembly build, and noble as a last resort. All three sign with plain RFC 6979 nonces (no low-R grinding).
- * `verify` accepts only low-S signatures, since BOLT 2 fails a channel over a signature that breaks Bitcoin's LOW-S
- * standardness rule.
+ * The secp256k1 implementation that all of Runnel uses. We prefer the prebuilt native libsecp256k1, then its
+ * WebAssembly build, and use noble as a last resort.
+ *
+ * All three implementations sign with plain RFC 6979 nonces (no low-R grinding). `verify` accepts only low-S
+ * signatures, because BOLT 2 requires us to fail the channel if a signature violates Bitcoin's LOW-S standardness rule.
  */
 export let secp256k1: Secp256k1 = libsecp256k1 ?? loadWasm() ?? noble;
 
 /**
- * Switches from noble to `tiny-secp256k1`, for web apps that bundle it themselves. This is opt-in because few bundlers
- * can include its WebAssembly.
+ * Switches from noble to the faster `tiny-secp256k1`. A web app can call this function if it bundles that package
+ * itself. We do not bundle the package by default, because few bundlers can handle its WebAssembly.
  */
 export function useBundledWasm(library: Parameters<typeof fromLibrary>[0]): void {
   if (secp256k1 === noble) secp256k1 = fromLibrary(library);

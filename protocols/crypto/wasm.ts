@@ -5,7 +5,10 @@ import type { Secp256k1 } from './secp256k1-api.ts';
 
 type Library = typeof import('tiny-secp256k1');
 
-/** Makes a `Secp256k1` of the `tiny-secp256k1` package: libsecp256k1 as WebAssembly, several times as fast as noble. */
+/**
+ * Builds a `Secp256k1` from the `tiny-secp256k1` package. That package is libsecp256k1 compiled to WebAssembly, and is
+ * several times as fast as noble.
+ */
 export function fromLibrary(library: Library): Secp256k1 {
   const multiplyPoint = (publicKey: Uint8Array, scalar: Uint8Array): Uint8Array =>
     some(library.pointMultiply(publicKey, scalar, true));
@@ -23,12 +26,13 @@ export function fromLibrary(library: Library): Secp256k1 {
     addPoints: (points) => some(sumOf(points, library)),
     multiplyPoint,
     addScalars: (a, b) => some(library.privateAdd(a, b)),
-    // The library cannot multiply scalars, and JavaScript is fast at that.
+    // `tiny-secp256k1` cannot multiply two scalars. We use noble instead, since this operation is fast even in
+    // JavaScript.
     multiplyScalars: (a, b) => noble.multiplyScalars(a, b),
   });
 }
 
-/** Null represents the point at infinity, which is valid as an intermediate sum. */
+/** Adds up points. `null` represents the point at infinity, which is allowed as an intermediate sum. */
 function sumOf(points: readonly Uint8Array[], { isPointCompressed, pointAdd }: Library): Uint8Array | null {
   if (!points.every((point) => isPointCompressed(point))) throw new RangeError('a point is not on the curve');
   return points.reduce<Uint8Array | null>((sum, point) => (sum === null ? point : pointAdd(sum, point, true)), null);

@@ -3,10 +3,13 @@ import { CryptoError } from './crypto-error.ts';
 
 /** The signature covers all inputs and all outputs. */
 export const SIGHASH_ALL = Transaction.SIGHASH_ALL;
-/** The signature covers its own input and the output of the same index, so that others can add inputs and outputs. */
+/**
+ * The signature covers only its own input and the output at the same index, so more inputs and outputs can be added
+ * after signing.
+ */
 export const SIGHASH_SINGLE_ANYONECANPAY = Transaction.SIGHASH_SINGLE | Transaction.SIGHASH_ANYONECANPAY;
 
-/** Returns a 64-byte compact signature in the form that a witness holds: DER, then the byte of the sighash type. */
+/** Converts a 64-byte compact signature to the format used in a witness: DER, followed by the sighash type byte. */
 export function toWitnessSignature(signature: Uint8Array, sighashType: number): Uint8Array {
   if (signature.length !== 64) {
     throw new CryptoError('invalid_signature', `expected a signature of 64 bytes, got ${signature.length}`);

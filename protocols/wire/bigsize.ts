@@ -10,8 +10,8 @@ import type { Writer } from './writer.ts';
 export const bigsize: Codec<bigint> = { read: readBigSize, write: writeBigSize };
 
 /**
- * These are big-endian integers without leading zero bytes. Each is the last value of a TLV record (BOLT 1,
- * "Fundamental Types").
+ * Truncated integers: big-endian integers without leading zero bytes (BOLT 1, "Fundamental Types"). A truncated integer
+ * is always the last field of its TLV record.
  */
 export const tu16 = truncatedNumber(2);
 export const tu32 = truncatedNumber(4);
@@ -79,7 +79,7 @@ function truncatedNumber(size: number): Codec<number> {
   };
 }
 
-/** A truncated integer fills what remains of its record. */
+/** Returns the length of a truncated integer. The integer takes up all remaining bytes of its TLV record. */
 function readTruncatedLength(reader: Reader, limit: number): number {
   const length = reader.remaining;
   if (length <= limit) return length;

@@ -3,10 +3,13 @@ import { message } from './message.ts';
 import { record } from './tlv.ts';
 import { bytes32, u16 } from './types.ts';
 
-/** This id of zeros stands for the connection as a whole (BOLT 1, "The `error` and `warning` Messages"). */
+/**
+ * The all-zero channel id, which refers to the whole connection rather than to one channel
+ * (BOLT 1, "The `error` and `warning` Messages").
+ */
 export const ALL_CHANNELS = new Uint8Array(32);
 
-/** BOLT 1 has these messages for setup and control. */
+/** The setup and control messages of BOLT 1. */
 export const bolt1Messages = {
   warning: message(1, { channelId: bytes32, data: u16Bytes }),
   peer_storage: message(7, { blob: u16Bytes }),
@@ -15,9 +18,9 @@ export const bolt1Messages = {
     16,
     { globalfeatures: u16Bytes, features: u16Bytes },
     {
-      /** The record lists chain hashes. */
+      /** The chain hashes of the networks that the sender is interested in. */
       networks: record(1, restArray(bytes(32))),
-      /** The record holds an address descriptor of BOLT 7. */
+      /** The recipient's address as seen by the sender, encoded as a BOLT 7 address descriptor. */
       remoteAddr: record(3, restBytes),
     },
   ),

@@ -19,17 +19,22 @@ import {
   u8,
 } from './types.ts';
 
-/** The data has 20 hold times, and then 210 HMACs of 4 bytes each (BOLT 4, "Returning Errors"). */
+/** Attribution data: 20 hold times, followed by 210 HMACs of 4 bytes each (BOLT 4, "Returning Errors"). */
 export const attributionData = struct({ htlcHoldTimes: array(u32, 20), truncatedHmacs: bytes(210 * 4) });
 
 const openingRecords = {
-  /** The record holds only the scriptpubkey. An empty one commits to no script. */
+  /**
+   * The raw scriptpubkey, without a length prefix. An empty value means that the sender does not commit to a script.
+   */
   upfrontShutdownScript: record(0, restBytes),
-  /** The record holds a feature bitfield. */
+  /** The channel type, as a feature bitfield. */
   channelType: record(1, restBytes),
 };
 
-/** `closing_sig` repeats these fields of the `closing_complete` that it answers. */
+/**
+ * The fields shared by `closing_complete` and `closing_sig`. The `closing_sig` echoes the values from the
+ * `closing_complete`.
+ */
 const closeTerms = {
   channelId: bytes32,
   closerScriptpubkey: u16Bytes,
@@ -44,14 +49,14 @@ const closeSignatures = {
   closerAndCloseeOutputs: record(3, signature),
 };
 
-/** An empty record by which the sender requires confirmed inputs. */
+/** A flag record without a value. If it is present, the sender requires the other side to use only confirmed inputs. */
 const requireConfirmedInputs = record(2, bytes(0));
 
 const replacementRecords = { fundingOutputContribution: record(0, signedSatoshis), requireConfirmedInputs };
 
 const dualOpeningRecords = { ...openingRecords, requireConfirmedInputs };
 
-/** Both messages that open a dual-funded channel have these fields, in this order. */
+/** The amount fields shared by `open_channel2` and `accept_channel2`, in wire order. */
 const dualLimits = {
   fundingSatoshis: satoshis,
   dustLimitSatoshis: limitSatoshis,
@@ -95,8 +100,8 @@ export const bolt2Messages = {
     {
       ...openingRecords,
       /**
-       * Only taproot channels use this even record. We parse it so that we can reject the channel without dropping the
-       * connection.
+       * This record is used only by taproot channels, which we do not support. Its type is even, so treating it as
+       * unknown would force us to disconnect. By parsing the record, we can reject just the channel.
        */
       nextLocalNonce: record(4, bytes(66)),
     },
@@ -220,7 +225,7 @@ export const bolt2Messages = {
     {
       /** The BOLT calls this record `blinded_path`. */
       pathKey: record(0, curvePoint),
-      /** The fee that an LSP has deducted from the amount in the onion (bLIP 25). */
+      /** The fee that an LSP has deducted, leaving the HTLC short of the amount in the onion (bLIP 25). */
       extraFeeMsat: record(65537, limitMsat),
     },
   ),

@@ -2,8 +2,11 @@ import { u16Bytes } from './codec.ts';
 import { message } from './message.ts';
 import { point } from './types.ts';
 
-/** BOLT 4 has one message of its own ("The `onion_message` Message"). */
+/** The only peer message defined by BOLT 4 ("The `onion_message` Message"). */
 export const bolt4Messages = {
-  /** The path key is validated later, during peeling, so that a dropped message costs no curve operation. */
+  /**
+   * We check that `pathKey` is on the curve only later, when we peel the onion. If we drop the message before then, we
+   * save that curve operation.
+   */
   onion_message: message(513, { pathKey: point, onionMessagePacket: u16Bytes }),
 };

@@ -27,15 +27,16 @@ function encoded<T>(item: Codec<T>): Codec<readonly T[]> {
 const scids = encoded(shortChannelId);
 
 /**
- * Short channel ids are written in ascending order (BOLT 7, "Query Messages"). They are read in any order, since Core
- * Lightning sends them unsorted.
+ * A list of short channel ids. The sender must sort the ids in ascending order (BOLT 7, "Query Messages"), and this
+ * codec leaves the sorting to its caller. When reading, we accept any order, since Core Lightning sends the ids
+ * unsorted.
  */
 const encodedShortIds: Codec<readonly bigint[]> = {
   read: (reader) => decode(scids, u16Bytes.read(reader)),
   write: (writer, ids) => u16Bytes.write(writer, encode(scids, ids)),
 };
 
-/** BOLT 7 has these messages for announcements, and for queries about them. */
+/** The gossip messages of BOLT 7: announcements, updates and queries. */
 export const bolt7Messages = {
   channel_announcement: signedMessage(256, {
     nodeSignature1: signature,
@@ -57,7 +58,7 @@ export const bolt7Messages = {
     nodeId: point,
     rgbColor: bytes(3),
     alias: bytes32,
-    /** The field holds address descriptors one after another. `decodeAddresses` reads them. */
+    /** Concatenated address descriptors. Use `decodeAddresses` to parse them. */
     addresses: u16Bytes,
   }),
   channel_update: signedMessage(258, {

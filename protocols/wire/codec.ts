@@ -3,15 +3,15 @@ import { Reader } from './reader.ts';
 import { Writer } from './writer.ts';
 
 /**
- * A codec reads and writes one value on the wire. Both directions throw `WireError`, and nothing else, for a value that
- * the type does not allow.
+ * A codec reads and writes one type of value in the wire format. For an invalid value, `read` and `write` always throw
+ * `WireError`, never any other error.
  */
 export interface Codec<T> {
   read(reader: Reader): T;
   write(writer: Writer, value: T): void;
 }
 
-/** Reads a value that fills the bytes exactly. */
+/** Decodes a single value from `bytes`. Throws `WireError` if any bytes are left over. */
 export function decode<T>(codec: Codec<T>, bytes: Uint8Array): T {
   const reader = new Reader(bytes);
   const value = codec.read(reader);
@@ -38,7 +38,7 @@ export function bytes(length: number): Codec<Uint8Array> {
   };
 }
 
-/** Reads and writes bytes after a two-byte length. */
+/** Reads and writes a byte string with a two-byte length prefix. */
 export const u16Bytes: Codec<Uint8Array> = {
   read: (reader) => reader.bytes(reader.uint(2)),
   write(writer, value) {
@@ -50,13 +50,13 @@ export const u16Bytes: Codec<Uint8Array> = {
   },
 };
 
-/** Reads and writes all bytes that remain, for the last field of a TLV record. */
+/** Reads and writes all remaining bytes. Used for the last field of a TLV record. */
 export const restBytes: Codec<Uint8Array> = {
   read: (reader) => reader.rest(),
   write: (writer, value) => writer.bytes(value),
 };
 
-/** Reads and writes items after a two-byte count. */
+/** Reads and writes an array that is prefixed by a two-byte item count. */
 export function u16Array<T>(item: Codec<T>): Codec<readonly T[]> {
   return {
     read: (reader) => readItems(reader, item, reader.uint(2)),
@@ -83,7 +83,7 @@ export function array<T>(item: Codec<T>, count: number): Codec<readonly T[]> {
   };
 }
 
-/** Reads and writes items up to the end of the input, which must hold a whole number of them. */
+/** Reads and writes an array that extends to the end of the input. The input must not end in the middle of an item. */
 export function restArray<T>(item: Codec<T>): Codec<readonly T[]> {
   return {
     read(reader) {
@@ -98,10 +98,10 @@ export function restArray<T>(item: Codec<T>): Codec<readonly T[]> {
   };
 }
 
-/** The table lists the fields of an object of type `T` in wire order. */
+/** Maps each field of `T` to its codec. The fields must be listed in wire order. */
 export type Fields<T> = { readonly [K in keyof T]: Codec<T[K]> };
 
-/** Reads and writes an object as its fields one after another. */
+/** Reads and writes an object as the concatenation of its fields. */
 export function struct<T extends object>(fields: Fields<T>): Codec<Readonly<T>> {
   const entries = Object.entries(fields) as [string, Codec<unknown>][];
   return {

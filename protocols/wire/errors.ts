@@ -1,16 +1,16 @@
 import { RunnelError } from '../errors.ts';
 
 /**
- * Bytes are not a BOLT message, or a value cannot be written as one, for one of these reasons:
+ * The reasons why decoding or encoding a BOLT message can fail:
  *
- * - `wire_truncated`: fewer bytes than the contents need
- * - `wire_trailing_bytes`: more bytes than the contents need (inside a TLV record, or a fixed-size value)
- * - `wire_too_long`: more than fits into a message or into a length field
- * - `wire_not_minimal`: a BigSize or a truncated integer with a shorter encoding
- * - `wire_tlv_order`: TLV types not strictly increasing
- * - `wire_unknown_even_tlv`: a TLV record that we may not ignore
- * - `wire_unknown_message`: always an `UnknownMessageError`
- * - `wire_bad_value`: a value outside what its type allows
+ * - `wire_truncated`: the input ends too early.
+ * - `wire_trailing_bytes`: bytes are left over in a TLV record or after a fixed-size value.
+ * - `wire_too_long`: the data is too long for a message or for its length field.
+ * - `wire_not_minimal`: a BigSize or a truncated integer is not minimally encoded.
+ * - `wire_tlv_order`: the TLV types are not strictly increasing.
+ * - `wire_unknown_even_tlv`: an unknown TLV record has an even type, so we must not ignore it.
+ * - `wire_unknown_message`: the message type is unknown. The error is always an `UnknownMessageError`.
+ * - `wire_bad_value`: a value is invalid for its type.
  */
 export type WireErrorCode =
   | 'wire_truncated'
@@ -36,7 +36,10 @@ export class WireError extends RunnelError {
   }
 }
 
-/** A message has an unknown type. The parity of the type decides what to do (BOLT 1, "Lightning Message Format"). */
+/**
+ * Thrown for a message of an unknown type. The caller must ignore the message if its type is odd, and disconnect if its
+ * type is even (BOLT 1, "Lightning Message Format").
+ */
 export class UnknownMessageError extends WireError {
   readonly typeNumber: number;
 
@@ -45,13 +48,16 @@ export class UnknownMessageError extends WireError {
     this.typeNumber = typeNumber;
   }
 
-  /** An odd type is ignored. For an even one the connection must be closed. */
+  /** True if the message type is odd. If the type is even, we must close the connection. */
   get ignorable(): boolean {
     return this.typeNumber % 2 === 1;
   }
 }
 
-/** Prefixes the error's message with its location, such as `update_add_htlc.paymentHash`. */
+/**
+ * Prefixes the message of a `WireError` with the name of the wire message or field in which the error occurred, such as
+ * `update_add_htlc` or `paymentHash`.
+ */
 export function inContext(error: unknown, place: string, details: Readonly<Record<string, unknown>> = {}): unknown {
   if (!(error instanceof WireError)) return error;
   return new WireError(error.code, `${place}: ${error.message}`, { ...error.details, ...details }, { cause: error });

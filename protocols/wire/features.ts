@@ -1,17 +1,20 @@
 interface Feature {
-  /** The even bit of the pair makes the feature compulsory. The odd bit above it makes it optional. */
+  /** The feature's even bit, which marks it as compulsory. The odd bit `bit + 1` marks it as optional. */
   readonly bit: number;
-  /** BOLT 9 assumes that every node has the feature, whether or not it says so. */
+  /** Set if BOLT 9 assumes that every node supports the feature, even without advertising it. */
   readonly assumed?: true;
   /**
-   * The feature only announces that the sending node restricts itself, so it needs no support from us. We therefore
-   * accept the feature even if its compulsory bit is set.
+   * Set if the feature merely announces a restriction on the sending node's own behavior. Such a feature needs no
+   * support from us, so we accept it even if the sender marks it as compulsory.
    */
   readonly isRestriction?: true;
   readonly dependsOn?: string;
 }
 
-/** These are the features of BOLT 9, "Assigned Feature Flags", of the extension for taproot channels, and of bLIPs 3, 39 and 50. */
+/**
+ * The features that we know. They come from BOLT 9, "Assigned Feature Flags", from the taproot channels extension, and
+ * from bLIPs 3, 39 and 50.
+ */
 export const FEATURES = {
   option_data_loss_protect: { bit: 0, assumed: true },
   option_upfront_shutdown_script: { bit: 4 },
@@ -38,7 +41,7 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
-  // eclair sets this bit instead of `option_onion_messages`, so we declare no dependency on that feature.
+  // We do not list `option_onion_messages` as a dependency, because eclair advertises the feature below without it.
   option_onion_messages_only_channels: { bit: 66, isRestriction: true },
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
@@ -51,8 +54,8 @@ const named = Object.entries(FEATURES) as [FeatureName, Feature & { readonly dep
 const byBit = new Map(named.map(([name, feature]) => [feature.bit, { name, ...feature }]));
 
 /**
- * Returns a bitfield with each named feature as compulsory (even bit) or optional (odd bit), in the fewest bytes that
- * hold it.
+ * Encodes features as a bitfield of minimal length. A `required` feature sets its even bit, and an `optional` feature
+ * sets its odd bit.
  */
 export function encodeFeatures(features: Readonly<Partial<Record<FeatureName, 'required' | 'optional'>>>): Uint8Array {
   const bits = named.flatMap(([name, { bit }]) => {
@@ -62,7 +65,7 @@ export function encodeFeatures(features: Readonly<Partial<Record<FeatureName, 'r
   return encodeFeatureBits(bits);
 }
 
-/** Returns a bitfield with these bits set, in the fewest bytes that hold it. */
+/** Returns the shortest bitfield that has these bits set. */
 export function encodeFeatureBits(bits: readonly number[]): Uint8Array {
   const features = new Uint8Array(Math.ceil((Math.max(-1, ...bits) + 1) / 8));
   for (const bit of bits) {
@@ -79,7 +82,7 @@ export function featureBits(features: Uint8Array): number[] {
   return bits;
 }
 
-/** Returns whether a bit is set. Bit 0 is the lowest of the last byte. */
+/** Returns whether a bit is set. Bit 0 is the least significant bit of the last byte. */
 export function hasFeatureBit(features: Uint8Array, bit: number): boolean {
   return (((features[features.length - 1 - Math.floor(bit / 8)] ?? 0) >> (bit % 8)) & 1) === 1;
 }
@@ -90,14 +93,16 @@ export function hasFeature(features: Uint8Array, name: FeatureName): boolean {
   return hasFeatureBit(features, bit) || hasFeatureBit(features, bit + 1);
 }
 
-/** Returns whether the feature is compulsory. BOLT 9 reads a pair with both bits set as compulsory. */
+/** Returns whether the feature is compulsory. If both of its bits are set, BOLT 9 treats the feature as compulsory. */
 export function requiresFeature(features: Uint8Array, name: FeatureName): boolean {
   return hasFeatureBit(features, FEATURES[name].bit);
 }
 
 /**
- * Returns whether a feature is negotiated: both sides offered it, or we require it, or every node is assumed to have it
- * (BOLT 1, "The `init` Message").
+ * Returns whether a feature is negotiated (BOLT 1, "The `init` Message"). Any of these conditions is enough:
+ * - Both sides offered the feature.
+ * - We require the feature.
+ * - Every node is assumed to support the feature.
  */
 export function isNegotiated(ours: Uint8Array, theirs: Uint8Array, name: FeatureName): boolean {
   const { assumed }: Feature = FEATURES[name];
@@ -112,7 +117,10 @@ export function combineFeatures(a: Uint8Array, b: Uint8Array): Uint8Array {
   return longer.map((byte, index) => byte | (shorter[index - offset] ?? 0));
 }
 
-/** Names each feature that is set, like `option_anchors (required)`, or `bit 101` if BOLT 9 does not name it. */
+/**
+ * Returns a readable name for each bit that is set, such as `option_anchors (required)`. An unknown bit is shown by its
+ * number, such as `bit 101`.
+ */
 export function namedFeatures(features: Uint8Array): string[] {
   return featureBits(features).map((bit) => {
     const even = bit - (bit % 2);
@@ -122,9 +130,9 @@ export function namedFeatures(features: Uint8Array): string[] {
 }
 
 /**
- * Lists the features that the other side requires and we do not offer, like `option_anchors` or `bit 100`. BOLT 1
- * requires us to disconnect from a peer that requires such a feature. BOLT 7 forbids routing over a channel or node
- * that requires one.
+ * Lists the features that are compulsory in `theirs` but missing from `ours`, such as `option_anchors` or `bit 100`. If
+ * the list is not empty for a peer, we must disconnect (BOLT 1). If the list is not empty for a channel or node in
+ * gossip, we must not route through that channel or node (BOLT 7).
  */
 export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] {
   return featureBits(theirs).flatMap((bit) => {
@@ -136,7 +144,10 @@ export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] 
 
 const dependent = named.filter(([, { dependsOn }]) => dependsOn !== undefined);
 
-/** Lists the features that are set without one of their dependencies. BOLT 1 requires disconnecting in that case. */
+/**
+ * Lists each feature that is set although its dependency is not. BOLT 1 requires us to disconnect from a peer that
+ * sends such a feature.
+ */
 export function missingDependencies(features: Uint8Array): { feature: FeatureName; dependency: FeatureName }[] {
   return dependent.flatMap(([feature, { dependsOn: dependency }]) => {
     if (dependency === undefined || !hasFeature(features, feature) || hasFeature(features, dependency)) return [];
@@ -145,5 +156,5 @@ export function missingDependencies(features: Uint8Array): { feature: FeatureNam
   });
 }
 
-/** Anchor channels have this `channel_type` (bits 12 and 22; BOLT 2, "The `open_channel` Message"). */
+/** The `channel_type` of anchor channels: bits 12 and 22 (BOLT 2, "The `open_channel` Message"). */
 export const channelTypeAnchors = encodeFeatures({ option_static_remotekey: 'required', option_anchors: 'required' });

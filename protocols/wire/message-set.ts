@@ -8,16 +8,18 @@ const MAX_MESSAGE_LENGTH = 65535;
 
 type Flatten<T> = { [K in keyof T]: T[K] };
 
-/** A decoded message: its name as `type`, plus the fields that its `MessageTable` declares. */
+/** A decoded message. Its `type` field holds the message name, and its other fields come from its `MessageTable`. */
 export type MessageIn<Tables, N extends keyof Tables = keyof Tables> = N extends keyof Tables
   ? Flatten<{ readonly type: N } & PayloadOf<Tables[N]>>
   : never;
 
-/** A message set writes and reads the messages of one protocol, each with its two-byte type first. */
+/** Encodes and decodes the messages of one protocol. Each encoded message starts with its two-byte type. */
 export interface MessageSet<M> {
-  /** Throws `WireError` for a value that its field does not allow. */
+  /** Throws `WireError` if a field has an invalid value. */
   readonly encode: (message: M) => Uint8Array;
-  /** Throws `UnknownMessageError` for a type that is not in the tables, and `WireError` for any other fault. */
+  /**
+   * Throws `UnknownMessageError` if the message type is not in this set, and `WireError` if the message is malformed.
+   */
   readonly decode: (bytes: Uint8Array) => M;
 }
 

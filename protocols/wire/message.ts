@@ -9,8 +9,9 @@ export interface MessageTable<P> extends Codec<P> {
 export type PayloadOf<T> = T extends MessageTable<infer P> ? P : never;
 
 /**
- * Declares a message: its fields in wire order, then the records of its TLV stream. An undeclared record is dropped if
- * its type is odd, and refused if its type is even (BOLT 1, "Lightning Message Format").
+ * Declares a message. `fields` lists its fixed fields in wire order, and `records` lists the known records of its TLV
+ * stream. When decoding, we skip an unknown record with an odd type. An unknown record with an even type is an error
+ * (BOLT 1, "Lightning Message Format").
  */
 export function message<F extends object, R extends object = Record<never, never>>(
   typeNumber: number,
@@ -30,9 +31,12 @@ export function message<F extends object, R extends object = Record<never, never
 }
 
 /**
- * Declares a gossip message. Its signatures cover everything after them, including bytes after its known fields
- * (BOLT 7, "The `channel_announcement` Message"). So the field `extension` keeps those bytes exactly as they came. They
- * are not validated, since the relaying peer did not write them and newer nodes may understand them.
+ * Declares a signed gossip message. The signatures cover the whole rest of the message, including any extra bytes after
+ * the fields that we know (BOLT 7, "The `channel_announcement` Message"). We therefore preserve the extra bytes
+ * unchanged in the field `extension`.
+ *
+ * We do not validate the extra bytes. Newer nodes may understand them, and a peer that merely relays the message is not
+ * responsible for them.
  */
 export function signedMessage<F extends object>(
   typeNumber: number,

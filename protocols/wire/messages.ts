@@ -1,11 +1,13 @@
 /**
- * Invariants of decoding untrusted input. The decoders check the first four on all input.
+ * Invariants for decoding untrusted input. The decoders check invariants 1 to 4 on every input.
  *
- * 1. No read passes the end of its message or TLV record. Malformed bytes throw `WireError`.
- * 2. A TLV stream of a message has rising types and minimal encodings, and no unknown even type (BOLT 1).
- * 3. An onion's payload is read only after its HMAC has matched (BOLT 4).
- * 4. A BOLT 11 invoice is decoded only if its signature is valid for the payee in the decoded result.
- * 5. Decoding does no I/O, and the bytes in a decoded message are copies that do not change with the input buffer.
+ * 1. A decoder never reads past the end of a message or TLV record. Malformed input causes a `WireError`.
+ * 2. In a message's TLV stream, types are strictly increasing, encodings are minimal, and every even type is known
+ *    (BOLT 1).
+ * 3. An onion's payload is read only after the onion's HMAC has been verified (BOLT 4).
+ * 4. Decoding a BOLT 11 invoice succeeds only if the invoice was signed by the payee that the decoder returns.
+ * 5. Decoding does no I/O. A decoded message holds copies of the input bytes, so later changes to the input buffer do
+ *    not affect the message.
  */
 import { blipMessages } from './blips.ts';
 import { bolt1Messages } from './bolt1.ts';
@@ -19,7 +21,8 @@ import { streamMessages } from './streams.ts';
 export { UnknownMessageError, WireError } from './errors.ts';
 
 /**
- * Every message that Runnel knows is declared once. The types below and both directions of the codec follow from here.
+ * The declarations of all messages that Runnel knows. The encoder, the decoder and the TypeScript types below are all
+ * derived from these declarations.
  */
 export const messageTables = {
   ...bolt1Messages,
@@ -33,13 +36,14 @@ export const messageTables = {
 export type MessageName = keyof typeof messageTables;
 
 /**
- * A message has its `type` and its fields, as in `MessageOf<'update_add_htlc'>`. Fields from TLV records are optional.
+ * The TypeScript type of the message named `N`, for example `MessageOf<'update_add_htlc'>`. Fields that come from TLV
+ * records are optional.
  */
 export type MessageOf<N extends MessageName> = MessageIn<typeof messageTables, N>;
 
 export type Message = { [N in MessageName]: MessageOf<N> }[MessageName];
 
-/** A message about a stream channel between two nodes. */
+/** A peer message for stream channels, which are Runnel's unidirectional (Spilman) channels. */
 export type StreamMessage = MessageOf<keyof typeof streamMessages>;
 
 /** The type number of each message, by message name. */
@@ -49,16 +53,18 @@ export const MESSAGE_TYPE_NUMBERS = Object.fromEntries(
 
 const messages = messageSet(messageTables);
 
-/** Writes a message, with its two-byte type first. Throws `WireError` for a value that its field does not allow. */
+/** Encodes a message, starting with its two-byte type. Throws `WireError` if a field has an invalid value. */
 export const encodeMessage: (message: Message) => Uint8Array = messages.encode;
 
 /**
- * Reads a message. Throws `UnknownMessageError` for a type that is not in the tables (`ignorable` says whether it is
- * odd), and `WireError` for any other fault for which BOLT 1 closes the connection.
+ * Decodes a message.
+ *
+ * Throws `UnknownMessageError` if the message type is unknown. The error's `ignorable` property is true for an odd
+ * type. Throws `WireError` if the message is malformed, in which case BOLT 1 requires us to close the connection.
  */
 export const decodeMessage: (bytes: Uint8Array) => Message = messages.decode;
 
-/** Reads a message. Returns undefined if the bytes are not a known message. */
+/** Like `decodeMessage`, but returns undefined if the message is unknown or malformed. */
 export function readMessage(bytes: Uint8Array): Message | undefined {
   try {
     return decodeMessage(bytes);

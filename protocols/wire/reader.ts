@@ -1,6 +1,6 @@
 import { WireError } from './errors.ts';
 
-/** Reads big-endian values from the front of some bytes. Throws `WireError` where the bytes end too early. */
+/** Reads big-endian values sequentially from a byte array. Throws `WireError` on an attempt to read past the end. */
 export class Reader {
   readonly #bytes: Uint8Array;
   readonly #end: number;
@@ -31,8 +31,8 @@ export class Reader {
   }
 
   /**
-   * Returns a copy of the next `length` bytes. A view would keep the whole message in memory, and change with its
-   * buffer.
+   * Returns a copy of the next `length` bytes. We do not return a view, because a view would keep the whole message in
+   * memory and would change if the input buffer were overwritten.
    */
   bytes(length: number): Uint8Array {
     const start = this.#advance(length);
@@ -50,7 +50,7 @@ export class Reader {
     return new Reader(this.#bytes, start, start + length);
   }
 
-  /** Throws if bytes remain that nobody has read. */
+  /** Throws `WireError` if any unread bytes remain. */
   expectEnd(): void {
     if (this.remaining === 0) return;
     throw new WireError('wire_trailing_bytes', `${this.remaining} bytes more than expected`, { extra: this.remaining });

@@ -13,25 +13,37 @@ const text = checked(restBytes, ({ length }) => {
 /** A stream channel is identified by its funding outpoint. */
 const outpoint = struct({ txid, outputIndex: u16 });
 
-/** The payee's status codes: not accepting payments yet, accepting them, or no longer accepting them. */
+/**
+ * The status of a stream channel, as reported by the payee:
+ * - `waiting`: the payee does not accept payments yet.
+ * - `open`: the payee accepts payments.
+ * - `closing`: the payee no longer accepts payments.
+ */
 export const STREAM_STATUS = { waiting: 0, open: 1, closing: 2 } as const;
 
 /**
- * The messages with which Runnel nodes pay each other through stream channels. The type numbers are in the experimental
- * range of BOLT 1. They are odd, so other nodes ignore these messages ("Lightning Message Format").
+ * The messages for stream channels, which are unidirectional (Spilman) channels between Runnel nodes. The type numbers
+ * are in the experimental range. They are all odd, so other implementations ignore these messages
+ * (BOLT 1, "Lightning Message Format").
  */
 export const streamMessages = {
   /** The payer requests the payee's terms for stream channels. */
   ask_stream_terms: message(47901, {}),
   stream_terms: message(47903, {
     payeeKey: curvePoint,
-    /** The payee re-derives its key from this salt, so it stores nothing when it answers a request for terms. */
+    /**
+     * The salt from which the payee derives `payeeKey`. The payer echoes the salt in `offer_stream`, so the payee can
+     * derive the key again and need not store anything until then.
+     */
     payeeSalt: bytes(16),
     minCapacitySatoshis: satoshis,
     leastBlocks: u32,
     mostBlocks: u32,
   }),
-  /** The payer offers a channel once its funding transaction is confirmed, and again after each reconnection. */
+  /**
+   * The payer offers a stream channel to the payee. Sent once the funding transaction has confirmed, and again after
+   * each reconnection.
+   */
   offer_stream: message(47905, {
     outpoint,
     capacitySatoshis: satoshis,
@@ -39,19 +51,26 @@ export const streamMessages = {
     payerKey: curvePoint,
     refundKey: curvePoint,
     payeeSalt: bytes(16),
-    /** The total that the payer has signed so far. It lets a payee recover the channel after data loss. */
+    /**
+     * The cumulative amount that the payer has paid so far. A payee that has lost data can recover the channel from
+     * this amount and its signature.
+     */
     totalMsat: msat,
     signature,
   }),
   /** The payer signs the new cumulative total that the payee may claim. */
   stream_payment: message(47907, { outpoint, totalMsat: msat, signature }, { text: record(1, text) }),
-  /** The payer asks the payee to close the channel with this total. */
+  /** The payer asks the payee to close the channel, with `totalMsat` as the final amount paid. */
   close_stream: message(47909, { outpoint, totalMsat: msat, signature }),
   /**
-   * The payee's response to an offer, a payment or a close request: the highest total that it has stored, with the
-   * payer's signature. After data loss, the payer trusts the total only because of that signature.
+   * The payee's response to `offer_stream`, `stream_payment` or `close_stream`. It contains the highest total that the
+   * payee has stored, and the payer's signature for that total. A payer that has lost data can check its own signature,
+   * and so need not take the payee's word for the total.
    */
   stream_total: message(47911, { outpoint, status: u8, totalMsat: msat, signature }),
-  /** The payee rejects a channel, or rejects `ask_stream_terms` if the outpoint is all zeros. */
+  /**
+   * The payee rejects the channel with this `outpoint`. An all-zero `outpoint` means that the payee rejects
+   * `ask_stream_terms` instead.
+   */
   stream_refused: message(47913, { outpoint, data: u16Bytes }),
 };

@@ -4,7 +4,7 @@ import { inContext, WireError } from './errors.ts';
 import type { Reader } from './reader.ts';
 import type { Writer } from './writer.ts';
 
-/** A known record of a TLV stream has a type, and a codec for its value. */
+/** The declaration of a known TLV record: its type number and the codec for its value. */
 export interface TlvRecord<T> {
   readonly type: bigint;
   readonly value: Codec<T>;
@@ -19,9 +19,12 @@ export function record<T>(type: number | bigint, value: Codec<T>): TlvRecord<T> 
 }
 
 /**
- * Reads and writes a TLV stream that fills the rest of the input. Types and lengths must be minimal, types strictly
- * increasing, and known records exactly as long as their value. Unknown odd records are dropped, unknown even ones
- * refused (BOLT 1, "Type-Length-Value Format").
+ * Reads and writes a TLV stream that extends to the end of the input. Reading follows
+ * BOLT 1, "Type-Length-Value Format":
+ * - Types and lengths must be minimally encoded.
+ * - Types must be strictly increasing.
+ * - The length of a known record must match its value exactly.
+ * - An unknown record is skipped if its type is odd, and is an error if its type is even.
  */
 export function tlvStream<T extends object>(records: TlvRecords<T>): Codec<Readonly<Partial<T>>> {
   const known = (Object.entries(records) as [string, TlvRecord<unknown>][])
@@ -53,13 +56,13 @@ export function tlvStream<T extends object>(records: TlvRecords<T>): Codec<Reado
   };
 }
 
-/** A record of a TLV stream as it is on the wire. */
+/** A TLV record whose value has not been decoded. */
 export interface RawRecord {
   readonly type: bigint;
   readonly value: Uint8Array;
 }
 
-/** Reads and writes all records of a TLV stream that fills the rest of the input, whatever they mean. */
+/** Reads and writes a TLV stream without interpreting its records. The stream extends to the end of the input. */
 export const rawTlvStream: Codec<readonly RawRecord[]> = {
   read(reader) {
     const records: RawRecord[] = [];

@@ -27,25 +27,27 @@ export const s64: Codec<bigint> = {
   },
 };
 
-/** An amount that is transferred is at most 21 million bitcoin. */
+/** An amount of money in satoshis. Values above 21 million bitcoin are rejected. */
 export const satoshis: Codec<Sat> = checked(u64, (value) => requireAtMost(value, MAX_SATOSHIS, 'satoshis'));
-/** A contribution to a splice is negative if it takes money out of the channel. */
+/**
+ * An amount in satoshis that may be negative. For example, the contribution to a splice is negative for a splice-out.
+ */
 export const signedSatoshis: Codec<Sat> = checked(s64, (value) =>
   requireAtMost(value < 0n ? -value : value, MAX_SATOSHIS, 'satoshis'),
 );
 export const msat: Codec<Msat> = checked(u64, (value) => requireAtMost(value, MAX_MSAT, 'millisatoshis'));
 
-/** Reads and writes an amount that has at most 32 bits on the wire. */
+/** Turns a codec for integers of up to 32 bits into a codec for `Msat` amounts, which are bigints. */
 export const asMsat = (codec: Codec<number>): Codec<Msat> => ({
   read: (reader) => BigInt(codec.read(reader)),
   write: (writer, value) => codec.write(writer, Number(value)),
 });
 
-/** A limit may be any number, since peers say "no limit" with 2^64-1. */
+/** Codecs for fields that hold a limit. They accept any 64-bit value, since peers send 2^64-1 to mean "no limit". */
 export const limitSatoshis: Codec<Sat> = u64;
 export const limitMsat: Codec<Msat> = u64;
 
-/** A 48-bit counter takes eight bytes on the wire. */
+/** A commitment number. It has only 48 bits, but takes eight bytes on the wire. */
 export const commitmentNumber: Codec<number> = {
   read(reader) {
     const value = reader.uint64();
@@ -66,8 +68,8 @@ export const signature = bytes(64);
 export const shortChannelId = u64;
 
 /**
- * A 33-byte compressed point that starts with 2 or 3. This codec does not check that the point is on the curve. Use it
- * for keys that go straight into signature verification, which rejects invalid points anyway.
+ * A 33-byte compressed point. This codec checks that the first byte is 2 or 3, but not that the point is on the curve.
+ * Use it for keys that go straight into signature verification, since verification rejects an invalid point anyway.
  */
 export const point = checked(bytes(33), (value) => {
   if (value[0] !== 2 && value[0] !== 3) {
@@ -76,8 +78,8 @@ export const point = checked(bytes(33), (value) => {
 });
 
 /**
- * A compressed point that is also checked to be on the curve, which takes 8 µs. Use it for points in key derivation, so
- * that later arithmetic cannot fail.
+ * Like `point`, but reading also checks that the point is on the curve. The check takes 8 µs. Use this codec for points
+ * from which we derive keys, so that the derivation cannot fail later.
  */
 export const curvePoint: Codec<Uint8Array> = {
   read(reader) {

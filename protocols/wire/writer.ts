@@ -1,8 +1,8 @@
 import { WireError } from './errors.ts';
 
-/** V8 stores typed arrays of up to 64 bytes inline. A larger array takes ten times as long to allocate. */
+/** The largest typed array that V8 stores inline, in bytes. A larger array takes ten times as long to allocate. */
 const INITIAL_CAPACITY = 64;
-/** The exclusive upper bound of an unsigned integer, indexed by its size in bytes. */
+/** `LIMITS[size]` is the smallest unsigned integer that does not fit in `size` bytes. */
 const LIMITS = [0, 1, 2, 3, 4, 5, 6].map((size) => 256 ** size);
 
 /** Writes big-endian values one after another into a buffer that grows. */
@@ -43,7 +43,7 @@ export class Writer {
     this.#bytes.set(value, start);
   }
 
-  /** Returns everything that was written. Later writes do not change it. */
+  /** Returns the bytes written so far. Later writes do not change the returned array. */
   finish(): Uint8Array {
     return this.#length === this.#bytes.length ? this.#bytes : this.#bytes.slice(0, this.#length);
   }

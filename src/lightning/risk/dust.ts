@@ -1,4 +1,7 @@
-/** Sums the dust HTLCs, which a force close pays to miners. We can lose both offered and received dust HTLCs. */
+/**
+ * Sums dust HTLCs. In a force close, the value of these HTLCs goes to miners. We can lose money that way on both
+ * offered and received HTLCs.
+ */
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
@@ -11,7 +14,10 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 export const dustSide = ({ local, remote }: ChannelData): Side =>
   (remote?.dustLimitSatoshis ?? 0n) > local.dustLimitSatoshis ? 'remote' : 'local';
 
-/** An HTLC below this has no output in at least one side's commitment (BOLT 3, "Trimmed Outputs"). */
+/**
+ * Returns the higher of the two dust limits. An HTLC below this amount is trimmed from at least one side's commitment
+ * (BOLT 3, "Trimmed Outputs").
+ */
 export const dustLimitMsat = (data: ChannelData): Msat => toMsat(data[dustSide(data)]?.dustLimitSatoshis ?? 0n);
 
 export function dustMsat({ data, htlcs }: LiveChannel): Msat {
@@ -20,7 +26,7 @@ export function dustMsat({ data, htlcs }: LiveChannel): Msat {
   return sumMsat;
 }
 
-/** Returns the dust that a channel has received after the HTLC with this id. */
+/** Returns the total amount of the channel's incoming dust HTLCs that arrived after the HTLC with this `id`. */
 export function laterDustMsat({ data, htlcs }: LiveChannel, id: bigint): Msat {
   const limitMsat = dustLimitMsat(data);
   let sumMsat = 0n;
@@ -30,7 +36,7 @@ export function laterDustMsat({ data, htlcs }: LiveChannel, id: bigint): Msat {
   return sumMsat;
 }
 
-/** Sums the dust among these HTLCs, by channel index. */
+/** Returns the total amount of the dust HTLCs in `htlcs`, grouped by channel index. */
 export function dustByChannel(
   channels: Pick<ChannelManager, 'get'>,
   htlcs: readonly OutgoingHtlc[],

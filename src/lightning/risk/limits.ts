@@ -5,21 +5,28 @@ import type { Stake, Threat } from './stakes.ts';
 
 /** The default node-wide limit is this multiple of the per-peer limit. */
 const PEERS_AT_LIMIT = 10n;
-/** Part of the default node-wide limit is reserved for peers with small exposure. It has room for this many of them. */
+/**
+ * Part of the default node-wide limit is reserved for peers with small exposure. An exposure counts as small if this
+ * many such peers would fit in the reserved part.
+ */
 const SMALL_PEERS = 100n;
 
 export interface RiskLimit {
   readonly setting: 'channel.max_peer_risk_sat' | 'channel.max_risk_sat';
   readonly maxSat: Sat;
   /**
-   * Whether the limit is the default. If so, one zero-conf channel per peer is exempt, provided that the owner opened,
-   * sold or allowed that channel. Such a channel carries payments of any size, so no fixed limit would suit it.
+   * True if the node's owner has not configured this limit. A default limit exempts one zero-conf channel per peer,
+   * provided that the owner opened, sold or allowed that channel. Such a channel may carry payments of any size, so no
+   * fixed default would be suitable.
    */
   readonly isDefault: boolean;
   /**
    * The maximum value of unbacked HTLCs that we accept. An HTLC is unbacked if we lack the UTXOs to pay for claiming it
-   * on chain. Unbacked HTLCs can still exceed this value if the fee reserve falls short later, and a peer can provoke
-   * that. The excess does not count towards this risk limit, so that it cannot block dust payments.
+   * on chain.
+   *
+   * The total can still rise above this maximum, because accepted HTLCs become unbacked if our fee reserve falls short
+   * later. A peer can provoke such a shortfall. We do not count the excess towards `maxSat`, since the excess could
+   * otherwise use up that limit and block dust payments.
    */
   readonly maxUnbackedSat: Sat;
 }
@@ -35,8 +42,9 @@ export type LimitOptions = Pick<
 >;
 
 /**
- * The default per-peer limit is the sum of two amounts: twice the dust exposure limit, and the larger of
- * `maxUnbackedSat` and `maxPurchaseRiskSat`.
+ * Returns the per-peer and node-wide risk limits. The default per-peer limit is the sum of:
+ * - twice the dust exposure limit;
+ * - the larger of `maxUnbackedSat` and `maxPurchaseRiskSat`.
  */
 export function riskLimits(options: LimitOptions): RiskLimits {
   const { maxPeerRiskSat, maxRiskSat, maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, maxPurchaseRiskSat = 0n } = options;
@@ -85,8 +93,8 @@ export function countedMsat(stakes: readonly Stake[], { isDefault, maxUnbackedSa
 }
 
 /**
- * Returns one channel index per peer. Among the peer's zero-conf channels that the owner approved, it selects the
- * channel with the highest exposure.
+ * For each peer, returns the index of the zero-conf channel with the highest exposure. Only channels approved by the
+ * node's owner are considered.
  */
 function largestChosen(stakes: readonly Stake[]): Map<NodeId, number> {
   const sums = new Map<number, Msat>();

@@ -50,7 +50,9 @@ import {
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
-/** Lists the outgoing HTLCs that other forwards have requested in this turn, but that are not offered yet. */
+/**
+ * Lists the outgoing HTLCs that are requested but not yet offered. They belong to other forwards in the current turn.
+ */
 type Asked = () => readonly OutgoingHtlc[];
 
 interface Request {
@@ -71,7 +73,10 @@ export interface RiskParts {
   readonly blockHeight: () => number;
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
-  /** When we act as an LSP, a separate budget limits the dust in the channels that we sold. */
+  /**
+   * Returns whether a channel may carry its dust HTLCs. If we sold the channel as an LSP, its dust counts towards a
+   * separate budget.
+   */
   readonly mayCarryDust: Slots['soldChannels']['mayCarryDust'];
 }
 
@@ -83,26 +88,32 @@ export interface LimitedSum extends RiskSum {
 
 export interface RiskReport extends LimitedSum {
   /**
-   * The cost of enforcing all HTLCs at the fee reserve's feerate, if every peer bloats its commitment with tiny HTLCs.
+   * The worst-case on-chain fees for enforcing all HTLCs. We assume that every peer bloats its channel's commitment
+   * with tiny HTLCs, and we use the feerate that our fee reserve plans for.
    */
   readonly worstFeesSat: Sat;
   /**
-   * The exposure per peer. A forward counts for both of its peers, since either could steal it. In the node's total,
-   * the forward counts only once.
+   * The exposure to each peer. A forward counts for both its incoming and its outgoing peer, since either peer could
+   * steal it. In the node's total, the forward counts only once.
    */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
 }
 
 /**
- * Computes how much we could lose if our peers cheated now, and enforces the limits on that exposure. Every feature
- * that adds risk must check here first. Nothing is stored: the exposure is derived from the current channels, forwards,
- * invoices and purchases, so an amount counts until it is safe or lost.
+ * Computes how much we could lose if our peers cheated now, and enforces the limits on that exposure. Any feature must
+ * ask this class before it adds risk.
+ *
+ * The exposure is not stored. We derive it from the current channels, forwards, invoices and channel purchases. An
+ * amount therefore keeps counting until it is either safe or lost.
  */
 export class RiskAccount {
   readonly #options: Pick<LightningOptions, 'channelPolicy' | 'logger'>;
   readonly #parts: RiskParts;
   readonly #limits: RiskLimits;
-  /** A peer can cause refusals at will, so only the first one after each block is logged. */
+  /**
+   * The block height of the last refusal. We log only one refusal per block, because a peer can trigger refusals at
+   * will and could flood the log.
+   */
   #refusedAtHeight: number | undefined;
 
   constructor(options: LimitOptions & Pick<LightningOptions, 'logger'>, parts: RiskParts) {
@@ -137,7 +148,8 @@ export class RiskAccount {
       return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
     if (amountMsat < dustLimitMsat(channel.data)) {
       const { mayCarryDust } = this.#parts;
-      // Ignore later HTLCs, so that the first HTLCs of a batch can be accepted.
+      // HTLCs can arrive in a batch. If the whole batch exceeds the dust budget, check again without the HTLCs that
+      // came after this HTLC. That way, we still accept the start of the batch.
       const fits =
         mayCarryDust(channel, () => 0n) ||
         mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
@@ -160,7 +172,8 @@ export class RiskAccount {
   /** Returns the largest non-dust HTLC that the risk limits currently allow us to accept over a channel. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;
-    // Unbacked HTLCs have a limit of their own, which is lower by default.
+    // HTLCs in the category `htlcs` count towards no risk limit. We assume here that the HTLC would be backed, because
+    // unbacked HTLCs are subject to a separate limit. By default, that limit is lower than the risk limits.
     if (partOfHtlc(data, MAX_MSAT, this.#conditionsIfBacked()) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
     const stakes = this.#stakes(conditions);
@@ -171,7 +184,7 @@ export class RiskAccount {
     return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
-  /** Returns whether a forward may leave over this channel. */
+  /** Returns whether the risk limits allow us to forward an HTLC over this outgoing channel. */
   mayForward(channel: LiveChannel, { incoming, outgoing }: CircuitData, asked: Asked): boolean {
     const { amountMsat } = outgoing;
     if (this.#parts.canRelay?.(channel.data) === false) return this.#refuse(amountMsat, UNRELAYABLE);
@@ -197,29 +210,38 @@ export class RiskAccount {
     return this.#admits(channel, htlc, { isForward: true, asked, unlistedMsat });
   }
 
-  /** Returns why the risk limits forbid a splice now, if they do. An RBF attempt for a pending splice adds no risk. */
+  /**
+   * Checks a new splice against the risk limits. Returns the reason for refusing the splice, or undefined if it is
+   * allowed. An RBF attempt for a pending splice is always allowed, since it adds no risk.
+   */
   spliceFault(channel: LiveChannel): string | undefined {
     if (hasViableSplice(channel.data)) return undefined;
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();
-    // Set the splice state explicitly in both cases, since the channel data already includes the peer's proposal.
+    // Compare our exposure with and without the splice. We must override the splice state even for the case without it,
+    // because the channel data already includes the splice if the peer proposed it.
     const stakesIf = (isSplicing: boolean): Stake[] =>
       this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
   }
 
   /**
-   * Returns whether a new channel may be used before it confirms. `amountMsat` is the amount at risk from the start.
+   * Returns whether a new channel may be used before it confirms. `amountMsat` is the amount that would be at risk as
+   * soon as the channel opens.
    */
   mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
-    // Require room for at least 1 msat more, since a zero-conf channel that cannot receive is useless.
+    // Add 1 msat, so that the limits must leave room for at least a minimal payment. A zero-conf channel is useless if
+    // we cannot receive over it.
     const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
     const fault = this.#addedFault(amountMsat + 1n, threat);
     return fault === undefined || this.#refuse(amountMsat, fault, 'a zero-conf channel');
   }
 
-  /** Returns why the risk limits forbid prepaying this amount to an LSP for a channel, if they do. */
+  /**
+   * Checks whether the risk limits allow us to prepay this amount to an LSP for a channel. Returns the reason for
+   * refusing, or undefined if the purchase is allowed.
+   */
   purchaseFault(provider: NodeId, amountMsat: Msat): string | undefined {
     return this.#addedFault(amountMsat, { peer: provider, part: 'purchases' });
   }
@@ -229,7 +251,10 @@ export class RiskAccount {
     return this.#excess(threat.peer, before, [...before, { amountMsat, threats: [threat] }]);
   }
 
-  /** Returns whether this HTLC is exempt from the risk limits, provided that the fee reserve covers it. */
+  /**
+   * Returns whether an HTLC of this amount would be exempt from the risk limits, assuming that our fee reserve can
+   * cover it.
+   */
   #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
     return partOfHtlc(data, amountMsat, this.#conditionsIfBacked()) === 'htlcs';
   }
@@ -290,7 +315,10 @@ export class RiskAccount {
     return peerMsat <= toMsat(limits.peer.maxSat) && nodeMsat <= nodeCeilingMsat(limits.node, peerMsat);
   }
 
-  /** Describes the limit that a change exceeds. A change that adds no exposure passes, even above the limit. */
+  /**
+   * Checks a change in exposure from `before` to `after`. Returns a message if the change breaks a limit. A change that
+   * adds no exposure is always allowed, even if we are already above a limit.
+   */
   #excess(peer: NodeId, before: readonly Stake[], after: readonly Stake[]): string | undefined {
     const { peer: own, node } = this.#limits;
     const peerMsat = countedMsat(after, own, peer);
@@ -298,7 +326,8 @@ export class RiskAccount {
       return `${formatSat(toSatCeil(peerMsat))} would be at risk with this peer, and ${own.setting} is ${formatSat(own.maxSat)}`;
     const nodeMsat = countedMsat(after, node);
     if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
-    // Omit the amount: this text is sent to a peer whose splice we reject, and must not reveal our other exposure.
+    // Leave the amount out of this message. If we reject a splice, the peer receives the message, and it must not learn
+    // our exposure to other peers.
     return `the money at risk with all peers would exceed ${node.setting}`;
   }
 
@@ -334,7 +363,7 @@ export class RiskAccount {
 
 export interface RiskSum {
   readonly totalSat: Sat;
-  /** The parts are rounded up, and add up to the total. */
+  /** The exposure in each risk category, rounded up to whole satoshis. These amounts add up to `totalSat`. */
   readonly partsSat: Readonly<Record<RiskPart, Sat>>;
 }
 
@@ -353,7 +382,7 @@ function riskSum(stakes: readonly Stake[], peer?: NodeId): RiskSum {
   };
 }
 
-/** Groups the amounts at risk by peer. A forward is listed for both of its peers. */
+/** Groups the amounts at risk by peer. A forward is listed under both its incoming and its outgoing peer. */
 function stakesByPeer(stakes: readonly Stake[]): Map<NodeId, Stake[]> {
   const byPeer = new Map<NodeId, Stake[]>();
   for (const stake of stakes) {

@@ -13,13 +13,16 @@ export interface Threat {
   readonly peer: NodeId;
   readonly part: RiskPart;
   /**
-   * The index of a zero-conf channel that the owner approved. Set if the amount depends on that channel's funding
-   * transaction.
+   * The index of the channel that holds the amount. Set only if the channel's funding transaction is still unsafe and
+   * the node's owner has accepted that risk, as for an approved zero-conf channel (see `isChosenFunding`).
    */
   readonly chosenIndex?: number | undefined;
 }
 
-/** An amount at risk. A forward has two threats, one per peer, and any other amount has one. */
+/**
+ * An amount at risk. For a forward, `threats` has two entries: the incoming peer and the outgoing peer. For any other
+ * amount, it has one entry.
+ */
 export interface Stake {
   readonly amountMsat: Msat;
   readonly threats: readonly Threat[];
@@ -54,17 +57,19 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     const { data, index, htlcs } = channel;
     const isUndoable = isBalanceAtRisk(data, conditions);
     if (htlcs.size === 0 && !isUndoable) continue;
-    // The balance includes the offered HTLCs.
+    // `toLocalMsat` still includes the HTLCs that we offered. Fulfilled and forwarded HTLCs are subtracted below.
     let balanceMsat = data.toLocalMsat;
-    // Our own non-dust payments are not at risk, since they have no upstream deadline. In a closing channel, count all
-    // HTLCs anyway, since any of them may be a forward that we already failed upstream.
+    // Normally, the HTLC of one of our own payments is at risk only if it is dust, since there is no upstream deadline
+    // to miss. In a channel that is resolving on chain, however, we count non-dust HTLCs too. An HTLC there may look
+    // like our own payment, but belong to a forward that we have already failed upstream.
     const countsAll = isResolvingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))
         stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions), conditions)] });
     }
-    // The balance can be negative if a reorg undid a splice-in whose funds we have already spent.
+    // Skip a negative balance. It can occur if we have spent the funds of a splice-in, and a reorg then undoes the
+    // splice.
     if (isUndoable && balanceMsat >= 0n)
       stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
   }
@@ -78,8 +83,8 @@ interface Offered {
 }
 
 /**
- * Lists our offered HTLCs. Once a commitment confirms, the HTLC rows are no longer updated, so we read the commitment's
- * outputs instead.
+ * Lists the HTLCs that we offered in a channel. The channel stops updating `htlcs` once a commitment transaction
+ * confirms. From then on, we read the outputs of that commitment instead.
  */
 function* offeredHtlcs({ data, htlcs }: LiveChannel, isUndoable: boolean): Iterable<Offered> {
   if (data.fundingSpend === undefined || isUndoable) {

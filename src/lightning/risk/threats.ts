@@ -9,38 +9,50 @@ import { awaitsSplice } from '../channels/splicing/splice-exposure.ts';
 import { dustLimitMsat, dustSide } from './dust.ts';
 
 /**
- * The categories of money at risk. An amount that fits several categories belongs to the first.
+ * The categories of money at risk. If an amount fits several categories, the first matching category applies.
  *
- * - `fundings`: funds that depend on a funding transaction that may confirm too late or never.
- * - `dust`: trimmed HTLCs, which a force close pays to miners.
- * - `splices`: HTLCs in a channel where a pinned splice could keep the commitment from confirming.
- * - `unverified`: HTLCs in a channel that we may not force close, since its stored state may be stale.
- * - `unbacked`: HTLCs that the wallet could not afford to enforce against a dishonest peer, or whose commitment the
- *   backend cannot relay.
- * - `purchases`: fees paid for channels that have not confirmed.
- * - `htlcs`: all other HTLCs. They can be lost only to pinning, replacement cycling or a fee spike, and count towards
- *   no limit.
+ * - `fundings`: funds in a channel whose funding transaction may confirm too late or never.
+ * - `dust`: trimmed HTLCs. In a force close, their value goes to miners.
+ * - `splices`: HTLCs in a channel with a pending splice. Pinning the splice could keep the commitment from confirming.
+ * - `unverified`: HTLCs in a channel whose stored state may be stale. We must not force close such a channel.
+ * - `unbacked`: HTLCs that we could not enforce against a dishonest peer. Either our wallet cannot afford the fees, or
+ *   our chain backend cannot relay the commitment.
+ * - `purchases`: fees that we have paid for channels that are still unconfirmed.
+ * - `htlcs`: all other HTLCs. We can lose them only to pinning, replacement cycling or a fee spike. They do not count
+ *   towards any limit.
  */
 export const RISK_PARTS = ['fundings', 'dust', 'splices', 'unverified', 'unbacked', 'purchases', 'htlcs'] as const;
 export type RiskPart = (typeof RISK_PARTS)[number];
 
-/** The threats to a channel depend on these facts about the whole node. */
+/** The node-wide state that we need to classify the risks in a channel. */
 export interface Conditions {
   readonly height: number;
   readonly policy: ChannelPolicy;
-  /** Returns whether the wallet could not afford to enforce a channel's HTLCs in the worst case. See `enforcement`. */
+  /**
+   * Returns true if, in the worst case, our wallet could not pay the on-chain fees to enforce this channel's HTLCs. See
+   * `enforcement`.
+   */
   readonly isUnbacked: (channelIndex: number) => boolean;
-  /** See `UnverifiedChannels.isWaiting` (default: false). */
+  /**
+   * Returns whether a channel's possibly stale state still awaits verification by the peer (see
+   * `UnverifiedChannels.isWaiting`). If omitted, all channels count as verified.
+   */
   readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
-  /** See `canRelayCommitment` (default: true). */
+  /**
+   * Returns whether our chain backend can relay a channel's commitment (see `canRelayCommitment`). If omitted, we
+   * assume that it can.
+   */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
-  /** Overrides whether one channel is being spliced, to compute the risk that a splice would add. */
+  /**
+   * Treats one channel as splicing or as not splicing, regardless of its real state. Used to compute the risk that a
+   * splice would add.
+   */
   readonly assumed?: { readonly channelIndex: number; readonly isSplicing: boolean };
 }
 
 /**
- * Returns whether a channel is in use although its funding transaction is unconfirmed or replaced. A zero-conf channel
- * stays unsafe until it reaches our usual `minimum_depth`.
+ * Returns whether a channel is in use although its funding transaction is unconfirmed, or was replaced in a reorg. A
+ * zero-conf channel counts as unsafe until its funding transaction reaches our usual `minimum_depth`.
  */
 function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boolean {
   const { confirmation } = data;
@@ -50,15 +62,16 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
 }
 
 /**
- * Returns whether the peer could void our balance by double-spending the funding transaction. That is impossible if all
- * inputs are ours.
+ * Returns whether the peer could wipe out our balance by double-spending an input of the funding transaction. The peer
+ * cannot do so if all inputs are ours.
  */
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && (!data.isOpener || (data.dualFunding ?? data.formerFundings) !== undefined);
 
 /**
- * Returns whether the owner accepted the risk of this unsafe funding transaction, by opening or selling the channel or
- * by allowing the peer. Just-in-time channels do not qualify, since any LSP can open them.
+ * Returns true if the channel's funding transaction is unsafe and the node's owner has accepted that risk. The owner
+ * accepts the risk by opening the channel, by selling it, or by allowing zero-conf channels from the peer. Just-in-time
+ * channels never count as accepted, since any LSP can open them.
  */
 export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && data.isJit !== true;
@@ -80,8 +93,10 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
 }
 
 /**
- * Returns a cheap upper bound on how much a channel counts towards the risk limits. Unbacked HTLCs are excluded. The
- * bound overestimates, since it includes HTLCs that we reject and counts a forward in both of its channels.
+ * Returns an upper bound on how much a channel counts towards the risk limits, excluding unbacked HTLCs. The bound is
+ * cheap to compute, but may be too high for two reasons:
+ * - It includes HTLCs that we reject.
+ * - A forward counts in both its incoming and its outgoing channel.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
   let boundMsat = isBalanceAtRisk(data, conditions) ? maxOf(data.toLocalMsat, 0n) : 0n;

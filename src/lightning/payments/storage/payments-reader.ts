@@ -57,12 +57,15 @@ export class PaymentsReader {
     this.successActions = new SuccessActions(database);
   }
 
-  /** Returns the hashes of the payments in flight whose rows cannot be read. */
+  /** Returns the hashes of the in-flight payments whose rows are corrupt. */
   damagedPayments(): Uint8Array[] {
     return this.stores.payments.damagedInFlight();
   }
 
-  /** Throws `PaymentError` `payment_unknown`, or `payment_archived` for a successful payment that was archived. */
+  /**
+   * Returns a payment, or throws `PaymentError`. The error code is `payment_archived` if the payment succeeded and has
+   * since been archived, and `payment_unknown` otherwise.
+   */
   getPayment(paymentHash: Uint8Array): PaymentRecord {
     const payment = this.findPayment(paymentHash);
     if (payment === undefined && this.archived.hasPayment(paymentHash)) throw paymentArchived(paymentHash);
@@ -70,7 +73,7 @@ export class PaymentsReader {
     return this.#completePayment(paymentRecord(payment));
   }
 
-  /** Returns the payloads of a part's onion, or none if no onion was made for it. */
+  /** Returns the per-hop payloads of a part's onion. Returns an empty list if we never built an onion for the part. */
   onionPayloads(paymentHash: Uint8Array, number: number): HopPayload[] {
     const payment = this.findPayment(paymentHash);
     const part = payment?.data.parts[number];
@@ -88,14 +91,14 @@ export class PaymentsReader {
     return this.stores.invoices.get(paymentHash)?.isTemporary === true;
   }
 
-  /** Throws `PaymentError` `probe_unknown`. */
+  /** Returns a probe, or throws a `PaymentError` with the code `probe_unknown`. */
   getProbe(paymentHash: Uint8Array): ProbeRecord {
     const probe = this.stores.payments.get(paymentHash);
     if (probe?.data.purpose !== 'probe') throw unknown('probe_unknown', 'probe', paymentHash);
     return probeRecord(probe);
   }
 
-  /** Throws `PaymentError` `invoice_unknown`. */
+  /** Returns an invoice, or throws a `PaymentError` with the code `invoice_unknown`. */
   getInvoice(paymentHash: Uint8Array): InvoiceRecord {
     const invoice = this.stores.invoices.get(paymentHash);
     if (invoice !== undefined) return this.completeInvoice(invoiceRecord(invoice));
@@ -111,7 +114,7 @@ export class PaymentsReader {
     return paymentHash && this.getInvoice(paymentHash);
   }
 
-  /** Returns what is known of the payment hashes that begin with these hex digits. See `searchHashes`. */
+  /** Finds the records whose payment hash begins with these hex digits. See `searchHashes` in `hash-search.ts`. */
   searchHashes(kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
     return searchHashes(this.#database, kind, digits, tokenId);
   }
@@ -176,7 +179,7 @@ export class PaymentsReader {
     return refundedMsat === 0n ? labelled : { ...labelled, refundedMsat };
   }
 
-  /** Adds the separately stored fields, such as the label, to the record in a notice. */
+  /** Completes the invoice or payment record in a notice, by adding the label and other separately stored fields. */
   protected complete(notice: PaymentsNotice): PaymentsNotice {
     if (notice.type === 'invoice') return { ...notice, invoice: this.completeInvoice(notice.invoice) };
     if (notice.type === 'payment') return { ...notice, payment: this.#completePayment(notice.payment) };
@@ -192,7 +195,7 @@ export class PaymentsReader {
   }
 }
 
-/** Creates the error for a payment hash of which nothing is known. */
+/** Creates the error for an unknown payment hash. */
 export function unknown(
   code: 'payment_unknown' | 'probe_unknown' | 'invoice_unknown',
   what: string,

@@ -2,7 +2,7 @@ import type { Migration } from '../../../common/storage/database.ts';
 import { archivedMigration } from './archived.ts';
 import { totalsMigration } from './totals-schema.ts';
 
-/** Replaces NUL characters in an untrusted invoice description, since SQLite would truncate the text there. */
+/** Replaces NUL characters in an untrusted invoice description. SQLite would truncate the text at the first NUL. */
 export const storedText = (text: string | undefined): string | undefined => text?.replaceAll('\0', '\ufffd');
 
 /**
@@ -204,7 +204,8 @@ export const paymentsMigrations: readonly Migration[] = [
     sql: 'ALTER TABLE invoices ADD COLUMN custom_records BLOB;',
   },
   {
-    // Rows ordered by hash land on random pages, so each row would add a 4 kB page write to the commit.
+    // Orders rows by time, so that new rows share a database page. If rows were ordered by hash, each new row would
+    // land on a random page and add a 4 kB write to the commit.
     name: 'rows in the order of time',
     sql: `
       ALTER TABLE payment_parts RENAME TO parts_by_hash;

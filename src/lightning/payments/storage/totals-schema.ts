@@ -2,7 +2,10 @@ import type { Migration } from '../../../common/storage/database.ts';
 
 export const HOUR_MS = 3_600_000;
 
-/** Returns the triggers that maintain a table's totals. `add` builds the SQL that adds or subtracts one row. */
+/**
+ * Returns the SQL triggers that maintain a table's totals. The callback `add` returns the statement that adds one row
+ * to the totals, or subtracts the row if `sign` is -1.
+ */
 function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => string): string {
   return `
     CREATE TRIGGER ${table}_inserted AFTER INSERT ON ${table} BEGIN ${add('NEW', 1)}; END;
@@ -12,12 +15,13 @@ function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => stri
 }
 
 /**
- * The overview, the metrics and the first page of a list show totals of the whole history. SQLite can only count row by
- * row, so triggers keep these totals in the transaction that changes the rows.
+ * Creates tables of running totals for payments, invoices and forwards. The overview, the metrics and the first page of
+ * a list all show totals over the whole history, which SQLite could otherwise compute only by visiting every row.
+ * Triggers update the totals in the same transaction that changes the rows.
  *
- * The stores write these tables with `OR FAIL`. Without that clause, SQLite prepares to roll back any single statement
- * that has triggers, by copying each page that the statement touches. We need no such rollback, since an error discards
- * the whole turn.
+ * Because of these triggers, the stores write payments, invoices and forwards with `OR FAIL`. Without that clause,
+ * SQLite copies each page that a statement touches, so that it can roll back that single statement. We never need to
+ * roll back a single statement, since any error discards the whole turn.
  */
 export const totalsMigration: Migration = {
   name: 'totals of payments, invoices and forwards',

@@ -13,7 +13,10 @@ export interface AcceptedHtlc {
   readonly outgoing?: OutgoingHtlc;
 }
 
-/** Lists the accepted HTLCs. HTLCs that we are failing are omitted, since we paid nothing in exchange for them. */
+/**
+ * Lists the accepted HTLCs. An HTLC is omitted if we are in the process of failing it, since we have paid nothing in
+ * exchange for such an HTLC.
+ */
 export function acceptedHtlcs(circuits: Iterable<LiveCircuit>, invoices: Iterable<LiveInvoice>): AcceptedHtlc[] {
   const accepted: AcceptedHtlc[] = [];
   for (const { actor } of circuits) {

@@ -23,10 +23,13 @@ export interface DirectoryOptions {
   readonly graph: ChannelGraph;
   readonly channelPolicy: ChannelPolicy;
   readonly risk: Pick<RiskAccount, 'isCrowdedOut' | 'mayAccept' | 'mayForward'>;
-  /** Returns the features of a node: those of its `init` if it is a peer, and otherwise those of its announcement. */
+  /**
+   * Returns a node's feature bits. For a peer, they come from its `init` message. For any other node, they come from
+   * its `node_announcement`.
+   */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   readonly blockHeight: () => number;
-  /** Sends a `channel_update` that disables the channel, if it cannot carry HTLCs now. */
+  /** If the channel cannot carry HTLCs right now, sends a `channel_update` that disables the channel. */
   readonly announceUnusable: (channel: LiveChannel) => void;
   /** Whether our chain tip is stale, meaning that blocks above `blockHeight` must exist. */
   readonly isChainOld: () => boolean;
@@ -41,7 +44,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const view = (channel: LiveChannel): OwnChannel[] => {
     const { data, lifecycle, htlcs } = channel;
     const { remote } = data;
-    // A channel has its alias from the beginning, but is unknown to payers until it is funded.
+    // Omit a channel that is not funded yet. It already has an scid alias, but payers cannot know about the channel.
     if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
     const peer = channel.nodeId;
     const capacityMsat = toMsat(data.fundingSatoshis);
@@ -58,8 +61,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
           ...policies.of(channel.index),
         },
         olderFees: policies.olderFees(channel.index),
-        // Our `channel_update` marks a closing channel as disabled. Failures must therefore report the channel as
-        // disabled, not as unknown.
+        // Our `channel_update` marks a closing channel as disabled. To be consistent, we fail a forward over such a
+        // channel by reporting the channel as disabled rather than unknown.
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isOffline: channel.value.connection !== 'online',
@@ -111,7 +114,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
     fullChannels() {
-      // If we base an HTLC's expiry on a stale tip, the HTLC may already have expired. That would cause a force close.
+      // While our chain tip is stale, report every channel as full so that payments wait. An HTLC expiry computed from
+      // a stale tip may already be in the past, and offering such an HTLC would cause a force close.
       const isOld = isChainOld();
       return [...channels.all()]
         .filter((each) =>
@@ -129,7 +133,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       return channel?.lifecycle === 'normal' && options.risk.isCrowdedOut(channel, htlc);
     },
     mustRejectHtlc(channelIndex, htlc, isForward, asked) {
-      // With a stale tip, an expired HTLC looks valid. Its sender could time it out after we paid the next node.
+      // Reject all HTLCs while our chain tip is stale, because an expired HTLC would look valid. The upstream peer
+      // could time out such an HTLC on chain after we had paid the next node.
       if (isChainOld()) return true;
       const channel = channels.get(channelIndex);
       if (channel?.lifecycle !== 'normal' || !channel.isFunded) return true;

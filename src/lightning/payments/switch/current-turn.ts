@@ -4,8 +4,8 @@ import type { HtlcRemoval } from '../../../../machines/htlc/htlc.machine.ts';
 import type { Turn, TurnEvent } from '../../../common/runtime/turn.ts';
 
 /**
- * Gives access to the current turn. The payment, invoice and circuit actors use only this class to reach channels and
- * the rest of the node.
+ * Gives access to the current turn. This class is the only way for the payment, invoice and circuit actors to reach
+ * channels and the rest of the node.
  */
 export class CurrentTurn {
   #turn: Turn | undefined;

@@ -12,22 +12,31 @@ export interface OwnChannel {
   readonly peer: NodeId;
   /** Our fees and limits for forwarding over this channel. */
   readonly policy: ForwardingPolicy;
-  /** Our recently replaced fees. Payers may not have received the new `channel_update` yet. */
+  /**
+   * Our previous fees, if we changed them recently. Payers may still use these fees until they receive our new
+   * `channel_update`.
+   */
   readonly olderFees: readonly Fees[];
-  /** Our own `channel_update` disables the channel. */
+  /** Whether our own `channel_update` marks the channel as disabled. */
   readonly isDisabled: boolean;
-  /** The peer is connected, and the channel accepts HTLCs or is only briefly quiescent for a splice. */
+  /**
+   * Whether payments may use the channel. Normally, this requires that the peer is connected and the channel accepts
+   * HTLCs. A brief interruption, such as quiescence for a splice, does not make the channel unusable.
+   */
   readonly isUsable: boolean;
-  /** The peer is disconnected. `isUsable` can still be true if we expect it to reconnect shortly. */
+  /** Whether the peer is disconnected. `isUsable` can still be true if we expect the peer to reconnect shortly. */
   readonly isOffline?: boolean;
-  /** Other nodes know the channel from gossip. */
+  /** Whether the channel has been announced in gossip. */
   readonly isAnnounced: boolean;
-  /** The peer's latest `channel_update` disables the channel, so payers that rely on gossip skip it. */
+  /**
+   * Whether the peer's latest `channel_update` marks the channel as disabled. If so, payers will skip the channel when
+   * they route from gossip.
+   */
   readonly isDisabledByPeer?: boolean;
   /** The amount that we could receive over the channel. */
   readonly receivableMsat: Msat;
   /**
-   * The peer's policy for forwarding to us, for use in route hints, with a short channel id that the peer recognizes.
+   * The data for a route hint: the peer's policy for forwarding to us, and a short channel id that the peer recognizes.
    * Undefined until the peer has sent a `channel_update`.
    */
   readonly inbound: Omit<RouteHint, 'nodeId'> | undefined;
@@ -60,48 +69,59 @@ export interface ChannelDirectory {
   byPeer(peer: NodeId): { readonly shortChannelId: bigint; readonly channel: OwnChannel } | undefined;
   /** Returns the usable channels to a peer, highest outbound liquidity first. */
   toPeer(peer: NodeId): OwnChannel[];
-  /** Returns whether a node has `option_route_blinding`: by its `init` if it is a peer, and otherwise by gossip. */
+  /**
+   * Returns whether a node supports `option_route_blinding`. For a peer, we check its `init` message. For any other
+   * node, we check its `node_announcement`.
+   */
   hasRouteBlinding(nodeId: NodeId): boolean;
-  /** Returns the announced channels over which payments can come to a node now. */
+  /** Returns the announced channels that can currently carry payments to the given node. */
   channelsInto(nodeId: NodeId): InboundChannel[];
   channels(): Iterable<OwnChannel>;
   /** Returns the peer of a channel, unless the channel is closed. */
   peerOf(channelIndex: number): NodeId | undefined;
-  /** Returns whether a channel is quiescent for a splice, or reconnecting after system sleep. HTLCs wait meanwhile. */
+  /**
+   * Returns whether a channel is briefly unavailable, for example because it is quiescent for a splice or because we
+   * are reconnecting after system sleep. HTLCs wait for such a channel instead of failing.
+   */
   isPaused(channelIndex: number): boolean;
   /**
-   * Returns whether a forward over this channel stays within the limits on money at risk. `asked` returns the outgoing
-   * HTLCs that other forwards have requested but that are not offered yet.
+   * Returns whether a forward over this channel stays within the limits on money at risk. Other forwards may have
+   * requested outgoing HTLCs that the channels have not offered yet. The callback `asked` returns those HTLCs, so that
+   * they count too.
    */
   mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
   slots(channelIndex: number): number;
-  /** Returns what the channel could send now if it had a free slot. */
+  /** Returns the amount that we could send over the channel now, ignoring the limit on HTLC slots. */
   freeMsat(channelIndex: number): Msat;
   /**
-   * Returns the ids of usable channels that cannot add an HTLC until a slot is freed or quiescence ends. While our
-   * chain tip is stale, it returns all usable channels.
+   * Returns the short channel ids of the channels that are usable but cannot add an HTLC right now. Such a channel is
+   * waiting for a free HTLC slot or for the end of quiescence. While our chain tip is stale, every usable channel
+   * counts as full.
    */
   fullChannels(): readonly bigint[];
   /**
-   * Returns our latest `channel_update` of a channel, under the short channel id that the onion used (BOLT 4). The two
-   * bytes of the message type may be missing. The result is empty if there is no update to be shown.
+   * Returns our latest `channel_update` for a channel, to include in a failure message (BOLT 4). The update identifies
+   * the channel by `shortChannelId`, which is the id that the onion used.
+   *
+   * The result may lack the two-byte message type. The result is empty if we have no update to disclose.
    */
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
   /**
-   * Returns whether this incoming payment must wait for other HTLCs to be resolved before our on-chain fee reserve can
-   * cover it.
+   * Returns whether our on-chain fee reserve could cover this incoming HTLC alone, but not together with the other
+   * pending HTLCs. If so, this HTLC must wait until some of the other HTLCs are resolved.
    */
   isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
   /**
-   * Returns whether an incoming HTLC must be failed regardless of its onion (BOLT 2). That is the case if:
+   * Returns whether an incoming HTLC must be failed regardless of its onion (BOLT 2). Any of these reasons is enough:
    *
-   * - its channel is shutting down or closed;
-   * - it exceeds the dust exposure limit or a limit on money at risk;
-   * - it leaves the peer below the channel reserve after a splice; or
-   * - our chain tip is stale.
+   * - The channel is shutting down or closed.
+   * - The HTLC exceeds the dust exposure limit or a limit on money at risk.
+   * - The HTLC leaves the peer below the channel reserve after a splice.
+   * - Our chain tip is stale.
    *
-   * For a forward, `asked` may be omitted, since `mayForward` is checked afterwards.
+   * `asked` returns the outgoing HTLCs that are requested but not yet offered. For a forward, `asked` may be omitted,
+   * since `mayForward` takes those HTLCs into account later.
    */
   mustRejectHtlc(
     channelIndex: number,
@@ -109,7 +129,10 @@ export interface ChannelDirectory {
     isForward: boolean,
     asked?: () => readonly OutgoingHtlc[],
   ): boolean;
-  /** Returns whether a channel close has made an incoming HTLC unclaimable, even with the preimage. */
+  /**
+   * Checks whether a channel close has made an incoming HTLC unclaimable, even with the preimage. If so, the result
+   * says whether the close has confirmed. Otherwise the result is undefined.
+   */
   lossOf(htlc: HtlcLocation): HtlcLoss | undefined;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */
   offeredHtlcs(channelIndex: number): readonly HtlcDetails[];

@@ -14,7 +14,7 @@ export interface InterceptTerms {
   readonly untilBlocks?: number | undefined;
   /** The maximum time for which each HTLC is held. */
   readonly seconds?: number | undefined;
-  /** HTLCs are held beyond their expiry, so that the peer has to close the channel. */
+  /** If true, we hold HTLCs beyond their expiry, so that the peer has to force close the channel. */
   readonly pastExpiry?: boolean | undefined;
 }
 
@@ -37,17 +37,21 @@ export interface HtlcInterceptorOptions {
   readonly later: (work: () => void) => void;
 }
 
-/** A held HTLC is failed this many blocks before it expires, so that a burst of blocks causes no force close. */
+/**
+ * We fail a held HTLC this many blocks before it expires. The margin prevents a force close if several blocks arrive in
+ * quick succession.
+ */
 const MARGIN_BLOCKS = 6;
 
 /**
- * Simulates jamming on a test mesh: holds incoming HTLCs and fails them late (docs/operating/jamming.md). This state is
- * not persisted. After a restart, the channels report the HTLCs again and they are processed normally.
+ * Simulates a jamming attack on a test mesh, by holding incoming HTLCs and failing them late
+ * (docs/operating/jamming.md). The interceptor persists nothing. After a restart, the channels report the held HTLCs
+ * again, and we process those HTLCs normally.
  */
 export class HtlcInterceptor {
   readonly #options: HtlcInterceptorOptions;
   readonly #timers: Tasks;
-  /** The held HTLCs. Each stays in the map until its failure is on disk. */
+  /** The held HTLCs. After we fail an HTLC, it stays in this map until the failure is committed to disk. */
   readonly #kept = new Map<string, Kept>();
   /** The keys of the HTLCs that are failed in the current turn. */
   readonly #failing = new Set<string>();
@@ -60,8 +64,8 @@ export class HtlcInterceptor {
   }
 
   /**
-   * Applies new terms, also to HTLCs that are already held. Returns the totals of the HTLCs that were held before the
-   * change.
+   * Replaces the terms. The new terms also apply to HTLCs that we are already holding. Returns the number and total
+   * amount of the HTLCs that we held before the change.
    */
   set(terms: InterceptTerms): InterceptedHtlcs {
     const height = this.#options.directory.blockHeight();
@@ -84,7 +88,7 @@ export class HtlcInterceptor {
     return now < this.#endHeight && (pastExpiry || now < cltvExpiry - MARGIN_BLOCKS);
   }
 
-  /** Holds an HTLC. `fail` runs in a later turn. */
+  /** Holds an HTLC. When the hold ends, `fail` is called in a later turn. */
   keep(channelIndex: number, htlc: HtlcDetails, fail: () => void): void {
     const { currentTurn, clock } = this.#options;
     const key = htlcKey({ channelIndex, id: htlc.id });
@@ -108,7 +112,10 @@ export class HtlcInterceptor {
     for (const [key, { htlc }] of this.#kept) if (!this.wants(htlc, height)) this.#fail(key);
   }
 
-  /** Restarts the timers, since the discarded turn may have consumed one of them. */
+  /**
+   * Sets all timers again. This is needed after a turn is discarded, because a timer may have fired in that turn and
+   * its work has been rolled back.
+   */
   reset(): void {
     this.stop();
     this.#failing.clear();

@@ -1,4 +1,4 @@
 import type { HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
 
-/** Returns an HTLC's channel and id as the key of a map. */
+/** Returns a map key that identifies an HTLC by its channel and id. */
 export const htlcKey = ({ channelIndex, id }: HtlcLocation): string => `${channelIndex}/${id}`;

@@ -7,20 +7,24 @@ import type { CurrentTurn } from './current-turn.ts';
 import { htlcKey } from './htlc-key.ts';
 
 /**
- * An `update_fail_htlc` has room for an error packet of this length. The message's other fields take 44 of its 65,535
- * bytes, and the TLV header of the attribution data takes 4.
+ * The maximum length of an error packet in `update_fail_htlc`. A message is limited to 65,535 bytes. From that we
+ * subtract 44 bytes for the other fields, 4 bytes for the TLV header of the attribution data, and the attribution data
+ * itself.
  */
 const MAX_PACKET_LENGTH = 65_535 - 44 - 4 - ATTRIBUTION_LENGTH;
 
 /**
- * Fulfills or fails incoming HTLCs. It encrypts failures for the sender, and adds our hold time as attribution data
- * (BOLT 4, "Returning Errors" and "Hold times for successful payments"). `downstream` is the attribution data of the
- * next node, if any.
+ * Fulfills or fails incoming HTLCs. This class encrypts failures for the sender, and adds our hold time as attribution
+ * data (BOLT 4, "Returning Errors" and "Hold times for successful payments"). The methods' `downstream` parameter is
+ * the attribution data that we received from the next node, if any.
  */
 export class HtlcResponder {
   readonly #currentTurn: CurrentTurn;
   readonly #clock: Clock;
-  /** These times are not stored. After a restart the hold time is unknown, which BOLT 4 allows. */
+  /**
+   * When we received each HTLC, for computing its hold time. These times are not persisted, so after a restart we
+   * report the hold time as unknown. BOLT 4 allows that.
+   */
   readonly #receivedAtMs = new Map<string, number>();
 
   constructor(currentTurn: CurrentTurn, clock: Clock) {
@@ -28,7 +32,7 @@ export class HtlcResponder {
     this.#clock = clock;
   }
 
-  /** Begins the hold time of a new HTLC. */
+  /** Starts measuring the hold time of a new HTLC. */
   received(htlc: HtlcLocation): void {
     this.#receivedAtMs.set(htlcKey(htlc), this.#clock.now());
   }
@@ -43,14 +47,15 @@ export class HtlcResponder {
     this.#currentTurn.removeHtlc(htlc, { kind: 'fulfilled', paymentPreimage, attribution });
   }
 
-  /** Fails an HTLC for a reason of our own. */
+  /** Fails an HTLC with a failure that originates at this node. */
   fail(htlc: HtlcLocation, sharedSecret: Uint8Array, failure: FailureMessage): void {
     this.passFailure(htlc, sharedSecret, signFailure(sharedSecret, failure));
   }
 
   /**
-   * Fails an HTLC with an error packet, to which this node adds its layer. A packet that leaves no room for attribution
-   * data is truncated. The payer then cannot decrypt it, but the HTLC is still failed.
+   * Fails an HTLC with an existing error packet, after adding our layer of encryption. If the packet is too long to
+   * leave room for attribution data, we truncate the packet. The payer cannot read a truncated packet, but the HTLC is
+   * still failed.
    */
   passFailure(htlc: HtlcLocation, sharedSecret: Uint8Array, whole: Uint8Array, downstream?: Uint8Array): void {
     const packet = whole.subarray(0, MAX_PACKET_LENGTH);

@@ -42,18 +42,19 @@ export interface HtlcSwitchOptions
   readonly tokens: Spenders;
   readonly signer: Pick<NodeSigner, 'ecdh' | 'nodeId' | 'signInvoice'>;
   /**
-   * Runs `work` in a turn. Resolves with its result once the turn is on disk. Rejects with what `work` threw, or if the
-   * turn is discarded.
+   * Runs `work` in a turn. The promise resolves with the result of `work` once the turn is on disk. The promise rejects
+   * if `work` throws or the turn is discarded.
    */
   readonly inTurn: Dispatcher['inTurn'];
-  /** Publishes a notice once its turn is on disk. It must not throw. */
+  /** Publishes a notice. Called once the turn that produced the notice is on disk. Must not throw. */
   readonly publish: (notice: PaymentsNotice) => void;
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
 /**
- * Connects payments, invoices and forwards to the dispatcher. It routes HTLC notices from channels to their actors,
- * performs the actors' effects within the turn, and persists the actors. Only actors with HTLCs are kept in memory.
+ * Connects payments, invoices and forwards to the dispatcher, which runs the node's turns. When a channel sends a
+ * notice about an HTLC, the switch delivers the notice to the actor that owns the HTLC. The switch then performs the
+ * actor's effects in the same turn, and persists the actor. Only actors with HTLCs are kept in memory.
  */
 export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly payments: PaymentSender;
@@ -124,8 +125,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Must be called once the channels are loaded. It runs a turn, which resolves the HTLC requests that were pending
-   * when the node stopped.
+   * Runs a first turn, to follow up on the HTLC requests that were still unanswered when the node stopped. Must be
+   * called once the channels are loaded.
    */
   start(): Promise<void> {
     return this.command(() => this.#circuits.repeatWarnings());
@@ -158,8 +159,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
           return;
         case 'continueQueued':
           this.#circuits.queue.continuePaused();
-          // Dispatch this event again, behind this payment's HTLC request. The channel then handles that request before
-          // the next payment looks at the channel.
+          // Resume only one payment, and dispatch `continueQueued` again for the next. The new event is queued behind
+          // the resumed payment's HTLC request, so the channel has added that HTLC before the next payment checks for a
+          // free slot.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
         case 'blockHeight':
@@ -186,7 +188,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
     this.interceptor.reset();
   }
 
-  /** Runs a request of the API in a turn. Resolves and rejects as `inTurn` does. */
+  /** Runs an API request in a turn. The returned promise behaves like the promise of `inTurn`. */
   command<T>(work: () => T): Promise<T> {
     return this.#options.inTurn((turn) => this.#within(turn, work));
   }
@@ -231,8 +233,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs `work` in a turn. HTLC requests left over from earlier turns are resolved first, since a channel responds only
-   * within the turn of the request.
+   * Runs `work` in a turn. On the first call in each turn, we start by reconciling the unanswered HTLC requests of
+   * earlier turns. Those requests will never get a response, because a channel responds only in the turn in which it
+   * was asked.
    */
   #within<T>(turn: Turn, work: () => T): T {
     return this.#currentTurn.within(turn, () => {
@@ -245,14 +248,17 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
     });
   }
 
-  /** Runs a timer's callback in a turn. Errors are ignored, since timers are set again after a reset or a restart. */
+  /**
+   * Runs a timer's callback in a turn. We can ignore a failed turn, because the reset or restart that follows it sets
+   * the timers again.
+   */
   #later(work: () => void): void {
     this.command(work).catch(() => {});
   }
 
   /**
-   * Routes a channel's notice to the actor that owns the HTLC. If there is none, the HTLC is already resolved and the
-   * notice is a replay after a restart.
+   * Routes a channel's notice to the actor that owns the HTLC. If no actor owns the HTLC any more, we ignore the
+   * notice: the HTLC is already resolved, and the channel is just repeating the notice after a restart.
    */
   #notice(channelIndex: number, notice: HtlcNotice): void {
     const circuits = this.#circuits;

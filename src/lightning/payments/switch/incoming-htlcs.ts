@@ -40,19 +40,23 @@ export interface IncomingHtlcsOptions {
 }
 
 /**
- * Our on-chain fee reserve may be unable to cover an incoming payment until other HTLCs settle. We retry such a payment
- * after each of these delays. After the last delay, the payment is failed. We wait because lnd avoids this node for an
- * hour after a failure. Waiting is safe, since we have not revealed the preimage.
+ * Our on-chain fee reserve may be unable to cover an incoming payment until other HTLCs settle. We hold such a payment,
+ * and check it again after each of these delays. If the reserve still falls short after the last delay, we fail the
+ * payment.
+ *
+ * We do not fail the payment right away, because an lnd payer would then avoid our node for an hour. Waiting is safe,
+ * since we have not revealed the preimage.
  */
 const RETRY_DELAYS_MS = [250, 500, 1_000, 2_000, 4_000, 8_000];
 
-/** Reads the onion of each received HTLC, and gives the HTLC to the actor that it concerns. */
+/** Reads the onion of each incoming HTLC, and hands the HTLC to an invoice or to a forwarding circuit. */
 export class IncomingHtlcs {
   readonly #options: IncomingHtlcsOptions;
   readonly #tasks: Tasks;
   /**
-   * The waiting HTLCs. Each waits until the fee reserve can cover it, or until we find the funding transaction of its
-   * just-in-time channel.
+   * The keys of the HTLCs whose processing we have postponed. An HTLC waits for one of two reasons:
+   * - Our on-chain fee reserve cannot cover the HTLC yet.
+   * - The HTLC arrived over a just-in-time channel, and we are still looking for the funding transaction.
    */
   readonly #waiting = new Set<string>();
 
@@ -65,7 +69,10 @@ export class IncomingHtlcs {
     this.#tasks.stop();
   }
 
-  /** Handles an irrevocably committed HTLC. The channel reports it again after each restart, until it is resolved. */
+  /**
+   * Handles an irrevocably committed HTLC. May be called repeatedly for the same HTLC, because a channel reports all
+   * unresolved HTLCs again after each restart.
+   */
   receive(channelIndex: number, htlc: HtlcDetails): void {
     const { circuits, invoices, interceptor, maskedFailures, upstream } = this.#options;
     const location = { channelIndex, id: htlc.id };
@@ -82,11 +89,14 @@ export class IncomingHtlcs {
     if (this.#waiting.size > 0) this.#waiting.delete(htlcKey(location));
   }
 
-  /** If the node stops meanwhile, the channel reports the HTLC again after the next start. */
+  /**
+   * Processes a postponed HTLC once `check` resolves or a retry delay has passed. The wait is not persisted. If the
+   * node stops in the meantime, the channel reports the HTLC again after the restart.
+   */
   async #takeLater(check: Promise<void> | undefined, location: HtlcLocation, htlc: HtlcDetails): Promise<void> {
     const { command, currentTurn } = this.#options;
     const key = htlcKey(location);
-    // Wait for the commit, since an HTLC from a discarded turn must not be processed.
+    // Wait until the current turn is committed. If the turn is discarded instead, we must not process the HTLC.
     await new Promise<void>((resolve) => currentTurn.afterCommit(resolve));
     if (this.#waiting.has(key)) return;
     this.#waiting.add(key);
@@ -106,7 +116,7 @@ export class IncomingHtlcs {
     }
   }
 
-  /** Returns false if the HTLC has to wait. */
+  /** Tries to process an HTLC. Returns false if the HTLC must wait until our on-chain fee reserve can cover it. */
   #take(location: HtlcLocation, htlc: HtlcDetails, mayWait: boolean): boolean {
     const { channelIndex } = location;
     const onion = this.#read(channelIndex, htlc);
@@ -118,7 +128,10 @@ export class IncomingHtlcs {
     return true;
   }
 
-  /** Decodes a forward's onion again. A channel that was rebuilt from its journal may have only the onion's digest. */
+  /**
+   * Decodes the onion of an existing forward again. Returns undefined if we no longer have the onion, because a channel
+   * rebuilt from its journal may have kept only the onion's digest.
+   */
   #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
     if (isPlaceholder(htlc.onionRoutingPacket)) return undefined;
     const { instruction, sharedSecret, introducedOnionHash } = readOnion(htlc, this.#options.signer);
@@ -134,7 +147,9 @@ export class IncomingHtlcs {
 
   /**
    * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": peels the onion.
-   * A node that cannot read an onion has no key for an error packet, so it reports the HTLC as malformed.
+   *
+   * If we cannot read the onion, we have no shared secret with which to encrypt an error packet. We then fail the HTLC
+   * as malformed, and return undefined.
    */
   #read(channelIndex: number, htlc: HtlcDetails): ReadOnion | undefined {
     try {
@@ -152,16 +167,21 @@ export class IncomingHtlcs {
     }
   }
 
-  /** Gives the HTLC to a circuit or an invoice, as its payload says. Returns a failure if the payload is not valid. */
+  /**
+   * Hands the HTLC to a forwarding circuit or an invoice, depending on the onion payload. If the payload is invalid or
+   * we must reject the HTLC, returns the failure to send instead.
+   */
   #open(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): FailureMessage | undefined {
     const { replayLog, circuits, invoices, interceptor, directory } = this.#options;
     const { instruction, sharedSecret, introducedOnionHash, lastExpiry } = onion;
     const replayKey = onionReplayKey(sharedSecret);
     const isNew = replayLog.accept({ replayKey, channelIndex, id: htlc.id, cltvExpiry: lastExpiry });
-    // A replayed onion. Only the original sender can decrypt this failure, so the replaying node learns nothing.
+    // Reject a replayed onion. The node that replayed it learns nothing from our failure message, which only the
+    // original sender can decrypt.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
-    // BOLT 4 specifies `invalid_onion_payload` for the unknown record, but lnd then avoids this node for all payments.
+    // We do not support AMP, and fail the HTLC as an unknown payment. BOLT 4 calls for `invalid_onion_payload`, since
+    // the AMP record is unknown to us. However, that code would make lnd avoid our node for all payments.
     if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
     // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
     // max_dust_htlc_exposure_msat".
@@ -169,7 +189,8 @@ export class IncomingHtlcs {
       return this.#rejectionFailure(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#rejectionFailure(instruction);
-    // A wallet that probes before paying interprets this failure as a successful probe.
+    // If a new just-in-time channel does not accept this payment hash, fail the HTLC as an unknown payment. Some
+    // wallets send a probe before paying, and this failure tells them that the probe reached us.
     if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
       return unknownDetails(htlc, directory.blockHeight());
     if (interceptor.wants(htlc))
@@ -181,7 +202,8 @@ export class IncomingHtlcs {
   }
 
   /**
-   * Fails an intercepted HTLC: as an unknown payment if we are the payee, otherwise as if the next channel were full.
+   * Fails an intercepted HTLC. If we are the payee, we report an unknown payment. Otherwise we pretend that the
+   * outgoing channel is full.
    */
   #failIntercepted(channelIndex: number, htlc: HtlcDetails, onion: ReadOnion): void {
     const { id, amountMsat } = htlc;
@@ -193,9 +215,9 @@ export class IncomingHtlcs {
   }
 
   /**
-   * Returns the failure for an HTLC that is rejected because of its incoming channel. BOLT 4 has no code for this case.
-   * `temporary_node_failure` comes closest, but makes lnd avoid all our channels for an hour. We therefore use that
-   * code only if we are the final hop. For a forward, we blame the outgoing channel instead.
+   * Returns the failure to send when we reject an HTLC because of its incoming channel. BOLT 4 has no failure code for
+   * this case. `temporary_node_failure` comes closest, but it makes lnd avoid all our channels for an hour. We
+   * therefore use that code only if we are the final hop. For a forward, we blame the outgoing channel instead.
    */
   #rejectionFailure(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };

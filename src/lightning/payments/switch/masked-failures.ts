@@ -14,18 +14,23 @@ export interface MaskedFailuresOptions {
   readonly later: (work: () => void) => void;
 }
 
-/** About the latency of a few hops, so that a payer cannot infer the failing hop from the response time. */
+/**
+ * The maximum random delay before we send a failure. It roughly equals the latency of a few hops, so a payer cannot
+ * tell from the response time which hop failed the HTLC.
+ */
 const MAX_DELAY_MS = 1_000;
 
 /**
- * The introduction node of a blinded path fails each HTLC with `invalid_onion_blinding`, after a random delay
- * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc"). Pending failures
- * are not persisted: after a restart the channel reports the HTLC again.
+ * Fails HTLCs for which we are the introduction node of a blinded path. Whatever the real cause, we send
+ * `invalid_onion_blinding` after a random delay
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
+ *
+ * Pending failures are not persisted, because the channel reports the HTLC again after a restart.
  */
 export class MaskedFailures {
   readonly #options: MaskedFailuresOptions;
   readonly #timers: Tasks;
-  /** An HTLC stays here until its failure is on disk. */
+  /** The pending failures, by `htlcKey`. An entry is removed once the failure is committed to disk. */
   readonly #waiting = new Map<string, { readonly atMs: number; readonly send: () => void }>();
 
   constructor(options: MaskedFailuresOptions) {
@@ -33,7 +38,10 @@ export class MaskedFailures {
     this.#timers = new Tasks(options.clock, options.later);
   }
 
-  /** Fails the HTLC after a random delay. The delay starts after the commit, since the turn may still be discarded. */
+  /**
+   * Fails the HTLC after a random delay. We start the timer only once the current turn is committed, so that a
+   * discarded turn does not fail the HTLC.
+   */
   fail(htlc: HtlcLocation, sharedSecret: Uint8Array, sha256OfOnion: Uint8Array): void {
     const { currentTurn, upstream, clock, randomBytes } = this.#options;
     const key = htlcKey(htlc);
@@ -50,12 +58,18 @@ export class MaskedFailures {
     });
   }
 
-  /** Returns whether the HTLC is about to be failed. Then it must not be forwarded, whatever has changed meanwhile. */
+  /**
+   * Returns whether a delayed failure is pending for this HTLC. If so, the HTLC must not be forwarded, even if the
+   * cause of the failure has since gone away.
+   */
   has(htlc: HtlcLocation): boolean {
     return this.#waiting.has(htlcKey(htlc));
   }
 
-  /** Restarts the timers, since the discarded turn may have consumed one of them. */
+  /**
+   * Sets all timers again after a turn was discarded. A timer may have fired in that turn, and its work has been rolled
+   * back.
+   */
   reset(): void {
     for (const [key, { atMs, send }] of this.#waiting) this.#timers.at(key, atMs, send);
   }

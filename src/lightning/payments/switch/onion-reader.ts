@@ -24,7 +24,7 @@ export interface NextHop extends HtlcTerms {
   /** The outgoing short channel id. A blinded path may give the next node's id instead. */
   readonly to: bigint | NodeId;
   readonly onion: Uint8Array;
-  /** The next node needs this key if it is inside a blinded path. */
+  /** The `path_key` to pass to the next node. Set if the next node is inside a blinded path. */
   readonly pathKey?: Uint8Array;
 }
 
@@ -32,7 +32,7 @@ export type Instruction =
   | { readonly type: 'forward'; readonly next: NextHop }
   | { readonly type: 'receive'; readonly payload: FinalPayload }
   | { readonly type: 'fail'; readonly failure: FailureMessage }
-  /** We are the payee of an AMP payment from lnd, which we do not support. */
+  /** The HTLC is an AMP payment (an lnd feature) addressed to us. We do not support AMP. */
   | { readonly type: 'amp' };
 
 export interface ReadOnion {
@@ -52,13 +52,18 @@ const AMP_RECORD = 14n;
 type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 
 /**
- * Derives an invoice's payment secret from a blinded path's `path_id`. The payment secret of an ordinary invoice is
- * public. Since the derivation is a hash, a payer cannot find the matching `path_id` and forge a blinded path
- * (BOLT 4, "Route Blinding").
+ * Derives an invoice's payment secret by hashing a blinded path's `path_id` (BOLT 4, "Route Blinding").
+ *
+ * We do not use the `path_id` itself as the secret, because the payment secret of an ordinary invoice is public. A
+ * payer could use that secret as a `path_id` to forge a blinded path for the invoice. With the hash, the payer cannot
+ * find a matching `path_id`.
  */
 export const secretOfPath = (pathId: Uint8Array): Uint8Array => sha256(pathId);
 
-/** Decodes an HTLC's onion. Throws `OnionError` if it is malformed, in which case no error packet can be encrypted. */
+/**
+ * Decodes an HTLC's onion. Throws `OnionError` if the onion is malformed. In that case, we have no shared secret with
+ * which to encrypt an error packet.
+ */
 export function readOnion(htlc: HtlcDetails, signer: Signer): ReadOnion {
   const ecdh = (publicKey: Uint8Array): Uint8Array => signer.ecdh(publicKey);
   const inside = htlc.pathKey && unblind(htlc.pathKey, ecdh);
@@ -96,8 +101,11 @@ function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, si
   try {
     const first = readHop(htlc, onion, keys, htlc.pathKey === undefined);
     let instruction = first?.instruction;
-    // Our paths have at most one dummy hop. A path that starts at this node has none, since the incoming channel would
-    // not mask the dummy hop's failures.
+    // A forward to ourselves is a dummy hop, so peel that hop too. Our blinded paths have at most one dummy hop.
+    //
+    // We accept a dummy hop only if the HTLC came with a `path_key`, because only then does the incoming channel mask
+    // our failures as `invalid_onion_blinding`. For the same reason, our paths have no dummy hop when we are the
+    // introduction node.
     if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
       instruction = readDummy(instruction.next, htlc.paymentHash, signer);
     if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };
@@ -113,15 +121,19 @@ function readDummy(hop: NextHop, paymentHash: Uint8Array, signer: Signer): Instr
   return keys && readHop(hop, peelOnion(hop.onion, paymentHash, keys.onionEcdh), keys, false)?.instruction;
 }
 
-/** Returns undefined where BOLT 4, "`payload` format", says that the reader must return an error. */
+/**
+ * Decodes one hop of a blinded path. Returns undefined if the hop is invalid according to the reader's requirements in
+ * BOLT 4, "`payload` format".
+ */
 function readHop(htlc: HtlcTerms, onion: PeeledOnion, keys: Unblinding, isFirst: boolean): Reading | undefined {
   const final = onion.next === undefined ? decodeBlindedFinalPayload(onion.payload) : undefined;
   const { encryptedRecipientData, currentPathKey } = final ?? decodeBlindedForwardPayload(onion.payload);
   const data = keys.decrypt(encryptedRecipientData);
   if (data === undefined || !isAllowed(htlc, data) || (currentPathKey !== undefined && !isFirst)) return undefined;
   const { pathId, paymentRelay, paymentConstraints, shortChannelId, nextNodeId } = data;
-  // A blinded payload has no expiry, so the onion can be replayed until its path expires. Cap that height, so that a
-  // path without an expiry cannot stay in our replay log forever.
+  // `lastExpiry` determines how long the onion stays in our replay log. A blinded payload does not fix the HTLC's
+  // expiry, so the onion could be replayed until the blinded path expires. A path need not expire at all, so we cap
+  // `lastExpiry` to avoid keeping the onion forever.
   const lastExpiry = Math.min(paymentConstraints?.maxCltvExpiry ?? Infinity, htlc.cltvExpiry + MAX_HTLC_CLTV);
 
   if (final !== undefined && pathId !== undefined) {

@@ -8,17 +8,21 @@ interface SeenOnion extends HtlcLocation {
   readonly cltvExpiry: number;
 }
 
-/** This prefix of the replay key is enough to identify an onion. Rows of earlier versions have the whole key. */
+/**
+ * We store only this many bytes of a replay key, which is enough to identify an onion. Rows written by earlier versions
+ * contain the whole key.
+ */
 const KEY_BYTES = 16;
 
 /**
- * BOLT 4, "Onion Decryption": remembers the received onions, so that none is accepted twice. After a restart, the
- * channel reports its HTLCs again, which must not count as a replay. So each entry also identifies the HTLC. An entry
- * is kept until that HTLC has expired (see `onionReplayKey`).
+ * BOLT 4, "Onion Decryption": remembers the onions that we received, so that we never accept an onion twice.
+ *
+ * Each entry also records which HTLC carried the onion. When a channel reports the same HTLC again after a restart, we
+ * therefore do not mistake it for a replay. An entry is kept until its HTLC has expired (see `onionReplayKey`).
  */
 export class OnionReplayLog {
   readonly #database: Database;
-  /** The onions of this turn, which are not on disk yet. */
+  /** The onions that arrived in this turn and are not on disk yet. */
   readonly #new = new Map<string, SeenOnion>();
   #height: number | undefined;
 
@@ -26,7 +30,7 @@ export class OnionReplayLog {
     this.#database = database;
   }
 
-  /** Remembers the onion. Returns false if another HTLC brought the same onion before. */
+  /** Remembers the onion. Returns false if we have already received the same onion in a different HTLC. */
   accept(onion: SeenOnion): boolean {
     const key = hexOf(onion.replayKey);
     const known = this.#new.get(key) ?? this.#stored(onion.replayKey);
@@ -35,7 +39,7 @@ export class OnionReplayLog {
     return true;
   }
 
-  /** Forgets the onions whose HTLCs expired below this height. */
+  /** Records the block height. The next `persist` deletes all onions whose `cltvExpiry` is below this height. */
   blockHeight(height: number): void {
     this.#height = height;
   }

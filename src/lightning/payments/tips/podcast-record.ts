@@ -1,14 +1,14 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { RawRecord } from '../../../../protocols/wire/tlv.ts';
 
-/** The subject of a tip. Each field may be left out. */
+/** Describes what a tip is for, such as a podcast episode. All fields are optional. */
 export interface TipSubject {
   readonly podcast?: string;
   /** The address of the podcast's feed. */
   readonly url?: string;
   readonly episode?: string;
   readonly message?: string;
-  /** The name that the tipper gives. */
+  /** The tipper's self-chosen name. */
   readonly sender?: string;
 }
 

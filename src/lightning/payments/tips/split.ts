@@ -1,19 +1,20 @@
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 
-/** A payee's part of a tip, as in a podcast's value block. */
+/** One payee's share of a tip. It corresponds to a recipient in the value block of a podcast feed. */
 export interface Share {
   readonly nodeId: NodeId;
-  /** A number of shares or, for a fee, a percentage of the whole tip. */
+  /** The payee's weight relative to the other payees. If `isFee` is true, a percentage of the whole tip instead. */
   readonly split: number;
-  /** Fee shares are deducted from the tip first. The other payees divide the rest. */
+  /** Whether this share is a fee. Fees are deducted from the tip first, and the other payees divide the rest. */
   readonly isFee: boolean;
 }
 
 /**
- * Splits an amount to the msat. Returns one amount for each share, in their order, and the sum is the whole amount.
+ * Splits `amountMsat` among the shares. Returns one amount per share, in the order of `shares`. The amounts add up to
+ * exactly `amountMsat`.
  *
- * Fee shares are rounded down. The other shares divide the remainder by cumulative rounding, so each amount differs
- * from the exact one by less than 1 msat.
+ * Fees are rounded down. The other shares divide the remainder. For these shares, we round the running total rather
+ * than each amount, so no msat is lost and each amount is off by less than 1 msat.
  */
 export function splitAmount(amountMsat: Msat, shares: readonly Share[]): Msat[] {
   const feeOf = ({ split }: Share): Msat => (amountMsat * BigInt(split)) / 100n;
@@ -29,7 +30,7 @@ export function splitAmount(amountMsat: Msat, shares: readonly Share[]): Msat[] 
   });
 }
 
-/** Returns why an amount cannot be split into these shares, or undefined. */
+/** Validates the shares of a tip. Returns an error message, or undefined if the shares are valid. */
 export function sharesProblem(shares: readonly Share[]): string | undefined {
   if (shares.every(({ isFee }) => isFee)) return 'expected at least one payee whose split is not a fee';
   const percent = shares.reduce((sum, { isFee, split }) => (isFee ? sum + split : sum), 0);

@@ -29,14 +29,14 @@ export const tipMigrations: readonly Migration[] = [
   },
 ];
 
-/** The amount owed to one payee for one subject, and the state of its payment. */
+/** The amount that we owe to one payee for one subject (such as a podcast episode), and our progress in paying it. */
 export interface Tip extends TipData {
   readonly id: number;
   readonly nodeId: NodeId;
   readonly subject: TipSubject;
   readonly ts: number | undefined;
   readonly state: TipState;
-  /** The node looks at the tip again at this time. */
+  /** When we next try to pay the tip, or check on its payment. */
   readonly dueMs: number;
 }
 
@@ -70,7 +70,7 @@ export class TipStore {
     return this.#database.all<TipRow>('SELECT * FROM tips ORDER BY tip').map(fromRow);
   }
 
-  /** Returns the tips that are due. Those that have waited longest come first. */
+  /** Returns up to `limit` tips that are due, most overdue first. */
   due(nowMs: number, limit: number): Tip[] {
     return this.#database
       .all<TipRow>(
@@ -108,8 +108,9 @@ export class TipStore {
   }
 
   /**
-   * Writes a tip after an event, and deletes it if nothing is owed. Amounts are updated by their difference from
-   * `before`, since the same turn may also have added new tips.
+   * Saves a tip after its statechart has handled an event, and deletes the tip if we owe nothing more. The owed amounts
+   * are adjusted by the difference between `after` and `before`. Overwriting them would lose any amount that `add`
+   * stored in the same turn.
    */
   update(before: Tip, after: Tip): void {
     this.#database.run(
@@ -135,12 +136,15 @@ export class TipStore {
 }
 
 /**
- * The latest valid due time. Any later due time must have been stored while the clock was ahead. A tip with such a time
- * counts as due now.
+ * Returns the latest due time that we could legitimately have set. A later due time must have been stored while the
+ * system clock was wrongly set to the future. We treat a tip with such a time as due now.
  */
 const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
 
-/** The state is derived from `sent_hash`. Only `waiting` and `inFlight` are ever stored. */
+/**
+ * Decodes a tip's row. The row has no state column, because a stored tip is always `waiting` or `inFlight`, and
+ * `sent_hash` tells these two states apart.
+ */
 const fromRow = (row: TipRow): Tip => ({
   id: row.tip,
   nodeId: row.payee,

@@ -39,7 +39,7 @@ export interface TipsOptions {
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
-/** The plan of a payment for a tip. The amounts are those of `TipPayment`. */
+/** A planned payment for a tip. `amountMsat` and `totalMsat` have the same meaning as in `TipPayment`. */
 interface PlannedTip {
   readonly plan: PaymentPlan;
   readonly amountMsat: Msat;
@@ -53,13 +53,14 @@ const TIPS_PER_TURN = 20;
 const MAX_TIP_MSAT = 1_000_000_000_000n;
 
 /**
- * Sends tips, batched into one payment per minute for each payee and subject. The payment hash is stored with the tip
- * in the turn that starts the payment, so a crash neither loses a tip nor pays it twice.
+ * Sends tips. All tips with the same payee and subject are batched into one payment per minute. We store the payment
+ * hash with the tip in the same turn that starts the payment, so a crash can neither lose a tip nor make us pay it
+ * twice.
  */
 export class Tips {
   readonly #options: TipsOptions;
   readonly #timers: Tasks;
-  /** The changes of this turn, in their order. */
+  /** The database writes that this turn has queued, in order. */
   readonly #changes: (() => void)[] = [];
   /** The ids of the tips that have uncommitted changes in this turn. */
   readonly #handled = new Set<number>();
@@ -80,7 +81,8 @@ export class Tips {
     }
     const problem = sharesProblem(shares);
     if (problem !== undefined) throw new PaymentError('split_invalid', problem);
-    // Check the record's size with the largest possible amounts, since the amounts can grow while the tip is queued.
+    // Check that the tip's TLV record will fit in an onion. Use the largest possible amounts for the check, since
+    // further tips can increase the amounts while this tip is queued.
     const longest = { amountMsat: BigInt(Number.MAX_SAFE_INTEGER), totalMsat: BigInt(Number.MAX_SAFE_INTEGER), ts };
     checkCustomRecords([podcastRecord(subject, longest)]);
     const dueMs = this.#minutesFrom(clock.now(), 1);
@@ -92,14 +94,17 @@ export class Tips {
     currentTurn.afterCommit(() => this.#watch());
   }
 
-  /** Forgets the tips for a payee. A payment in flight goes on, and is not repeated if it fails. */
+  /**
+   * Cancels all pending tips for a payee. A payment that is already in flight continues, but we do not retry it if it
+   * fails.
+   */
   cancel(nodeId: NodeId): void {
     const { store } = this.#options;
     for (const tip of store.all()) if (tip.nodeId === nodeId) this.#handled.add(tip.id);
     this.#changes.push(() => store.cancel(nodeId));
   }
 
-  /** Returns the tips that wait or are in flight. */
+  /** Returns the tips that are queued or in flight. */
   list(): Tip[] {
     return this.#options.store.all();
   }
@@ -170,7 +175,10 @@ export class Tips {
     return { type: 'failed', problem: payment.data.failure?.message ?? 'the payment failed' };
   }
 
-  /** Pays the amount owed. If the routing fee would be disproportionate, the tip stays queued and accumulates. */
+  /**
+   * Pays the amount owed. If the routing fee would be too high relative to that amount, the tip stays queued, and later
+   * tips add to it.
+   */
   #pay(tip: Tip): TipEvent {
     try {
       const part = this.#payable(tip);
@@ -184,7 +192,10 @@ export class Tips {
     }
   }
 
-  /** Plans a payment of the whole tip, or of as much as one route can carry. Returns `NoRoute` if neither works. */
+  /**
+   * Plans a payment of the whole tip. If no single route can carry that much, plans a payment of the largest amount
+   * that fits. Returns `NoRoute` if the smaller amount has no route either.
+   */
   #payable(tip: Tip): PlannedTip | NoRoute {
     const { router } = this.#options;
     const whole = this.#plan(tip, tip.owedMsat);
