@@ -2,7 +2,10 @@ import { setup, type StateValueFrom } from 'xstate';
 import type { Sat, Txid } from '../../protocols/units.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
-/** A justice transaction signed by a watchtower client. The tower cannot change its fee. */
+/**
+ * A justice transaction signed by a watchtower client. The client's signature fixes the fee, so the tower cannot raise
+ * it.
+ */
 export interface Justice {
   readonly feeratePerKw: number;
   readonly raw: Uint8Array;
@@ -18,7 +21,10 @@ export interface OutputSpend {
   readonly isPenalty: boolean;
 }
 
-/** A breach: a confirmed revoked commitment whose txid decrypts one or more blobs of a watchtower client. */
+/**
+ * A breach of a watchtower client's channel: a revoked commitment has confirmed, and its txid decrypts at least one of
+ * the client's blobs.
+ */
 export interface ClientBreachData {
   readonly txid: Txid;
   readonly height: number;
@@ -41,7 +47,10 @@ export type ClientBreachEvent =
       readonly irrevocableHeight: number;
       readonly spends: readonly OutputSpend[];
     }
-  /** Another blob was decrypted, because the client sent the same state in another session. */
+  /**
+   * We decrypted another blob for this commitment. This happens if the client uploaded the same state in several
+   * sessions.
+   */
   | { readonly type: 'blobOpened'; readonly justice: Justice }
   /** The watchtower is synced, and has estimated the feerate needed to confirm before the deadline. */
   | { readonly type: 'feerateKnown'; readonly feeratePerKw: number };
@@ -52,13 +61,13 @@ export interface ClientBreachEffect {
 }
 
 /**
- * The number of blocks for which a watchtower rebroadcasts a justice transaction: twice the largest `to_self_delay`
- * that nodes accept.
+ * The watchtower stops rebroadcasting a justice transaction this many blocks after the breach. The value is twice the
+ * largest `to_self_delay` that nodes accept.
  */
 export const MAX_OFFER_BLOCKS = 4_032;
 /**
- * The maximum number of justice transactions per breach. Each needs a signature by the revocation key, so an attacker
- * cannot fill the list.
+ * The maximum number of justice transactions that we keep per breach. An attacker cannot fill the list with junk,
+ * because every transaction must be signed with the revocation key.
  */
 export const MAX_JUSTICES = 16;
 
@@ -73,9 +82,11 @@ export const spendOfCheaters = (
 ): OutputSpend | undefined => spends.find((spend) => spend.outputIndex === outputIndex);
 
 /**
- * Returns the cheapest justice transaction that meets the feerate, or else the most expensive one. The target never
- * drops below the last broadcast's feerate, since a cheaper transaction could not replace it. Transactions with an
- * already spent input are skipped.
+ * Chooses the justice transaction to broadcast: the cheapest one that pays at least the target feerate. If none pays
+ * enough, returns the most expensive one. A transaction is skipped if one of its inputs is already spent.
+ *
+ * The target is `feeratePerKw` or the feerate of our last broadcast, whichever is higher. A cheaper transaction could
+ * not replace our last broadcast in the mempool.
  */
 function justiceFor({ justices, offered, spends }: ClientBreachData, feeratePerKw: number): Justice | undefined {
   const valid = justices.filter(

@@ -1,16 +1,21 @@
 import { assign, setup } from 'xstate';
 import { ANSWER_MS } from './tower-link.machine.ts';
 
-/** States revoked within this interval are sent, and written to disk, as one batch. */
+/** After a revocation, we wait this long for more revoked states, so that they share one upload and one disk write. */
 const GATHER_MS = 100;
-/** lnd's watchtower drops a connection after 15 s of silence, so we disconnect before that. */
+/**
+ * How long we keep an idle connection open. It is less than the 15 s after which lnd's watchtower drops an idle
+ * connection.
+ */
 const LINGER_MS = 10_000;
 /** The protocol has no ping, so we query an idle session at this interval to detect an offline watchtower. */
 const HEARTBEAT_MS = 60_000;
 /** The initial and maximum retry delays. The delay doubles after each failure. */
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
-/** We abandon a session if the watchtower accepts no update on this many connections in a row. */
+/**
+ * We abandon a session after this many consecutive connections on which the watchtower accepted none of our updates.
+ */
 const MAX_FAILURES = 5;
 
 /** The chart's effects, which are performed in order. A new timer replaces the previous one. */
@@ -18,28 +23,34 @@ export type ClientSessionEffect =
   | { readonly type: 'ask' | 'sendPortion' | 'hangUp' | 'closeSession' }
   | { readonly type: 'setTimer'; readonly delayMs: number };
 
-/** How many revoked states are waiting to be sent: none, less than a full batch, or more. */
+/**
+ * How many revoked states are waiting to be sent. `short` is less than a full batch, and `long` is a full batch or
+ * more.
+ */
 export type Backlog = 'none' | 'short' | 'long';
 
 export type ClientSessionEvent =
   | { readonly type: 'timer' }
-  /** A caller is waiting for the watchtower, so the current delay is skipped. */
+  /** Contact the watchtower now instead of waiting for the timer, because a caller needs a response. */
   | { readonly type: 'hurry' }
   /** We have stored a revoked state that the watchtower does not have yet. */
   | { readonly type: 'changed' }
   /**
-   * The watchtower knows the session, and its update count matches ours. `isOver` is true if the session is full or all
-   * of its channels are closed.
+   * The watchtower knows the session, and reports the update count that we expect. `isOver` is true if the session is
+   * full, or if it contains only states of closed channels.
    */
   | { readonly type: 'agreed'; readonly backlog: Backlog; readonly isOver: boolean; readonly hasAdvanced: boolean }
-  /** The watchtower reports fewer updates than it has acknowledged, or more than we have recorded as sent. */
+  /**
+   * The watchtower reports an impossible update count for the session: either fewer updates than it acknowledged
+   * earlier, or more updates than we have recorded as sent.
+   */
   | { readonly type: 'disagreed'; readonly problem: string }
   | { readonly type: 'confirmed'; readonly backlog: Backlog; readonly isOver: boolean }
   /** The watchtower rejected an update. */
   | { readonly type: 'rejected'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   | { readonly type: 'lost'; readonly problem: string }
-  /** No states are waiting to be sent, and the session contains no update for an open channel. */
+  /** The session is no longer needed: we have nothing to send, and the session does not protect any open channel. */
   | { readonly type: 'emptied' }
   | { readonly type: 'stop' };
 

@@ -8,14 +8,14 @@ import { hasSigned } from '../channel/splice/attempts.ts';
 import { beforeLastSplice, onSplice, splicesOf } from '../channel/splice/funding-views.ts';
 
 /**
- * Until a splice has this depth, a reorg could remove it and revive the previous funding output (BOLT 5, "General
- * Nomenclature").
+ * We keep watching the previous funding output until the splice has this many confirmations. Before that, a reorg could
+ * remove the splice and make the previous output spendable again (BOLT 5, "General Nomenclature").
  */
 export const FORMER_FUNDING_BLOCKS = 100;
 
 /**
- * Returns the funding outputs that our own watchtowers must watch at this block height. Dual-funding RBF attempts are
- * excluded, since no commitment is revoked before one attempt is locked in.
+ * Returns the funding outputs that our own watchtowers must watch at this block height. The competing RBF attempts of a
+ * dual-funded open need no watching, because revocations begin only after one attempt is locked in.
  */
 export function fundingOutputsToCover(data: ChannelData, height: number): Funding[] {
   const { funding, formerFundings = [], confirmation, unlockedSplice } = data;
@@ -25,16 +25,16 @@ export function fundingOutputsToCover(data: ChannelData, height: number): Fundin
     const spentAt = next === undefined ? confirmation?.blockHeight : scidToParts(next).blockHeight;
     return spentAt === undefined || height - spentAt + 1 < FORMER_FUNDING_BLOCKS;
   });
-  // If the channel switched to a splice that was not locked, `unlockedSplice.splices` already includes the current
-  // funding output.
+  // `unlockedSplice` is set if a closing channel switched to a confirmed splice without waiting for `splice_locked`. In
+  // that case, `unlockedSplice.splices` already includes the current funding output, so we must not add it again.
   const attempts = (unlockedSplice?.splices ?? splicesOf(data)).filter(hasSigned);
   const present = unlockedSplice === undefined ? [funding] : [];
   return [...present, ...[...attempts, ...formers].map((each) => each.funding)];
 }
 
 /**
- * Returns a view of the channel for each funding output on which the peer's oldest unrevoked commitment exists. During
- * a splice, the same commitment number is signed for both the old and the new funding output.
+ * Returns one view of the channel for each funding output affected by the peer's next revocation. There can be several,
+ * because during a splice each commitment number is signed for both the old and the new funding output.
  */
 export function onFundingsToRevoke(channel: NegotiatedChannel): NegotiatedChannel[] {
   return [channel, ...splicesOf(channel).map((splice) => onSplice(channel, splice)), ...onFormerFundings(channel)];

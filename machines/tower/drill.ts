@@ -15,9 +15,9 @@ import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 export const DRILL_SAT: Sat = 1_000_000n;
 
 /**
- * Builds a dummy revoked commitment for testing a watchtower. It has the real commitment number, and a single output
- * with the real `to_local` script. It is unsigned, so it can never confirm. Throws `RangeError` if the peer has not
- * revoked that number.
+ * Builds a dummy revoked commitment for testing a watchtower. The transaction encodes `commitmentNumber`, and its only
+ * output uses the `to_local` script of the real commitment. It is unsigned, so it can never confirm. Throws
+ * `RangeError` if the peer has not revoked `commitmentNumber`.
  */
 export function madeUpCommitment(channel: NegotiatedChannel, commitmentNumber: number): Transaction {
   const { funding, local, remote, remoteSecrets } = channel;

@@ -1,6 +1,7 @@
 /**
- * In lnd's watchtower protocol the client sends only signatures, and the tower builds the justice transaction anew. So
- * both must compute the same transaction as lnd does, to the satoshi (lnd's `watchtower/wtclient/backup_task.go` and
+ * In lnd's watchtower protocol, the client uploads signatures rather than a complete justice transaction, and the tower
+ * rebuilds the transaction. The signatures are valid only if client and tower build exactly the same transaction. This
+ * code must therefore match lnd to the satoshi (lnd's `watchtower/wtclient/backup_task.go` and
  * `watchtower/lookout/justice_descriptor.go`).
  */
 import { Transaction } from 'bitcoinjs-lib';
@@ -20,25 +21,25 @@ import { outputWeight } from '../onchain/claim-transaction.ts';
 import type { Outpoint } from '../onchain/claim.ts';
 import { inputSighashes } from '../onchain/input-sighashes.ts';
 
-/** A session fixes these terms for all of its justice transactions. */
+/** The parameters shared by all justice transactions of a watchtower session. */
 export interface JusticePolicy {
   readonly blobType: BlobType;
   readonly feeratePerKw: number;
 }
 
-/** The details of a revoked commitment's `to_local` output that a watchtower client needs. */
+/** What a watchtower client needs to know about the `to_local` output of a revoked commitment. */
 export interface RevokedToLocal extends Outpoint {
   readonly amountSat: Sat;
   readonly witnessScript: Uint8Array;
 }
 
 /**
- * A justice transaction cannot be made, for one of these reasons:
+ * Thrown when a justice transaction cannot be built. The code gives the reason:
  *
- * - `justice_bad_payout_script`: lnd does not pay to such a script
- * - `justice_dust`: the fee leaves less than the dust limit
- * - `justice_output_missing`: the commitment has no output for the kit's keys
- * - `justice_bad_signature`: the client signed another transaction, or none
+ * - `justice_bad_payout_script`: lnd does not support this type of payout script
+ * - `justice_dust`: the amount left after the fee is below the dust limit
+ * - `justice_output_missing`: no output of the commitment matches the keys in the justice kit
+ * - `justice_bad_signature`: the client's signature is not valid for the justice transaction
  */
 export class JusticeError extends RunnelError {
   declare readonly code:
@@ -54,8 +55,8 @@ const FRAME_WEIGHT = 4 * (4 + 4 + 1 + 1) + 2;
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
 
 /**
- * lnd's fixed estimates of the witness sizes, which ignore the CSV delay. For legacy blobs, lnd preserves a historical
- * off-by-one error.
+ * lnd's estimates of the witness sizes. They are constants, although the real size depends on how many bytes the CSV
+ * delay takes. The legacy `toLocal` value is one too low, because lnd preserves an old off-by-one error.
  */
 const WITNESS_WEIGHTS = {
   [BLOB_TYPES.legacy]: { toLocal: 156, toRemote: 109 },
@@ -63,15 +64,15 @@ const WITNESS_WEIGHTS = {
 } as const;
 
 /**
- * Dust limits by the length of the payout script, which is all that lnd's watchtower checks: 22 bytes for P2WPKH, and
- * 34 for P2WSH and P2TR.
+ * Maps the length of a payout script to its dust limit: 22 bytes is P2WPKH, and 34 bytes is P2WSH or P2TR. We go by the
+ * length alone because lnd's watchtower does the same.
  */
 const DUST_LIMITS_SAT = new Map<number, Sat>([
   [22, 294n],
   [34, 330n],
 ]);
 
-/** An input of the justice transaction, which spends the commitment output with `outputScript`. */
+/** An input of the justice transaction. `outputScript` identifies the commitment output that the input spends. */
 interface Spend {
   readonly name: 'to_local' | 'to_remote';
   readonly outputScript: Uint8Array;
@@ -83,7 +84,7 @@ interface Spend {
   readonly witnessAfterSignature: readonly Uint8Array[];
 }
 
-/** Returns the fee of a justice transaction, which follows from lnd's estimate of its weight. */
+/** Returns the fee of a justice transaction, computed from the same weight estimate that lnd uses. */
 export function justiceFee(policy: JusticePolicy, payoutScript: Uint8Array, withToRemote = false): Sat {
   const { toLocal, toRemote } = WITNESS_WEIGHTS[policy.blobType];
   const inputs = INPUT_WEIGHT + toLocal + (withToRemote ? INPUT_WEIGHT + toRemote : 0);
@@ -91,8 +92,8 @@ export function justiceFee(policy: JusticePolicy, payoutScript: Uint8Array, with
 }
 
 /**
- * Returns the output amount of a justice transaction whose inputs total `totalSat`, or undefined if that is dust.
- * Throws `JusticeError` for a payout script that lnd's tower refuses.
+ * Returns the output amount of a justice transaction: `totalSat`, the sum of the inputs, minus the fee. Returns
+ * undefined if the output would be dust. Throws `JusticeError` if lnd's tower would refuse `payoutScript`.
  */
 export function justicePayout(
   policy: JusticePolicy,
@@ -131,7 +132,8 @@ export function completeJustice(policy: JusticePolicy, kit: JusticeKit, breach: 
   const transaction = unsignedJustice(policy, breach.getHash(), inputs, kit.payoutScript);
   const sighashes = inputSighashes(transaction);
   for (const [index, input] of inputs.entries()) {
-    // lnd's watchtower also accepts high-S signatures. Normalize them, since they would not be relayed.
+    // Like lnd's watchtower, we accept high-S signatures. Convert them to low-S, because Bitcoin nodes do not relay a
+    // transaction with a high-S signature.
     const signature = Uint8Array.from(input.signature);
     lowerSignatures(signature);
     if (!secp256k1.verify(signature, sighashes(index, input.scriptCode, input.amountSat), input.pubkey)) {

@@ -5,27 +5,36 @@ import { deriveSecret, lookupSecret, secretIndex, secretStoreOf, type SecretStor
 const SECRET_BYTES = 32;
 
 /**
- * A peer's first `count` revocations, as the concatenated secrets of BOLT 3's compact store ("Efficient Per-commitment
- * Secret Storage"). Their indexes can be computed from `count`. A million revocations need 640 bytes.
+ * A peer's first `count` revocations. `secrets` is the concatenation of the entries in BOLT 3's compact secret store
+ * ("Efficient Per-commitment Secret Storage"). The entries' indexes are not stored, because they can be computed from
+ * `count`. A million revocations take 640 bytes.
  */
 export interface Revocations {
   readonly count: number;
   readonly secrets: Uint8Array;
 }
 
-/** Returns the store entries to send to a watchtower that already has the first `knownCount` revocations. */
+/**
+ * Returns the secrets in `store` that a watchtower still needs, given that it has the first `knownCount` revocations.
+ */
 export const newSecrets = (store: SecretStore, knownCount: number): Uint8Array[] =>
   store.filter(({ index }) => index <= secretIndex(knownCount)).map(({ secret }) => secret);
 
-/** Returns the secret of a commitment, or undefined if it is not among the revocations. */
+/**
+ * Returns the per-commitment secret for `commitmentNumber`, or undefined if `revocations` does not include that
+ * commitment.
+ */
 export const secretOf = (revocations: Revocations, commitmentNumber: number): Uint8Array | undefined =>
   lookupSecret(storeOf(revocations), secretIndex(commitmentNumber));
 
 /**
- * Adds what `newSecrets` returned. An update that is repeated or late changes nothing.
+ * Applies an update from the node to the revocations that the watchtower already has. `update.secrets` is the result of
+ * `newSecrets`. A duplicate or outdated update changes nothing.
  *
- * Throws `CommitmentError` `secret_out_of_order` if the update builds on revocations that are not known, and
- * `invalid_secret` if its secrets are too few or too many, or do not derive the known ones.
+ * Throws `CommitmentError` with one of these codes:
+ * - `secret_out_of_order`: the update assumes that the watchtower has more revocations than it does
+ * - `invalid_secret`: the update has the wrong number of secrets, or its secrets are inconsistent with the known
+ *   secrets
  */
 export function addRevocations(
   known: Revocations,
@@ -61,9 +70,11 @@ export function addRevocations(
 }
 
 /**
- * Checks the new secrets against the newest secret that we already know. If the index of a new secret allows deriving
- * the known secret, the result must match. This catches secrets from a different channel. The node has already verified
- * each secret, and a full check would double the watchtower's work.
+ * Returns whether the secrets in `after` are consistent with those in `before`. We test only the newest secret in
+ * `before`: if a newer secret can derive it, the derived value must equal the stored value.
+ *
+ * This catches secrets that belong to a different channel. A full check would double the watchtower's work, and the
+ * node has already verified each secret.
  */
 function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
   if (knownCount === 0) return true;

@@ -1,6 +1,6 @@
 /**
- * A third-party watchtower needs a signed justice transaction for each revoked commitment. These functions extract the
- * data needed to sign it later, and choose its feerate.
+ * A third-party watchtower needs a signed justice transaction for each revoked commitment. These functions choose the
+ * justice transaction's feerate, and extract the data that we need to sign the transaction later.
  */
 import { secp256k1 } from '../../protocols/crypto/secp256k1.ts';
 import { sumOf, toSatFloor, type Sat, type Txid } from '../../protocols/units.ts';
@@ -19,16 +19,22 @@ import type { HtlcRows } from '../htlc/htlc-table.ts';
 import { onFundingsToRevoke } from './covered-outputs.ts';
 import { justiceFee, justicePayout, justiceToSign, type JusticePolicy } from './lnd-justice.ts';
 
-/** A session fixes the feerate of its penalties, and the tower cannot raise it. These are 100, 30 and 10 sat/vB. */
+/**
+ * The feerates at which we open watchtower sessions: 100, 30 and 10 sat/vB. All justice transactions in a session pay
+ * the session's feerate, and the tower cannot raise that rate.
+ */
 export const SESSION_FEERATES_PER_KW = [25_000, 7_500, 2_500] as const;
 
 /**
- * A justice transaction's fee may be up to a tenth of the amount that it recovers. If no session feerate is that cheap,
- * the lowest is used.
+ * We choose the highest session feerate at which the justice transaction's fee is at most a tenth of the recovered
+ * amount. If all session feerates cost more than that, we use the lowest feerate.
  */
 const FEE_DIVISOR = 10n;
 
-/** The fee depends only on the length of the payout script, and all scripts of a node's wallet are P2WPKH. */
+/**
+ * A dummy payout script for computing fees, where only the script's length matters. It has the length of P2WPKH, the
+ * only script type that the node's wallet uses.
+ */
 const ANY_PAYOUT_SCRIPT = new Uint8Array(22);
 
 /** The data that we keep about a revoked commitment until our watchtowers have its justice transaction. */
@@ -43,15 +49,18 @@ export interface RevokedState {
 
 export interface StateAtStake extends RevokedState {
   /**
-   * The most that the peer could get from this commitment: its balance plus all HTLCs, minus the amount that it has
-   * spliced in.
+   * The most that the peer could get by broadcasting this commitment: the peer's balance plus all HTLCs. The net amount
+   * that the peer has spliced in is subtracted, so that values from before and after a splice are comparable.
    */
   readonly worthSat: Sat;
 }
 
 const policyAt = (feeratePerKw: number): JusticePolicy => ({ blobType: BLOB_TYPES.anchors, feeratePerKw });
 
-/** Returns the feerate of the penalty for a `to_local` of this amount, or undefined if any fee would leave dust. */
+/**
+ * Chooses the feerate of the justice transaction for a `to_local` output of `amountSat`. Returns undefined if even the
+ * lowest session feerate would leave only dust.
+ */
 export function penaltyFeerate(amountSat: Sat): number | undefined {
   const affordable = SESSION_FEERATES_PER_KW.find(
     (feerate) => FEE_DIVISOR * justiceFee(policyAt(feerate), ANY_PAYOUT_SCRIPT) <= amountSat,
@@ -61,9 +70,12 @@ export function penaltyFeerate(amountSat: Sat): number | undefined {
 }
 
 /**
- * Returns the commitment transactions that the peer's next `revoke_and_ack` revokes, leaving out any that a watchtower
- * could not punish. There is one per funding output, plus any versions signed at a rejected feerate. Must be called
- * before the channel processes that message.
+ * Returns the commitment transactions that the peer's next `revoke_and_ack` will revoke. Must be called before the
+ * channel processes that message.
+ *
+ * There is normally one transaction per funding output. There are more if the peer rejected a feerate and we signed the
+ * same commitment number again at another feerate. A transaction is left out if its `to_local` output is missing or too
+ * small for a watchtower to sweep.
  */
 export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake[] {
   if (!isAwaitingRevocation(data)) return [];
@@ -72,8 +84,8 @@ export function statesToRevoke(data: ChannelData, htlcs: HtlcRows): StateAtStake
 
 function statesOn(data: NegotiatedChannel, htlcs: HtlcRows): StateAtStake[] {
   const { parameters, commitmentNumber, keys, spec } = previousRemoteCommitment(data, htlcs);
-  // After a splice is locked, a balance may be negative on an obsolete funding output. No such commitment was ever
-  // signed.
+  // After a splice is locked, a balance can come out negative when we compute it for the old funding output. We never
+  // signed such a commitment, so there is nothing to punish.
   if (spec.toLocalMsat < 0n || spec.toRemoteMsat < 0n) return [];
   const replaced = (data.replacedCommitments ?? []).filter((each) => each.commitmentNumber === commitmentNumber);
   const worthSat = data.fundingSatoshis - toSatFloor(spec.toRemoteMsat) - splicedInSat(data);
@@ -93,8 +105,8 @@ const splicedInSat = ({ formerFundings = [] }: ChannelData): Sat =>
   sumOf(formerFundings.map(({ remoteContributionSat }) => remoteContributionSat));
 
 /**
- * Returns the amount that the peer can get without cheating: its balance in its oldest unrevoked commitment, adjusted
- * for splices like `worthSat`.
+ * Returns the amount that the peer can get without cheating: its balance in its oldest unrevoked commitment. As in
+ * `worthSat`, the net amount that the peer has spliced in is subtracted.
  */
 export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
   toSatFloor(commitmentSpec(data, htlcs, 'remote', isAwaitingRevocation(data) ? 'previous' : 'latest').toLocalMsat) -

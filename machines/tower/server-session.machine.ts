@@ -31,7 +31,7 @@ export const NO_SESSION: ServerSessionData = {
 };
 
 type Create = LndMessageOf<'create_session'> & {
-  /** The remaining quota of updates for the client's tower URI. */
+  /** How many updates are left in the quota of the tower URI through which the client connected. */
   readonly updatesLeft: number;
 };
 type Update = LndMessageOf<'state_update'> & {
@@ -43,14 +43,15 @@ export type ServerSessionEvent = Create | Update | LndMessageOf<'delete_session'
 
 export type ServerReply = LndMessageOf<'create_session_reply' | 'state_update_reply' | 'delete_session_reply'>;
 
-/** A reply is sent only after the preceding `keepBlob` effect has been written to disk. */
+/** If a `keepBlob` effect precedes a reply, the blob must be on disk before the reply is sent. */
 export type ServerSessionEffect =
   | ServerReply
   | { readonly type: 'keepBlob'; readonly hint: number; readonly blob: Uint8Array };
 
 /**
- * Truncates a breach hint to the 48 bits that the watchtower stores. With 100 million blobs, about one commitment in
- * three million gives a false match, which then fails to decrypt.
+ * Truncates a breach hint to the 48 bits that the watchtower stores. With 100 million stored blobs, about one
+ * commitment in three million matches a hint by chance. Such a false match is harmless, because the blob fails to
+ * decrypt.
  */
 export const shortHint = (hint: Uint8Array): number => hint.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0);
 
@@ -59,8 +60,8 @@ type Context = ActorContext<ServerSessionData, ServerSessionEffect | Unexpected>
 const { step, always } = stepsOf<ServerSessionData, ServerSessionEffect, ServerSessionEvent>();
 
 /**
- * Returns the reply code for create_session. If an unused session is created again, only the increase in `maxUpdates`
- * counts against the quota.
+ * Returns the reply code for `create_session`. A client may send `create_session` again for a session that has no
+ * updates yet. In that case, only the increase in `maxUpdates` counts against the quota.
  */
 function createCode(session: ServerSessionData, create: Create): number {
   if (!isBlobType(create.blobType)) return LND_CODES.blobTypeRefused;
@@ -71,10 +72,14 @@ function createCode(session: ServerSessionData, create: Create): number {
 }
 
 /**
- * Returns the reply code for state_update, with lnd's checks in lnd's order (`watchtower/wtdb/session_info.go`). We are
- * stricter about a repeated sequence number, which could otherwise bypass the quota. A repeated update must carry the
- * same hint as before, whereas lnd would accept another hint and store a different state. The repeat must also be the
- * first update of a connection, since only a disconnect can lose a reply.
+ * Returns the reply code for `state_update`. We run the same checks as lnd, in the same order
+ * (`watchtower/wtdb/session_info.go`).
+ *
+ * We are stricter than lnd if a client repeats its last sequence number, because repeats could be used to bypass the
+ * quota. A repeated update must meet two conditions:
+ * - It has the same hint as the original update. lnd would accept a different hint and store a different state.
+ * - It is the first update on its connection. An honest client repeats an update only if our reply was lost in a
+ *   disconnect.
  */
 function updateCode(session: ServerSessionData, { sequenceNumber, lastApplied, hint, blob, isFirst }: Update): number {
   if (blob.length !== BLOB_BYTES) return LND_CODES.temporaryFailure;

@@ -1,8 +1,8 @@
 import { and, assign, setup, stateIn } from 'xstate';
 
 /**
- * Revocations within this interval are sent in one message, since a busy channel revokes hundreds of commitments a
- * second.
+ * After a revocation, we wait this long for more revocations, and send them all in one message. A busy channel revokes
+ * hundreds of commitments per second.
  */
 const GATHER_MS = 50;
 /** When idle, we send an empty `cover` message at this interval, so that both sides notice a dead connection. */
@@ -20,17 +20,17 @@ export type TowerLinkEffect =
 
 export type TowerLinkEvent =
   | { readonly type: 'timer' }
-  /** A caller is waiting for the watchtower, so the current delay is skipped. */
+  /** Contact the watchtower now instead of waiting for the timer, because a caller needs a response. */
   | { readonly type: 'hurry' }
   | { readonly type: 'connected' }
   | { readonly type: 'lost'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   /**
-   * We have compared the watchtower's states with ours, and notified each channel for which the watchtower knows a
-   * later state.
+   * We have compared the watchtower's channel states with ours. If the watchtower has a later state of a channel, we
+   * have told that channel that its data is outdated.
    */
   | { readonly type: 'compared' }
-  /** A channel has stored data that the watchtower does not have yet. */
+  /** A channel has changed on disk, and the watchtower does not have the change yet. */
   | { readonly type: 'changed' }
   | { readonly type: 'covered'; readonly hasRevocation: boolean }
   | { readonly type: 'drillDue' }
@@ -51,7 +51,10 @@ interface TowerLinkContext extends TowerLinkInput {
   /** Says why the last connection failed. Undefined once the tower has answered again. */
   readonly problem: string | undefined;
   readonly isRefused: boolean;
-  /** The watchtower has at least one revocation secret, which a drill needs in order to test it. */
+  /**
+   * Whether the watchtower has at least one revocation secret. Without a secret, we cannot run a drill (a test with a
+   * fake breach).
+   */
   readonly hasRevocation: boolean;
 }
 
@@ -77,8 +80,9 @@ export const towerLinkMachine = setup({
       context.emit({ type: 'setTimer', delayMs: context.retryMs });
       return { retryMs: Math.min(2 * context.retryMs, LONGEST_RETRY_MS) };
     }),
-    // The watchtower may have lost its data while disconnected. So we wait until it acknowledges a `cover` message
-    // again before we test it, since a drill with no channels would pass trivially.
+    // Postpones drills (tests of the watchtower) until the watchtower acknowledges a `cover` message on the new
+    // connection. The watchtower may have lost its data while disconnected. A drill would then have no channels to
+    // test, and would pass without proving anything.
     forgetCover: assign({ hasRevocation: false }),
     noteProblem: assign(({ event }) =>
       'problem' in event ? { problem: event.problem, isRefused: event.type === 'refused' } : {},

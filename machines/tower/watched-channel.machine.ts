@@ -34,7 +34,7 @@ export type WatchedChannelEvent =
       /** Blocks up to this height are considered safe from reorgs. */
       readonly irrevocableHeight: number;
       readonly spendOf: SpendFinder;
-      /** Returns whether the tower watches an output of this transaction for the same node. */
+      /** Returns whether this channel's node has asked the tower to watch a funding output in transaction `txid`. */
       readonly isFunding: (txid: Txid) => boolean;
     }
   | { readonly type: 'blockDisconnected'; readonly height: number }
@@ -58,7 +58,9 @@ const followBlocks = {
 } as const;
 
 /**
- * Revocations of an open channel bypass this chart, since thousands can arrive per second and each only adds a secret.
+ * The statechart of a channel that the watchtower watches for its owner. While the channel is open, new revocations are
+ * stored without going through the statechart. Thousands of revocations can arrive per second, and each one merely adds
+ * a secret.
  */
 export const watchedChannelMachine = setup({
   types: { context: {} as Context, events: {} as WatchedChannelEvent, input: {} as Context },

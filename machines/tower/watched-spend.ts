@@ -1,8 +1,9 @@
 /**
- * A watchtower does not need to know a channel's balances or HTLCs. A cheater can collect funds from a revoked
- * commitment only through its `to_local` script, which is used both in the commitment and in its HTLC transactions
- * (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). So the watchtower follows the commitment's outputs on chain,
- * and claims every output with that script.
+ * A watchtower can punish a breach without knowing the channel's balances or HTLCs. Everything that a cheater collects
+ * from a revoked commitment has to pass through an output with the `to_local` script. This includes HTLCs, because
+ * second-stage HTLC transactions pay to the same script (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions"). The
+ * watchtower therefore tracks the commitment's outputs and their spends, and claims every output that has the
+ * `to_local` script.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
@@ -22,7 +23,7 @@ export type SpendFinder = (
   outpoint: Outpoint,
 ) => { readonly transaction: Transaction; readonly inputIndex: number } | undefined;
 
-/** An output of the commitment, or of an HTLC transaction that spends one. */
+/** An output of the commitment transaction, or of one of its second-stage HTLC transactions. */
 export interface WatchedOutput {
   readonly outpoint: Outpoint;
   readonly amountSat: Sat;
@@ -38,12 +39,14 @@ export interface WatchedSpend {
   /** Undefined for a mutual close or a splice. */
   readonly commitmentNumber: number | undefined;
   /**
-   * The transaction is a splice: the watchtower watches one of its outputs as another funding output of the same node.
+   * Set if the transaction is a splice. The watchtower recognizes a splice because the same node has asked it to watch
+   * one of the transaction's outputs as a funding output.
    */
   readonly isSplice?: true | undefined;
   /**
-   * Set if the peer has revoked this commitment number. The transaction could still be the node's own commitment with
-   * the same number, in which case no output matches the script.
+   * Set if the peer has revoked its commitment with this number. That alone does not prove a breach, because the
+   * transaction could be the node's own commitment with the same number. In that case, no output matches
+   * `witnessScript`.
    */
   readonly revoked?: { readonly perCommitmentSecret: Uint8Array; readonly witnessScript: Uint8Array };
   readonly outputs: readonly WatchedOutput[];
@@ -60,7 +63,10 @@ export function watchedSpendOf(
   return { txid: transaction.getHash(), height, commitmentNumber, outputs };
 }
 
-/** Adds the commitment's secret and script, if the peer has revoked it. */
+/**
+ * If the peer has revoked the confirmed commitment's number, returns `ending` with the per-commitment secret and the
+ * `to_local` script added.
+ */
 export function withSecret(ending: WatchedSpend, terms: WatchTerms, revocations: Revocations): WatchedSpend {
   if (ending.revoked !== undefined || ending.commitmentNumber === undefined) return ending;
   const perCommitmentSecret = secretOf(revocations, ending.commitmentNumber);
@@ -74,8 +80,8 @@ export function withSecret(ending: WatchedSpend, terms: WatchTerms, revocations:
 }
 
 /**
- * Records a block's spends of the watched outputs. One block may contain both an HTLC transaction and the spend of its
- * output.
+ * Records which watched outputs are spent in a block. `follow` is recursive because the same block may contain both an
+ * HTLC transaction and a spend of that transaction's output.
  */
 export function withBlock(ending: WatchedSpend, height: number, spendOf: SpendFinder): WatchedSpend {
   const follow = (output: WatchedOutput): WatchedOutput[] => {
@@ -84,7 +90,8 @@ export function withBlock(ending: WatchedSpend, height: number, spendOf: SpendFi
     const { transaction, inputIndex } = found;
     const isPenalty = usesRevocationKey(transaction.ins[inputIndex]?.witness ?? []);
     const spent = { ...output, spend: { txid: transaction.getHash(), height, isPenalty } };
-    // An HTLC transaction has its output at the index of its input, since it is signed with SIGHASH_SINGLE.
+    // HTLC transactions are signed with SIGHASH_SINGLE, so the second-stage output has the same index as the input that
+    // spends the HTLC.
     const secondStage = isOfCommitment(output, ending) ? outputAt(transaction, inputIndex, height) : undefined;
     return secondStage === undefined ? [spent] : [spent, ...follow(secondStage)];
   };
@@ -92,8 +99,8 @@ export function withBlock(ending: WatchedSpend, height: number, spendOf: SpendFi
 }
 
 /**
- * Undoes the blocks from this height on after a reorg. Returns undefined if they contained the spend of the funding
- * output itself.
+ * Handles a reorg by undoing all blocks at or above `height`. Returns undefined if the spend of the funding output was
+ * itself in one of those blocks.
  */
 export function withoutBlock(ending: WatchedSpend, height: number): WatchedSpend | undefined {
   if (ending.height >= height) return undefined;
@@ -103,7 +110,10 @@ export function withoutBlock(ending: WatchedSpend, height: number): WatchedSpend
   return { ...ending, outputs };
 }
 
-/** Returns the outputs that pay the cheater after its delay, spent or not. */
+/**
+ * Returns all outputs with the revoked `to_local` script, including spent outputs. This script pays the cheater after
+ * the CSV delay.
+ */
 export function cheatersOutputs({ revoked, outputs }: WatchedSpend): WatchedOutput[] {
   if (revoked === undefined) return [];
   const script = p2wsh(revoked.witnessScript);
@@ -132,8 +142,9 @@ export function penaltyClaims(ending: WatchedSpend, { toSelfDelay }: WatchTerms)
 }
 
 /**
- * Returns whether the watchtower can forget the channel, assuming that blocks up to `height` are final. Every watched
- * output of a revoked commitment must be spent, since it could be an HTLC that the cheater can still claim.
+ * Returns whether the watchtower can forget the channel, assuming that blocks up to `height` are final. For a revoked
+ * commitment, we wait until all of its watched outputs are spent, because any unspent output could be an HTLC that the
+ * cheater can still claim.
  */
 export function isSettledAt(ending: WatchedSpend, height: number): boolean {
   if (ending.height > height) return false;
@@ -145,8 +156,8 @@ export function isSettledAt(ending: WatchedSpend, height: number): boolean {
 const isOfCommitment = ({ outpoint }: WatchedOutput, { txid }: WatchedSpend): boolean => equals(outpoint.txid, txid);
 
 /**
- * Returns the output to watch. Returns undefined for anchors and non-P2WSH outputs, which can be neither HTLCs nor
- * `to_local`.
+ * Returns the output at `outputIndex` if it needs watching. Only HTLC and `to_local` outputs matter, so the result is
+ * undefined for an anchor or a non-P2WSH output.
  */
 function outputAt(transaction: Transaction, outputIndex: number, height: number): WatchedOutput | undefined {
   const output = transaction.outs[outputIndex];

@@ -1,6 +1,7 @@
 /**
- * Builds and matches the basic block filters of BIP 158. A filter is a count and the sorted hashes of a block's scripts,
- * each written as its distance from the one before (Golomb-Rice coding). Block hashes are hex in display order.
+ * Builds and matches the basic block filters of BIP 158. A filter consists of an element count, followed by the sorted
+ * hashes of a block's scripts. Each hash is stored as its difference from the previous hash, in Golomb-Rice coding. In
+ * this file, block hashes are hex strings in display order.
  */
 import { concat, equals } from 'uint8arrays';
 import { hash256 } from '../crypto/hash.ts';
@@ -8,11 +9,14 @@ import { RunnelError } from '../errors.ts';
 import { bytesOf, hexOf } from '../hex.ts';
 import { sipHash } from './siphash.ts';
 
-/** BIP 158 calls these P and M. A script that is not in the block matches once in M times. */
+/** The parameters P and M of BIP 158. The false positive rate is 1/M per script. */
 const REMAINDER_BITS = 19;
 const RANGE_PER_ELEMENT = 784_931;
 const OP_RETURN = 0x6a;
-/** More scripts than any block can contain. The limit keeps all arithmetic in this file exact. */
+/**
+ * The maximum element count that we accept in a filter. No block can contain this many scripts. The limit keeps the
+ * numbers in this file small enough for floating-point arithmetic to be exact.
+ */
 const MAX_ELEMENTS = 1_000_000;
 
 /** Thrown when bytes are not a block filter. */
@@ -36,10 +40,11 @@ export function filterHasAll(filter: Uint8Array, blockHash: string, scripts: rea
   return countMatches(filter, blockHash, elements) === elements.length;
 }
 
-/** Returns the filter of a block, given the scripts of its outputs and of the outputs that it spends. */
+/** Builds the filter of a block. `scripts` are the scripts of all outputs that the block creates or spends. */
 export function buildFilter(blockHash: string, scripts: readonly Uint8Array[]): Uint8Array {
   const elements = [...new Map(scripts.filter(isElement).map((script) => [hexOf(script), script])).values()];
-  // The buffer is large enough because the unary quotients average less than two per element.
+  // Each element takes `REMAINDER_BITS` bits, plus a unary quotient and its terminating zero bit. The quotients average
+  // less than 2 bits, so 3 extra bits per element are enough.
   const bytes = new Uint8Array(Math.ceil((elements.length * (REMAINDER_BITS + 3)) / 8));
   let position = 0;
   const write = (bit: number): void => {
@@ -65,8 +70,8 @@ export const filterHeaderOf = (filterHash: Uint8Array, previous: Uint8Array): Ui
 const isElement = (script: Uint8Array): boolean => script.length > 0 && script[0] !== OP_RETURN;
 
 /**
- * Returns how many of the scripts match. The whole filter is always read, so a malformed filter throws for any list of
- * scripts.
+ * Returns how many of `scripts` match the filter. We always read the filter to its end, so that a malformed filter
+ * throws regardless of which scripts we are looking for.
  */
 function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): number {
   const { count, start } = readCount(filter);
@@ -83,7 +88,7 @@ function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly U
       position += ones;
       value += ones * 2 ** REMAINDER_BITS;
     } while (ones === 24);
-    // The zero that ends the quotient is read with the remainder.
+    // Read the quotient's terminating zero bit together with the remainder. A leading zero does not change the value.
     value += bitsAt(filter, position) >>> (31 - REMAINDER_BITS);
     position += 1 + REMAINDER_BITS;
     if (position > end) throw new BlockFilterError(`it ends before its ${count} elements do`);
@@ -93,7 +98,10 @@ function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly U
   return matches;
 }
 
-/** Returns a 32-bit word whose top bits (at least 25) are read from this bit position. Bits beyond the end are zero. */
+/**
+ * Returns the bits starting at bit `position`, left-aligned in a 32-bit word. At least the top 25 bits are valid. Bits
+ * past the end of `bytes` read as zero.
+ */
 function bitsAt(bytes: Uint8Array, position: number): number {
   const at = position >> 3;
   const word =
@@ -118,7 +126,10 @@ function readCount(filter: Uint8Array): { count: number; start: number } {
   return { count, start };
 }
 
-/** Maps scripts to the range of a filter with `count` elements (BIP 158, "Hashing Data Objects"). */
+/**
+ * Hashes each script to a number below `count` × M, where `count` is the number of elements in the filter. Returns the
+ * numbers sorted (BIP 158, "Hashing Data Objects").
+ */
 function sortedHashes(blockHash: string, scripts: readonly Uint8Array[], count: number): Float64Array {
   const key = bytesOf(blockHash).reverse();
   const range = count * RANGE_PER_ELEMENT;
@@ -126,7 +137,8 @@ function sortedHashes(blockHash: string, scripts: readonly Uint8Array[], count: 
   const values = new Float64Array(scripts.length);
   for (let index = 0; index < scripts.length; index++) {
     sipHash(key, scripts[index] as Uint8Array, hash);
-    // This is hash * range >> 64, byte by byte, so that no product exceeds 53 bits.
+    // Compute `(hash * range) >> 64`. We multiply one byte of the hash at a time, so that every product fits into the
+    // 53 bits that a JavaScript number holds exactly.
     let value = 0;
     for (let bit = 0; bit < 64; bit += 8)
       value = Math.floor((value + (((hash[bit >> 5] as number) >>> (bit & 31)) & 0xff) * range) / 256);

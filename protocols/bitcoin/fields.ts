@@ -1,4 +1,4 @@
-/** The kinds of field in the messages of Bitcoin's P2P protocol. Numbers are little-endian, unless said otherwise. */
+/** The field types of Bitcoin's P2P messages. Numbers are little-endian unless noted otherwise. */
 import { RunnelError } from '../errors.ts';
 import { displayHash, txidOf } from '../hex.ts';
 import type { Reader } from '../wire/reader.ts';

@@ -1,4 +1,7 @@
-/** Frames Bitcoin's P2P messages: the network's magic, the command, the payload's length and checksum, the payload. */
+/**
+ * Encodes and decodes the frames of Bitcoin's P2P protocol. A frame consists of the network magic, the command, the
+ * payload length, the payload checksum and the payload.
+ */
 import { equals } from 'uint8arrays';
 import { hash256 } from '../crypto/hash.ts';
 import { Reader } from '../wire/reader.ts';
@@ -7,7 +10,7 @@ import { BitcoinWireError, type Field } from './fields.ts';
 import { MESSAGES, type BitcoinMessage, type Command } from './messages.ts';
 
 const [COMMAND_AT, LENGTH_AT, CHECKSUM_AT, HEAD_BYTES] = [4, 16, 20, 24];
-/** This is Bitcoin Core's limit, which the largest block just meets. */
+/** Bitcoin Core's limit on the payload size. It is just enough for the largest possible block. */
 const MAX_PAYLOAD_BYTES = 4_000_000;
 
 const checksumOf = (payload: Uint8Array): Uint8Array => hash256(payload).subarray(0, HEAD_BYTES - CHECKSUM_AT);
@@ -36,7 +39,7 @@ export interface Frame {
 export class FrameReader {
   readonly #magic: Uint8Array;
   readonly #head = new Uint8Array(HEAD_BYTES);
-  /** Undefined until the head is complete. */
+  /** The buffer for the current frame's payload. Undefined while we are still reading the frame's header. */
   #payload: Uint8Array | undefined;
   #filled = 0;
 
@@ -44,7 +47,7 @@ export class FrameReader {
     this.#magic = magic;
   }
 
-  /** The number of bytes received of an incomplete payload. */
+  /** How many bytes of the current frame's payload have arrived so far. */
   get pendingBytes(): number {
     return this.#payload === undefined ? 0 : this.#filled;
   }
@@ -80,14 +83,14 @@ export class FrameReader {
     return length;
   }
 
-  /** Later versions of the protocol may append fields, so bytes after the known ones are ignored. */
+  /** Decodes a payload. Trailing bytes are ignored, because later versions of the protocol may append fields. */
   #decode(payload: Uint8Array): BitcoinMessage | undefined {
     const name = this.#head.subarray(COMMAND_AT, LENGTH_AT);
     const command = String.fromCodePoint(...(name.includes(0) ? name.subarray(0, name.indexOf(0)) : name));
     if (!Object.hasOwn(MESSAGES, command)) return undefined;
     if (!equals(checksumOf(payload), this.#head.subarray(CHECKSUM_AT)))
       throw new BitcoinWireError(`the checksum of a message ${command} is wrong`);
-    // A block is too large to be copied once more.
+    // Return a block's payload as it is. The generic decoder below would copy it, and blocks are large.
     if (command === 'block') return { command, bytes: payload };
     return { command, ...MESSAGES[command as Command].read(new Reader(payload)) } as BitcoinMessage;
   }

@@ -16,7 +16,10 @@ export interface Header {
   readonly bits: number;
 }
 
-/** Reads exactly 80 bytes, or throws `WireError`. It copies them, since a view would keep a whole block in memory. */
+/**
+ * Parses a block header. Throws `WireError` unless `source` is exactly 80 bytes long. We copy the bytes because
+ * `source` may be a view into a block, and keeping that view would keep the whole block in memory.
+ */
 export function readHeader(source: Uint8Array): Header {
   if (source.length !== HEADER_BYTES) {
     const code = source.length < HEADER_BYTES ? 'wire_truncated' : 'wire_trailing_bytes';
@@ -34,7 +37,7 @@ export function readHeader(source: Uint8Array): Header {
   };
 }
 
-/** The compact form has a length in bytes, this sign bit, and the 23 leading bits of the number. */
+/** The sign bit of a compact target (`nBits`). It sits between the one-byte exponent and the 23-bit mantissa. */
 const SIGN_BIT = 0x80_0000;
 
 /** Decodes the compact proof-of-work target. Returns 0 if it is negative or overflows 256 bits. */
@@ -45,12 +48,15 @@ export function targetOf(bits: number): bigint {
 
 /** Returns the compact form of a target. The conversion rounds the target down. */
 export function bitsOf(target: bigint): number {
-  // The extra byte leaves room for the sign bit.
+  // The length in bytes, rounded up so that the top bit of the mantissa stays clear. That bit is the sign bit.
   const length = Math.floor(target.toString(2).length / 8) + 1;
   return length * 2 ** 24 + Number(target >> BigInt(8 * (length - 3)));
 }
 
-/** Returns the average number of hashes needed to mine a block with this compact target. Invalid bits prove no work. */
+/**
+ * Returns the average number of hashes needed to mine a block with the compact target `bits`. Returns 0 if the target
+ * is invalid.
+ */
 export function workOf(bits: number): bigint {
   const target = targetOf(bits);
   return target === 0n ? 0n : (1n << 256n) / (target + 1n);

@@ -1,11 +1,11 @@
-/** The messages of Bitcoin's P2P protocol that a light client needs. The limits on lists are Bitcoin Core's. */
+/** The Bitcoin P2P messages that a light client needs. The maximum list lengths match those of Bitcoin Core. */
 import { blob, bytes, compactSize, hash, list, port, rest, struct, uint, uint64 } from './fields.ts';
 import type { Field, ValueOf } from './fields.ts';
 
 /** The version that introduced BIP 339. */
 export const PROTOCOL_VERSION = 70_016;
 export const MAX_HEADERS = 2_000;
-/** BIP 157 limits a request to this many filters, and this many of their hashes. */
+/** The maximum number of filters per `getcfilters`, and of filter hashes per `getcfheaders` (BIP 157). */
 export const [MAX_FILTERS, MAX_FILTER_HASHES] = [1_000, 2_000];
 /** BIP 158 defines only this type of filter. */
 export const BASIC_FILTER = 0;
@@ -22,11 +22,14 @@ export const SERVICES = {
   compactFilters: 64n,
   /** BIP 159: the node has at least the newest 288 blocks. */
   networkLimited: 1_024n,
-  /** Bitcoin Knots sets this bit to signal its own proof-of-work algorithm. */
+  /** Bitcoin Knots sets this bit to signal that it follows a fork with a different proof-of-work algorithm. */
   blake2b: 1n << 28n,
 } as const;
 
-/** The values of an inventory's `type`. Those with witnesses (BIP 144) appear only in `getdata` and `notfound`. */
+/**
+ * The values of an inventory item's `type`. `witnessTx` and `witnessBlock` (BIP 144) appear only in `getdata` and
+ * `notfound`.
+ */
 export const INVENTORY = { tx: 1, block: 2, wtx: 5, witnessTx: 0x4000_0001, witnessBlock: 0x4000_0002 } as const;
 
 /** The network ids of `addrv2` (BIP 155). */
@@ -37,7 +40,7 @@ const nothing = struct({});
 const item = struct({ type: uint32, hash });
 const inventory = struct({ items: list(item, 50_000) });
 const nonce = struct({ nonce: uint64 });
-/** `ip` is an IPv6 address, or an IPv4 address that is mapped into one. */
+/** `ip` is always 16 bytes long. An IPv4 address is written as an IPv4-mapped IPv6 address. */
 const endpoint = { services: uint64, ip: bytes(16), port };
 const filterRange = struct({ filterType: uint8, startHeight: uint32, stopHash: hash });
 
@@ -50,7 +53,7 @@ const header: Field<Uint8Array> = {
   },
 };
 
-/** BIP 37 added this flag to the end of `version`. If it is missing, it is true. */
+/** The optional `relay` flag at the end of a `version` message (BIP 37). It defaults to true. */
 const relay: Field<boolean> = {
   read: (reader) => reader.remaining === 0 || reader.uint(1) !== 0,
   write: (writer, value) => writer.uint(Number(value), 1),

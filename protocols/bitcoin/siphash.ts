@@ -1,7 +1,9 @@
 /**
- * Computes SipHash-2-4 of `data` with a key of 16 bytes, and writes the result to `out`: the low 32 bits, then the high
- * ones. A scan of block filters needs millions of these hashes. For speed, the function keeps each 64-bit word as two
- * 32-bit halves and allocates nothing.
+ * Computes SipHash-2-4 of `data` with a 16-byte key. Writes the low 32 bits of the hash to `out[0]`, and the high 32
+ * bits to `out[1]`.
+ *
+ * Scanning block filters takes millions of these hashes. For speed, the function keeps each 64-bit word as two 32-bit
+ * halves and allocates nothing.
  */
 export function sipHash(key: Uint8Array, data: Uint8Array, out: Int32Array): void {
   const k0Low = wordAt(key, 0);
@@ -64,7 +66,10 @@ export function sipHash(key: Uint8Array, data: Uint8Array, out: Int32Array): voi
 
 const carryOf = (a: number, b: number): number => ((a & b) | ((a | b) & ~(a + b))) >>> 31;
 
-/** Returns one half of a 64-bit number that is rotated to the left. */
+/**
+ * Rotates a 64-bit number left by `bits`. The number is given as its two 32-bit halves, `half` and `other`. Returns the
+ * new value of `half`.
+ */
 const rotated = (half: number, other: number, bits: number): number => (half << bits) | (other >>> (32 - bits));
 
 /** Reads 32 bits, little-endian. Bytes beyond the end count as zero. */

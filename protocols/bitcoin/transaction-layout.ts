@@ -1,10 +1,14 @@
 /**
- * Locates the parts of a serialized transaction without parsing it into objects. An attacker could send 4 MB of empty
- * witness items, which would take 900 MB of memory once parsed. We therefore check the raw bytes first.
+ * Locates the parts of a serialized transaction without parsing it into objects. This lets us check untrusted bytes
+ * before we parse them. An attacker could otherwise send 4 MB of empty witness items, which would take 900 MB of memory
+ * once parsed.
  */
 import { BitcoinWireError } from './fields.ts';
 
-/** BIP 144 puts a marker and a flag after a transaction's version, and the witnesses before its lock time. */
+/**
+ * A segwit transaction starts with its version, followed by a marker byte and a flag byte. It ends with its witnesses,
+ * followed by its lock time (BIP 144).
+ */
 export const [VERSION_BYTES, MARKER_BYTES, LOCK_TIME_BYTES] = [4, 2, 4];
 const [OUTPOINT_BYTES, SEQUENCE_BYTES, AMOUNT_BYTES] = [36, 4, 8];
 

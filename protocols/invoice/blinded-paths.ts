@@ -1,4 +1,7 @@
-/** An invoice may hide its payee behind blinded paths, as lnd's do (bLIP 39). Each path is one field `b`. */
+/**
+ * A BOLT 11 invoice can hide its payee behind blinded paths (bLIP 39, as implemented by lnd). Each path is stored in
+ * its own `b` field.
+ */
 import { blindedPayInfo, type BlindedHop, type BlindedPath, type PayablePath } from '../onion/blinded-path.ts';
 import { bigsize } from '../wire/bigsize.ts';
 import { array, struct, type Codec } from '../wire/codec.ts';
@@ -7,8 +10,9 @@ import { encodeFeatures } from '../wire/features.ts';
 import { curvePoint, u8 } from '../wire/types.ts';
 
 /**
- * The features of an invoice with blinded paths. The compulsory bit stops payers that would ignore the paths and try to
- * route to the invoice's signing key.
+ * The features of an invoice with blinded paths. `bolt11_blinded_paths` is required, so that payers without support for
+ * it reject the invoice. Such payers would otherwise ignore the paths and look for a route to the invoice's signing
+ * key, which is not a node id.
  */
 export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   var_onion_optin: 'required',
@@ -18,7 +22,10 @@ export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   bolt11_blinded_paths: 'required',
 });
 
-/** lnd's limit on hops per path. With the data that lnd gives each hop, no more hops fit into one invoice field. */
+/**
+ * The maximum number of hops per path, as in lnd. Given the size of lnd's per-hop data, a longer path would not fit
+ * into one invoice field.
+ */
 export const MAX_INVOICE_PATH_HOPS = 7;
 
 const bigsizeBytes: Codec<Uint8Array> = {
@@ -32,8 +39,8 @@ const bigsizeBytes: Codec<Uint8Array> = {
 const hop = struct<BlindedHop>({ blindedNodeId: curvePoint, encryptedData: bigsizeBytes });
 
 /**
- * In an invoice, the first hop carries the introduction node's real id instead of its blinded id. A payer needs only
- * the real id, so a decoded path uses it for both `firstNode` and the first hop.
+ * In an invoice, the first hop carries the introduction node's real id instead of its blinded id. A payer does not need
+ * that blinded id, so the decoder puts the real id into both `firstNode` and the first hop's `blindedNodeId`.
  */
 const path: Codec<BlindedPath> = {
   read(reader) {
@@ -54,5 +61,5 @@ const path: Codec<BlindedPath> = {
   },
 };
 
-/** Reads and writes the bytes of a field `b`. */
+/** Reads and writes the contents of a `b` (blinded path) field. */
 export const invoicePath = struct<PayablePath>({ payInfo: blindedPayInfo, path });

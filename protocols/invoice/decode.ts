@@ -31,8 +31,8 @@ interface Draft {
 }
 
 /**
- * Reads an invoice (BOLT 11), in upper or lower case, with or without `lightning:` before it. The caller must check
- * whether it has expired and is for the right network. Throws `InvoiceError`, and nothing else, whatever the text is.
+ * Decodes an invoice (BOLT 11). The text may be in upper or lower case, and may have a `lightning:` prefix. The caller
+ * must check the invoice's expiry and network. Invalid text always throws `InvoiceError`, never another kind of error.
  */
 export function decodeInvoice(text: string): Invoice {
   const { prefix, amount, timestamp, fields: tagged, signature, signed } = splitInvoice(text);
@@ -60,9 +60,12 @@ function readFields(words: Words, currency: Currency): Draft {
 }
 
 /**
- * Reads a field into the draft. If a single-valued field is repeated, the first occurrence is used, as BOLT 11, "Payer
- * / Payee Requirements", specifies for `p`. A fixed-length field with the wrong length is skipped, as in the test
- * vector "including fields which must be ignored". A skipped required field counts as missing.
+ * Reads one tagged field into `draft`.
+ *
+ * - If a single-valued field is repeated, we use the first occurrence. This is the rule for `p` in
+ *   BOLT 11, "Payer / Payee Requirements".
+ * - If a fixed-length field has the wrong length, we skip it, as in the test vector "including fields which must be
+ *   ignored". A required field that was skipped counts as missing.
  */
 function readField(draft: Draft, letter: string | undefined, words: Words, currency: Currency): void {
   switch (letter) {

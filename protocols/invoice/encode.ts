@@ -8,9 +8,11 @@ import { encodePrefix } from './prefix.ts';
 import { bytesToWords, numberToWords, signedHash } from './words.ts';
 
 /**
- * Writes an invoice (BOLT 11). `signRecoverable` signs a hash of 32 bytes with the payee's key. It returns 64 bytes and
- * the recovery id, from which the payer learns the payee's key. A field is not written if it is absent or has its
- * default value. Throws `InvoiceError` if a field cannot be written, or if the whole invoice is too long.
+ * Encodes and signs an invoice (BOLT 11). Fields that are absent from `invoice` are omitted. Throws `InvoiceError` if a
+ * field is invalid, or if the whole invoice is too long.
+ *
+ * `signRecoverable` must sign a 32-byte hash with the payee's key, and return the 64-byte signature followed by the
+ * recovery id. The payer recovers the payee's public key from that result.
  */
 export function encodeInvoice(invoice: InvoiceFields, signRecoverable: (hash: Uint8Array) => Uint8Array): string {
   const prefix = encodePrefix(invoice.currency, invoice.amountMsat);
@@ -24,7 +26,7 @@ export function encodeInvoice(invoice: InvoiceFields, signRecoverable: (hash: Ui
   return bech32.encode(prefix, words.concat(signature), MAX_INVOICE_LENGTH);
 }
 
-/** Returns the tagged fields in the order of most of BOLT 11's examples. */
+/** Returns the encoded tagged fields. Their order matches most of the examples in BOLT 11. */
 function fieldWords(invoice: InvoiceFields): number[] {
   fields.requireOneDescription(invoice);
   fields.requireWayToPay(invoice);

@@ -1,17 +1,19 @@
 import { RunnelError } from '../errors.ts';
 
 /**
- * A text is not an invoice that can be paid, or an invoice cannot be made, for one of these reasons:
+ * The reasons why an invoice cannot be decoded or created:
  *
- * - `invoice_not_bech32`: not Bech32 at all, a wrong checksum, or longer than any invoice needs to be
- * - `invoice_unknown_prefix`: not `ln` and a currency that Runnel knows
- * - `invoice_bad_amount`: not a valid amount, not a whole number of millisatoshis, or more than all bitcoin
- * - `invoice_truncated`: too short, or a field runs into the signature
- * - `invoice_bad_field`: the contents of a field do not fit its tag
+ * - `invoice_not_bech32`: the text is not Bech32, has a wrong checksum, or is too long
+ * - `invoice_unknown_prefix`: the prefix is not `ln` followed by a known currency
+ * - `invoice_bad_amount`: the amount is malformed, is not a whole number of millisatoshis, or exceeds the bitcoin
+ *   supply
+ * - `invoice_truncated`: the invoice is too short, or a field extends into the signature
+ * - `invoice_bad_field`: a field's contents are invalid for its type
  * - `invoice_missing_field`: a required field is missing
- * - `invoice_conflicting_fields`: both a description and the hash of one, or both route hints and blinded paths
- * - `invoice_unknown_feature`: it requires a feature that Runnel does not have
- * - `invoice_missing_dependency`: it sets a feature but omits a dependency of that feature
+ * - `invoice_conflicting_fields`: the invoice has both a description and a description hash, or both route hints and
+ *   blinded paths
+ * - `invoice_unknown_feature`: the invoice requires a feature that Runnel does not support
+ * - `invoice_missing_dependency`: the invoice sets a feature but omits a dependency of that feature
  * - `invoice_bad_signature`: the signature is invalid, or was not made with the payee's key
  */
 export type InvoiceErrorCode =
@@ -26,11 +28,14 @@ export type InvoiceErrorCode =
   | 'invoice_missing_dependency'
   | 'invoice_bad_signature';
 
-/** Reading and making invoices throws only this error. */
+/** The only error that is thrown when decoding or encoding an invoice. */
 export class InvoiceError extends RunnelError {
   declare readonly code: InvoiceErrorCode;
 
-  /** `place` is the field's name, if any. The message has the form "expected `expected`, got `actual`". */
+  /**
+   * `place` names the invalid field, if there is one. The error message reads "<place>: expected <expected>, got
+   * <actual>".
+   */
   constructor(
     code: InvoiceErrorCode,
     fault: { readonly place?: string; readonly expected: string; readonly actual: string },

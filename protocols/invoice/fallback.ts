@@ -23,13 +23,16 @@ export function decodeFallback(words: Words, currency: Currency): string | undef
   return address.toBech32(program, version, network.bech32);
 }
 
-/** Returns the address of a witness program, or undefined for one that readers must ignore (BOLT 12, "Invoices"). */
+/**
+ * Returns the address of a witness program. Returns undefined if the version or length is invalid, because readers must
+ * ignore such a fallback address (BOLT 12, "Invoices").
+ */
 export const witnessAddress = (version: number, program: Uint8Array, currency: Currency): string | undefined =>
   version <= 16 && isProgram(version, program)
     ? address.toBech32(program, version, NETWORKS[currency].bech32)
     : undefined;
 
-/** Returns the words of an `f` field for an address of the currency's network. */
+/** Encodes an address as the 5-bit words of an `f` field. The address must belong to the network of `currency`. */
 export function encodeFallback(text: string, currency: Currency): number[] {
   const { version, program } = parseAddress(text, currency);
   if (!isProgram(version, program)) throw badFallback(text);

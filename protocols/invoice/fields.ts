@@ -11,10 +11,13 @@ import { InvoiceError } from './errors.ts';
 import type { InvoiceFields, RouteHint } from './invoice.ts';
 import { bytesToWords, numberToWords, wordsToBytes, wordsToNumber, type Words } from './words.ts';
 
-/** Ten bits hold a field's length in words, so a field has at most 639 bytes (BOLT 11, "Tagged Fields"). */
+/** A field's length is a 10-bit count of 5-bit words, so a field has at most 639 bytes (BOLT 11, "Tagged Fields"). */
 const MAX_FIELD_WORDS = 1023;
 
-/** `c` is compared with block heights, which have 32 bits everywhere in the BOLTs. */
+/**
+ * The limit for the `c` field (`min_final_cltv_expiry_delta`). The value is used with block heights, which are 32-bit
+ * numbers throughout the BOLTs.
+ */
 const MAX_CLTV = 0xffffffff;
 
 /** The feature bit that an AMP invoice requires. Only lnd supports AMP. */
@@ -93,15 +96,15 @@ export const routeHint: FieldCodec<readonly RouteHint[]> = {
   },
 };
 
-/** `b` holds one blinded path to the payee, with its terms. */
+/** The `b` field holds one blinded path to the payee, with the path's fees and limits. */
 export const blindedPath: FieldCodec<PayablePath> = {
   read: (words) => attempt('blindedPaths', () => decode(invoicePath, readBytes('blindedPaths', words))),
   write: (path) => attempt('blindedPaths', () => writeBytes('blindedPaths', encode(invoicePath, path))),
 };
 
 /**
- * `9` holds the feature bits of BOLT 9, with bit 0 last. An invoice with an unknown even bit or a missing dependency is
- * not paid (BOLT 11, "Feature Bits").
+ * The `9` field holds the feature bits of BOLT 9, with bit 0 last. We reject an invoice if it sets an unknown even bit,
+ * or sets a feature without that feature's dependencies (BOLT 11, "Feature Bits").
  */
 export const features: FieldCodec<Uint8Array> = {
   read(words) {
@@ -116,7 +119,7 @@ export const features: FieldCodec<Uint8Array> = {
   },
 };
 
-/** `p`, `s` and `h` hold 32 bytes. The caller checks their length in words first. */
+/** The `p`, `s` and `h` fields hold 32 bytes each. The caller must check the field's length before calling `read`. */
 export const paymentHash = bytes32('paymentHash');
 export const paymentSecret = bytes32('paymentSecret');
 export const descriptionHash = bytes32('descriptionHash');
@@ -128,7 +131,7 @@ export function readPayeeNodeId(words: Words): Uint8Array {
   throw badField('payeeNodeId', 'a point on the curve', hexOf(key));
 }
 
-/** An invoice has either a description or the hash of one, and not both (BOLT 11, "Tagged Fields"). */
+/** Throws unless the invoice has exactly one of `description` and `descriptionHash` (BOLT 11, "Tagged Fields"). */
 export function requireOneDescription(found: Pick<InvoiceFields, 'description' | 'descriptionHash'>): void {
   if (found.description === undefined && found.descriptionHash === undefined) throw missingField('description');
   if (found.description !== undefined && found.descriptionHash !== undefined) {
@@ -138,8 +141,8 @@ export function requireOneDescription(found: Pick<InvoiceFields, 'description' |
 }
 
 /**
- * An invoice needs a payment secret or blinded paths. It must not combine blinded paths with route hints, which would
- * reveal the payee (bLIP 39).
+ * Throws unless the invoice has a payment secret or blinded paths. Also throws if it has both blinded paths and route
+ * hints, because the hints would reveal the payee (bLIP 39).
  */
 export function requireWayToPay(found: Pick<InvoiceFields, 'paymentSecret' | 'routeHints' | 'blindedPaths'>): void {
   const { routeHints: hints = [], blindedPaths = [] } = found;

@@ -2,7 +2,7 @@ import type { PayablePath } from '../onion/blinded-path.ts';
 import type { Msat } from '../units.ts';
 import type { Currency } from './prefix.ts';
 
-/** These defaults hold where an invoice does not give a value (BOLT 11, "Tagged Fields"). */
+/** The defaults for an invoice that omits these fields (BOLT 11, "Tagged Fields"). */
 export const DEFAULT_EXPIRY_SECONDS = 3600;
 export const DEFAULT_MIN_FINAL_CLTV_EXPIRY_DELTA = 18;
 
@@ -33,18 +33,22 @@ export interface InvoiceFields {
   readonly descriptionHash?: Uint8Array;
   readonly expirySeconds?: number;
   readonly minFinalCltvExpiryDelta?: number;
-  /** Each hint is a route to the payee, as a list of channels in the direction of the payment. The best comes first. */
+  /**
+   * Each hint is a route to the payee, as a list of channels in the direction of the payment. The hints are in order of
+   * preference.
+   */
   readonly routeHints?: readonly (readonly RouteHint[])[];
   /**
-   * If present, the payee is paid only over these paths, and signs with a key other than its node key. Blinded paths
-   * cannot be combined with route hints. A decoded invoice omits this field if it has no paths.
+   * The blinded paths to the payee. If there are any, the payer must use them, and the invoice is not signed with the
+   * payee's node key. Blinded paths cannot be combined with route hints. When an invoice without paths is decoded, this
+   * field is absent rather than empty.
    */
   readonly blindedPaths?: readonly PayablePath[];
   /** A BOLT 9 feature bitfield, encoded as in wire messages. */
   readonly features?: Uint8Array;
   /** The payer sends this back in the payload for the final node. */
   readonly paymentMetadata?: Uint8Array;
-  /** If the payment fails, the payer may pay to these on-chain addresses. The best comes first. */
+  /** On-chain addresses that the payer may use if the Lightning payment fails, in order of preference. */
   readonly fallbackAddresses?: readonly string[];
 }
 

@@ -1,4 +1,4 @@
-/** The capacity of the largest QR code, in characters. We use it as the limit, since BOLT 11 sets none. */
+/** The maximum invoice length in characters. BOLT 11 sets no limit, so we use the capacity of the largest QR code. */
 export const MAX_INVOICE_LENGTH = 7089;
 
 /** These lengths are in words of 5 bits (BOLT 11, "Data Part" and "Tagged Fields"). */
@@ -11,6 +11,7 @@ export const KEY_WORDS = 53;
 export const TAG_LETTERS = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
 
 /**
- * bLIP 39 calls the blinded path field `b`, but Bech32 has no such letter. Its type is 20, which Bech32 writes as `5`.
+ * The Bech32 character for type 20, the blinded path field. bLIP 39 calls the field `b`, but that letter is not in the
+ * Bech32 alphabet.
  */
 export const BLINDED_PATH_LETTER = '5';

@@ -36,7 +36,9 @@ export function splitInvoice(text: string): SplitInvoice {
   };
 }
 
-/** Reads the tagged fields in their order. The letter is undefined for a type that BOLT 11 does not know. */
+/**
+ * Yields the tagged fields in order, including unknown fields. `letter` is the Bech32 character for the field's type.
+ */
 export function* taggedFields(words: Words): Generator<{ readonly letter: string | undefined; readonly words: Words }> {
   let offset = 0;
   while (offset < words.length) {

@@ -1,10 +1,13 @@
 import { fromString } from 'uint8arrays/from-string';
 import { sha256 } from '../crypto/hash.ts';
 
-/** Bech32 holds its data in numbers of 5 bits. */
+/** The data of a Bech32 string, as a list of 5-bit numbers ("words"). */
 export type Words = readonly number[];
 
-/** Writes a number without leading zero words, as BOLT 11 wants `c`, `x` and `9`. Zero has no words at all. */
+/**
+ * Encodes a number without leading zero words, as BOLT 11 requires for the `c`, `x` and `9` fields. Zero is encoded as
+ * an empty list.
+ */
 export function numberToWords(value: bigint): number[] {
   return value === 0n ? [] : [...value.toString(32)].map((digit) => Number.parseInt(digit, 32));
 }
@@ -13,7 +16,7 @@ export function wordsToNumber(words: Words): bigint {
   return words.reduce((value, word) => value * 32n + BigInt(word), 0n);
 }
 
-/** Returns the words that hold these bytes. The last one is filled up with zero bits. */
+/** Converts bytes to 5-bit words. The last word is padded with zero bits. */
 export function bytesToWords(bytes: Uint8Array): number[] {
   const words: number[] = [];
   let held = 0;
@@ -34,8 +37,8 @@ export function wordsToBytes(words: Words): Uint8Array | undefined {
 }
 
 /**
- * Returns the hash that is signed. It covers the prefix and the data before the signature, in whole bytes (BOLT 11,
- * "Data Part").
+ * Returns the hash that the payee signs. It covers the prefix and the data part without the signature. The data is
+ * padded with zero bits to a whole number of bytes (BOLT 11, "Data Part").
  */
 export function signedHash(prefix: string, words: Words): Uint8Array {
   const before = fromString(prefix);

@@ -25,8 +25,10 @@ const NO_PACKET = new Uint8Array();
 
 /**
  * Returns the attribution data that a hop sends upstream (BOLT 4, "Initialization of `attribution_data`",
- * "Transformation of `attribution_data`" and "Update of `attribution_data`"). `packet` is the error packet before this
- * hop obfuscates it; a success has none. `downstream` is the data of the next hop, if that hop sent any.
+ * "Transformation of `attribution_data`" and "Update of `attribution_data`").
+ *
+ * - `packet` is the error packet before this hop obfuscates it. Omit it for a fulfilled HTLC.
+ * - `downstream` is the attribution data received from the next hop, if any.
  */
 export function attribute(
   sharedSecret: Uint8Array,
@@ -51,10 +53,13 @@ export function attribute(
 }
 
 /**
- * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). The list stops before the first
- * hop with an invalid HMAC. A hop's HMAC is invalid if the hop does not support attribution data, or comes after the
- * failing hop. The HMAC is also invalid if the hop or its predecessor altered the data. `packet` is the error packet as
+ * Returns each hop's hold time in milliseconds, in route order (BOLT 4, "Origin node"). `packet` is the error packet as
  * received, and is absent for a successful payment.
+ *
+ * The list stops before the first hop with an invalid HMAC. A hop's HMAC is invalid in any of these cases:
+ * - the hop does not support attribution data
+ * - the hop comes after the failing hop
+ * - the hop or its predecessor altered the data
  */
 export function readHoldTimes(
   sharedSecrets: readonly Uint8Array[],
@@ -79,9 +84,11 @@ export function readHoldTimes(
 }
 
 /**
- * Returns a function that builds the input for one HMAC of row 0. The HMAC in column c assumes that 20 − c hops remain.
- * It covers the error packet, and the hold times and HMACs of the remaining hops. Each call overwrites the previous
- * result.
+ * Returns a function that builds the input for one of the most recent hop's 20 HMACs (row 0). The HMAC in column c
+ * assumes that the route has 20 − c hops left, including this hop. The input consists of the error packet, the hold
+ * times of those hops, and one HMAC from each downstream hop.
+ *
+ * The returned function reuses one buffer, so each call overwrites the previous result.
  */
 function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) => Uint8Array {
   const buffer = new Uint8Array(packet.length + 2 * MAX_HOPS * WORD);
@@ -99,8 +106,9 @@ function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) =>
 }
 
 /**
- * Reverses the shift that `attribute` applies. The dropped bytes are filled with zeros, which is safe because no HMAC
- * covers them on a route of up to 20 hops.
+ * Removes the first hop's hold time and HMACs, by reversing the shift that `attribute` applies. That shift discarded
+ * some bytes, and we put zeros in their place. This is safe because, on a route of up to 20 hops, the HMACs that we
+ * verify do not cover those bytes.
  */
 function withoutFirstHop(data: Uint8Array): Uint8Array<ArrayBuffer> {
   const rest = new Uint8Array(ATTRIBUTION_LENGTH);

@@ -19,7 +19,7 @@ export interface BlindedPath {
   /** The introduction node, given by its id or as one end of a channel. It is the only unblinded node of the path. */
   readonly firstNode: Uint8Array | ChannelEnd;
   readonly firstPathKey: Uint8Array;
-  /** The first hop is the introduction node's, and the last the recipient's. */
+  /** The hops in order, starting with the introduction node and ending with the recipient. */
   readonly hops: readonly BlindedHop[];
 }
 

@@ -27,8 +27,8 @@ export interface Unblinding {
 }
 
 /**
- * Makes the blinded path through these hops, of which the last is the recipient. `sessionKey` is a random secret key
- * for this path only. Throws `OnionRouteError` if there is no hop, and `CryptoError` for an invalid key.
+ * Creates a blinded path through `hops`. The last hop is the recipient. `sessionKey` must be a fresh random secret key.
+ * Throws `OnionRouteError` if `hops` is empty, and `CryptoError` for an invalid key.
  */
 export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): BlindedPath {
   const [first] = hops;
@@ -53,8 +53,8 @@ export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): Bl
 export function unblind(pathKey: Uint8Array, ecdh: Ecdh): Unblinding {
   const sharedSecret = ecdh(pathKey);
   return {
-    // Multiplying the onion's ephemeral key by the blinding factor gives the same secret as blinding our node key, so
-    // the signer needs no blinded key.
+    // We apply the blinding factor to the onion's ephemeral key instead of to our node key. The ECDH secret is the same
+    // either way, and the signer does not have to derive a blinded private key.
     onionEcdh: (publicKey) => ecdh(blindPoint(publicKey, sharedSecret)),
     decrypt(encryptedData) {
       const bytes = decryptWithAd(deriveKey('rho', sharedSecret), 0, undefined, encryptedData);

@@ -39,8 +39,8 @@ export function signFailure(sharedSecret: Uint8Array, failure: FailureMessage): 
 }
 
 /**
- * Returns the `reason` that a forwarding node passes on upstream. Any bytes from downstream are accepted (BOLT 4,
- * "Intermediate nodes").
+ * Adds this hop's layer of obfuscation to an error packet, and returns the `reason` to send upstream. `packet` is not
+ * validated (BOLT 4, "Intermediate nodes").
  */
 export function wrapErrorPacket(sharedSecret: Uint8Array, packet: Uint8Array): Uint8Array {
   const wrapped = packet.slice();
@@ -49,12 +49,12 @@ export function wrapErrorPacket(sharedSecret: Uint8Array, packet: Uint8Array): U
 }
 
 /**
- * Finds out which hop failed, and why (BOLT 4, "Origin node"). `sharedSecrets` are those of the packet that was sent,
- * in the order of the route. A packet is not readable if no hop of the route made it, or if a hop altered it. Then
- * nothing shows which hop was at fault.
+ * Finds out which hop failed, and why (BOLT 4, "Origin node"). `sharedSecrets` are the per-hop secrets of the onion
+ * that we sent, in route order. The error packet is unreadable if it did not originate from a hop of the route, or if a
+ * hop altered it. An unreadable packet does not show which hop was at fault.
  *
- * The packet is decrypted the same number of times for every route and every failing hop. Otherwise the time until the
- * next attempt would tell the failing hop its distance from the payer.
+ * We always decrypt the packet the same number of times, regardless of the route and of which hop failed. Otherwise the
+ * failing hop could infer its distance from the payer by measuring how soon we retry.
  */
 export function readErrorPacket(sharedSecrets: readonly Uint8Array[], packet: Uint8Array): ErrorPacketResult {
   let result: ErrorPacketResult = { readable: false };

@@ -2,9 +2,11 @@ import { RunnelError } from '../errors.ts';
 import type { BadOnionFailure, FailureMessageOf } from './failures.ts';
 
 /**
- * Thrown when we cannot peel an onion. We respond with `update_fail_malformed_htlc`, since an error packet needs the
- * secret shared with the sender. `failure.type` names the failure code, and `failure.sha256OfOnion` is the hash of the
- * packet. The error's code is the failure's name: `invalid_onion_version`, `invalid_onion_hmac` or `invalid_onion_key`.
+ * Thrown when we cannot peel an onion. We cannot create an error packet without a secret shared with the sender, so we
+ * respond with `update_fail_malformed_htlc` instead.
+ *
+ * `failure.sha256OfOnion` is the hash of the onion. Both `failure.type` and `code` hold the name of the failure:
+ * `invalid_onion_version`, `invalid_onion_hmac` or `invalid_onion_key`.
  */
 export class OnionError extends RunnelError {
   declare readonly code: BadOnionFailure['type'];
@@ -31,12 +33,11 @@ export class OnionPayloadError extends RunnelError {
 }
 
 /**
- * No packet can be made for a route, for one of these reasons:
+ * The reasons why an onion packet cannot be built for a route:
  *
  * - `onion_no_hops`: the route is empty
- * - `onion_too_large`: the payloads do not fit together into one packet
- * - `onion_bad_payload`: no hop would accept the payload: it is shorter than two bytes, or has a value that its field
- *   does not allow
+ * - `onion_too_large`: the combined payloads do not fit into one packet
+ * - `onion_bad_payload`: a payload is shorter than two bytes or has an invalid field value, so any hop would reject it
  */
 export type OnionRouteErrorCode = 'onion_no_hops' | 'onion_too_large' | 'onion_bad_payload';
 

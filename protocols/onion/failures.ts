@@ -12,9 +12,9 @@ export const NODE = 0x2000;
 export const UPDATE = 0x1000;
 
 /**
- * All failure messages, in the order of BOLT 4, "Failure Messages". `channelUpdate` contains the raw bytes, and is
- * empty if the node omitted the update, as nodes are now expected to. The payer may use the update only for this
- * payment, and must never share it.
+ * All failure messages, in the order of BOLT 4, "Failure Messages". `channelUpdate` holds the raw `channel_update`. It
+ * is empty if the failing node omitted the update, which is now the expected behavior. The payer may use the update
+ * only for the payment that failed, and must never share the update with other nodes.
  */
 const failures = {
   temporary_node_failure: failure(NODE | 2, {}),
@@ -73,7 +73,10 @@ export function failureCode(message: FailureMessage): number {
   return message.type === 'unknown' ? message.code : failures[message.type].code;
 }
 
-/** Returns what the flags of a failure say about who failed, and whether to try again (BOLT 4, "Failure Messages"). */
+/**
+ * Returns the flags of a failure code as booleans. The flags tell the payer what failed and whether to retry
+ * (BOLT 4, "Failure Messages").
+ */
 export function failureFlags(message: FailureMessage): {
   readonly badOnion: boolean;
   readonly perm: boolean;
@@ -85,7 +88,7 @@ export function failureFlags(message: FailureMessage): {
   return { badOnion: has(BADONION), perm: has(PERM), node: has(NODE), update: has(UPDATE) };
 }
 
-/** Writes a failure message: its code, then its data. Throws `WireError` for a value that its field does not allow. */
+/** Writes a failure message: its code, then its data. Throws `WireError` for an invalid field value. */
 export function encodeFailure(message: FailureMessage): Uint8Array {
   const writer = new Writer();
   writer.uint(failureCode(message), 2);
@@ -95,9 +98,9 @@ export function encodeFailure(message: FailureMessage): Uint8Array {
 }
 
 /**
- * Reads a failure message. Another node may have written any bytes, so this never throws. A message that it cannot read
- * is `unknown`, with the code 0 (no flag set) if even the code is missing. Bytes after the data are ignored (BOLT 4,
- * "Receiving Failure Codes").
+ * Decodes a failure message. It never throws, because a remote node can send arbitrary bytes. An unreadable message is
+ * returned with the type `unknown`. If the message is too short to contain a code, we use code 0, which has no flags
+ * set. Extra bytes after the failure's data are ignored (BOLT 4, "Receiving Failure Codes").
  */
 export function decodeFailure(bytes: Uint8Array): FailureMessage {
   if (bytes.length < 2) return { type: 'unknown', code: 0, data: bytes.slice() };

@@ -26,8 +26,8 @@ export function deriveKey(keyType: keyof typeof KEY_TYPES, sharedSecret: Uint8Ar
 }
 
 /**
- * XORs the key's ChaCha20 stream into the bytes, in place. Over zeros the result is the stream itself. The nonce can be
- * fixed, since no key is used for two streams (BOLT 4, "Pseudo Random Byte Stream").
+ * XORs the ChaCha20 stream of `key` into `bytes`, in place. To get the stream itself, pass a zero-filled array. A fixed
+ * nonce is safe because each key is used for only one stream (BOLT 4, "Pseudo Random Byte Stream").
  */
 export function xorStream(key: Uint8Array, bytes: Uint8Array): void {
   chacha20(key, NULL_NONCE, bytes, bytes);

@@ -1,4 +1,6 @@
-/** Each hop of an onion message finds an `onionmsg_tlv` in its layer (BOLT 4, "The `onion_message` Message"). */
+/**
+ * Encodes and decodes `onionmsg_tlv`, the per-hop payload of an onion message (BOLT 4, "The `onion_message` Message").
+ */
 import { decode, encode } from '../wire/codec.ts';
 import { WireError } from '../wire/errors.ts';
 import { rawTlvStream, type RawRecord } from '../wire/tlv.ts';

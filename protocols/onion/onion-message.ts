@@ -20,9 +20,9 @@ export const LARGE_PACKET_LENGTH = 32_834;
 const NO_ASSOCIATED_DATA = new Uint8Array();
 
 /**
- * Makes the message for the first hop of a path. The smaller of the two packet sizes is used if the payloads fit.
- * `sessionKey` is a random secret key for this message only. Throws `OnionRouteError` if the payloads do not fit into
- * the large packet either.
+ * Creates the onion message to send to the first hop of `path`. The smaller of the two packet sizes is used if the
+ * payloads fit. `sessionKey` must be a fresh random secret key. Throws `OnionRouteError` if the payloads are too big
+ * even for the large packet.
  */
 export function createOnionMessage(options: {
   readonly sessionKey: Uint8Array;
@@ -84,13 +84,15 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   const { payload, next } = peelOnion(packet, NO_ASSOCIATED_DATA, unblinding.onionEcdh, packet.length);
   const { encryptedData, replyPath, records } = decodeMessagePayload(payload);
   const data = unblinding.decrypt(encryptedData);
-  // BOLT 9 defines no features for blinded paths, so any bit in `allowed_features` is unknown.
+  // Ignore the message if `allowed_features` has any bit set. BOLT 9 defines no features for blinded paths, so every
+  // such bit is an unknown feature.
   if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
   const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
-    // If the final hop's data names a next hop, the sender has truncated a blinded path. Such data has no path id, so
-    // the message would look as if it were addressed directly to us. A response would then reveal that we are a hop of
-    // that path (BOLT 4, "Route Blinding").
+    // The onion ends with us. If our encrypted data still names a next hop, the sender has truncated a blinded path,
+    // and we must ignore the message. A forwarding hop's data has no path id, so we would otherwise treat the message
+    // as addressed directly to us. By responding, we would reveal that we are part of the blinded path
+    // (BOLT 4, "Route Blinding").
     if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;

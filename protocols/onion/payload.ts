@@ -18,12 +18,12 @@ export interface ForwardPayload {
 export interface FinalPayload {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
-  /** The secret comes from the invoice and proves that the sender knows it. `totalMsat` is the sum of all parts. */
+  /** `paymentSecret` proves that the sender has seen the invoice. `totalMsat` is the sum of all MPP parts. */
   readonly paymentData?: PaymentData;
   readonly paymentMetadata?: Uint8Array;
-  /** A payment without an invoice carries its own preimage. */
+  /** The preimage of a keysend payment. There is no invoice, so the sender supplies the preimage. */
   readonly keysendPreimage?: Uint8Array;
-  /** Records that mean something to the sender and the payee only. */
+  /** Application-specific TLV records from the sender to the payee. */
   readonly customRecords?: readonly RawRecord[];
 }
 
@@ -38,11 +38,13 @@ export interface PaymentData {
  */
 export interface BlindedForwardPayload {
   readonly encryptedRecipientData: Uint8Array;
-  /** Only the introduction node finds its path key here. Later nodes get theirs in `update_add_htlc`. */
+  /** The path key. Present only for the introduction node: later nodes receive their path key in `update_add_htlc`. */
   readonly currentPathKey?: Uint8Array;
 }
 
-/** The final node of a blinded path also learns this part's amount and expiry, and the sum of all parts. */
+/**
+ * The payload of the final node of a blinded path. It adds this HTLC's amount and expiry, and the sum of all MPP parts.
+ */
 export interface BlindedFinalPayload extends BlindedForwardPayload {
   readonly amtToForwardMsat: Msat;
   readonly outgoingCltvValue: number;
@@ -86,14 +88,11 @@ const payloadStream = tlvStream({
   keysendPreimage: record(KEYSEND_TYPE, bytes32),
 });
 
-/** A payload inside a blinded path may have no other records than these, not even odd ones. */
+/** The TLV types allowed in a payload inside a blinded path. Any other type is rejected, even if it is odd. */
 const BLINDED_FORWARD_TYPES = [10n, 12n];
 const BLINDED_FINAL_TYPES = [2n, 4n, 10n, 12n, 18n];
 
-/**
- * Writes a hop's payload, without the length before it. Throws `OnionRouteError` for a value that its field does not
- * allow.
- */
+/** Encodes a hop's payload, without the length prefix. Throws `OnionRouteError` for an invalid field value. */
 export function encodePayload(payload: HopPayload): Uint8Array {
   try {
     const known = encode(payloadStream, payload);
@@ -110,8 +109,10 @@ export function encodePayload(payload: HopPayload): Uint8Array {
 }
 
 /**
- * Reads the payload of a forwarding node. Throws `OnionPayloadError` if it is not a valid stream of TLV records, has an
- * unknown even one, or lacks an amount, an expiry or a channel (BOLT 4, "`payload` format").
+ * Reads the payload of a forwarding node (BOLT 4, "`payload` format"). Throws `OnionPayloadError` if the payload:
+ * - is not a valid TLV stream,
+ * - has an unknown even record, or
+ * - lacks the amount, the expiry or the outgoing channel.
  */
 export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
   const payload = unblinded(bytes, decodePayload(bytes));
@@ -144,8 +145,8 @@ export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
 export const currentPathKeyOf = (bytes: Uint8Array): Uint8Array | undefined => decodeMaybeKeysend(bytes).currentPathKey;
 
 /**
- * Reads the payload of a forwarding node in a blinded path. Throws `OnionPayloadError` unless it contains only the
- * encrypted data and, optionally, the path key (BOLT 4, "`payload` format").
+ * Reads the payload of a forwarding node in a blinded path. The payload must contain the encrypted data, may contain
+ * the path key, and must contain nothing else. Throws `OnionPayloadError` otherwise (BOLT 4, "`payload` format").
  */
 export function decodeBlindedForwardPayload(bytes: Uint8Array): BlindedForwardPayload {
   const payload = decodeOnly(bytes, BLINDED_FORWARD_TYPES);
@@ -209,12 +210,13 @@ function decodePayload(bytes: Uint8Array) {
 }
 
 /**
- * Decodes a payload, allowing unknown even custom records in a keysend payment. BOLT 1 would reject them, but wallets
- * use them for messages (34349334) and account names (112111100). lnd accepts every custom type
- * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops them (its pull request 5645).
+ * Decodes a payload. In a keysend payment, custom records of unknown even types are ignored. BOLT 1 would reject such
+ * records, but wallets use them for messages (34349334) and account names (112111100). lnd accepts every custom type
+ * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops the records (Core Lightning pull request
+ * 5645).
  *
- * Ignoring these records is safe, since a payer that reveals the preimage cannot attach conditions. The exception does
- * not apply to a payload with a payment secret, since such a payload may pay an invoice.
+ * Ignoring the records is safe: a keysend payer hands us the preimage, and so cannot attach conditions to the payment.
+ * We still reject the records if the payload also has a payment secret, because the HTLC may then be paying an invoice.
  */
 function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload> {
   try {

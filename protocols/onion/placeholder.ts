@@ -1,13 +1,13 @@
 /**
  * Onions, error packets and attribution data make up most of a payment's bytes, but are not needed to audit balances.
- * The journal replaces each with a stand-in: its SHA-256, a marker, and zero padding. The length is unchanged, so the
- * message still decodes.
+ * The journal therefore stores a placeholder for each such value. A placeholder consists of the value's SHA-256, a
+ * marker byte and zero padding. It is as long as the original value, so the enclosing message still decodes.
  */
 import { sha256 } from '../crypto/hash.ts';
 
 const DIGEST_BYTES = 32;
 const MARK = 0xd1;
-/** Values shorter than this are not replaced by a stand-in. */
+/** Values shorter than this are not replaced by a placeholder. */
 const SHORTEST_BYTES = 96;
 
 export function isPlaceholder(bytes: Uint8Array): boolean {
@@ -15,11 +15,11 @@ export function isPlaceholder(bytes: Uint8Array): boolean {
   return bytes.every((byte, at) => byte === 0 || at <= DIGEST_BYTES);
 }
 
-/** Returns the SHA-256 of the bytes. For a stand-in, returns the stored hash of the original. */
+/** Returns the SHA-256 of `bytes`. If `bytes` is a placeholder, returns the hash of the original value instead. */
 export const digestOf = (bytes: Uint8Array): Uint8Array =>
   isPlaceholder(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
 
-/** Overwrites the bytes with their stand-in, and returns them. */
+/** Turns `bytes` into a placeholder in place, and returns the same array. */
 export function toPlaceholder(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHORTEST_BYTES) return bytes;
   bytes.set(digestOf(bytes));

@@ -8,7 +8,10 @@ import { decode, encode, restBytes, struct } from '../wire/codec.ts';
 import { record, tlvStream } from '../wire/tlv.ts';
 import { asMsat, curvePoint, shortChannelId, u16, u32 } from '../wire/types.ts';
 
-/** The fees and CLTV delta that a blinded hop deducts, even if its channel policy has changed since. */
+/**
+ * The fees and CLTV delta that a blinded hop deducts. They apply even if the hop has changed its channel policy since
+ * the path was created.
+ */
 export interface PaymentRelay {
   readonly cltvExpiryDelta: number;
   readonly feeProportionalMillionths: number;
@@ -27,7 +30,10 @@ export interface RecipientData {
   readonly nextNodeId?: Uint8Array;
   /** A secret by which the recipient recognizes its own path and the purpose of that path. */
   readonly pathId?: Uint8Array;
-  /** The next hop begins another blinded path, which has this key. */
+  /**
+   * The path key to give to the next hop in place of the derived key. Set when the next hop starts another blinded
+   * path.
+   */
   readonly nextPathKeyOverride?: Uint8Array;
   readonly paymentRelay?: PaymentRelay;
   readonly paymentConstraints?: PaymentConstraints;
@@ -45,15 +51,15 @@ const recipientData = tlvStream<Required<RecipientData>>({
   allowedFeatures: record(14, restBytes),
 });
 
-/** Throws `WireError` for a value that its field does not allow. */
+/** Throws `WireError` for an invalid field value. */
 export const encodeRecipientData = (data: RecipientData): Uint8Array => encode(recipientData, data);
 
 /** Throws `WireError` if the bytes are not a valid TLV stream, or have an unknown even record. */
 export const decodeRecipientData = (bytes: Uint8Array): RecipientData => decode(recipientData, bytes);
 
 /**
- * Encodes each hop's data and pads all to the same length, so that the length does not reveal a hop's role. This works
- * if the unpadded lengths differ by less than 253 bytes.
+ * Encodes each hop's data and pads the results to equal length, so that the length does not reveal a hop's role. The
+ * unpadded lengths must differ by less than 253 bytes, because longer padding needs a longer TLV length prefix.
  */
 export function encodePadded(hops: readonly RecipientData[]): Uint8Array[] {
   const lengths = hops.map((data) => encodeRecipientData(data).length);

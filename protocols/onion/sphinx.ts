@@ -10,7 +10,10 @@ import { OnionError, OnionRouteError } from './errors.ts';
 import type { BadOnionFailure } from './failures.ts';
 import { blindingFactor, deriveKey, shareSecrets, xorStream } from './keys.ts';
 
-/** A packet has one byte of version, a point, the payloads and an HMAC (BOLT 4, "Packet Structure"). */
+/**
+ * The size of a payment onion: a version byte, the ephemeral public key, the hop payloads and an HMAC
+ * (BOLT 4, "Packet Structure").
+ */
 export const PACKET_LENGTH = 1366;
 
 const VERSION = 0;
@@ -29,24 +32,26 @@ export interface OnionHop {
 /** The result of peeling one layer of an onion. */
 export interface PeeledOnion {
   /**
-   * The hop's payload without its length prefix. It is empty if the length is invalid, so that decoding fails and the
-   * HTLC is rejected.
+   * The hop's payload without its length prefix. If the length prefix is invalid, the payload is empty. Decoding an
+   * empty payload fails, which makes the caller reject the HTLC.
    */
   readonly payload: Uint8Array;
-  /** The next hop gets this packet. The final node has none. */
+  /** The packet to send to the next hop. Absent if we are the final node. */
   readonly next?: Uint8Array;
   /** The secret shared with the sender, used to create and wrap error packets. */
   readonly sharedSecret: Uint8Array;
 }
 
 /**
- * Makes the packet that carries one payload to each hop of a route (BOLT 4, "Packet Construction"). Also returns the
- * secret shared with each hop, in the order of the route. These secrets decrypt error packets.
+ * Builds the onion packet for a route (BOLT 4, "Packet Construction"). Also returns the secret shared with each hop, in
+ * route order. The caller needs these secrets to decrypt error packets.
  *
- * `sessionKey` is a random secret key for this packet only. All hops must see the same `associatedData`, which is the
- * payment hash for a payment. Throws `OnionRouteError` if there is no hop, a payload is shorter than two bytes, or the
- * payloads together exceed the packet. Throws `CryptoError` for an invalid key. Only onion messages have another
- * `packetLength`.
+ * - `sessionKey` must be a fresh random secret key.
+ * - `associatedData` must be the same at every hop. For a payment, it is the payment hash.
+ * - `packetLength` differs from the default only for onion messages.
+ *
+ * Throws `OnionRouteError` if `hops` is empty, if a payload is shorter than two bytes, or if the payloads do not fit
+ * into the packet. Throws `CryptoError` for an invalid key.
  */
 export function createOnion(options: {
   readonly sessionKey: Uint8Array;
@@ -80,12 +85,15 @@ export function createOnion(options: {
 }
 
 /**
- * Returns our payload and the packet for the next hop (BOLT 4, "Onion Decryption").
- *
- * `ecdh` computes the shared secret with our node key, since only the signer has that key. Throws `OnionError` for a
- * packet that is not of version 0, has no valid ephemeral key, or whose HMAC does not match. The HMAC fails if a hop
- * altered the packet or if the packet came with different associated data. The caller must detect replays: see
+ * Returns our payload and the packet for the next hop (BOLT 4, "Onion Decryption"). The caller must detect replays: see
  * `onionReplayKey`.
+ *
+ * `ecdh` computes a shared secret from our node key. It is a callback because only the signer has that key.
+ *
+ * Throws `OnionError` in these cases:
+ * - the version is not 0, or the packet has the wrong length
+ * - the ephemeral key is invalid
+ * - the HMAC does not match, because a hop altered the packet or the associated data
  */
 export function peelOnion(
   packet: Uint8Array,
@@ -110,7 +118,8 @@ export function peelOnion(
   unwrapped.set(payloads);
   xorStream(deriveKey('rho', sharedSecret), unwrapped);
   const frame = readFrame(unwrapped.subarray(0, payloadsLength));
-  // The HMAC is valid, so the bad length came from the sender. We can report it in a normal encrypted error packet.
+  // An unreadable frame has a bad length prefix. The HMAC was valid, so the sender wrote that prefix and shares our
+  // secret. Instead of throwing, we return an empty payload, which the caller rejects with a normal error packet.
   if (frame === undefined) return { payload: new Uint8Array(), sharedSecret };
   if (equalBytes(frame.nextHmac, FINAL_HMAC)) return { payload: frame.payload, sharedSecret };
 
@@ -120,7 +129,10 @@ export function peelOnion(
   return { payload: frame.payload, next, sharedSecret };
 }
 
-/** Runs the ECDH, which also validates the ephemeral key. A separate check would decompress the key twice. */
+/**
+ * Returns the shared secret. We rely on the ECDH to reject an invalid ephemeral key, because validating the key
+ * beforehand would mean decompressing it twice.
+ */
 function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
   try {
     return ecdh();
@@ -130,7 +142,10 @@ function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
   }
 }
 
-/** Returns each payload with its length before it, if all of them and their HMACs fit into one packet. */
+/**
+ * Prefixes each payload with its length. Throws `OnionRouteError` if the payloads and their HMACs do not fit into one
+ * packet.
+ */
 function frameHops(hops: readonly OnionHop[], payloadsLength: number): Uint8Array[] {
   if (hops.length === 0) throw new OnionRouteError('onion_no_hops', 'expected at least one hop, got none');
   const frames = hops.map(({ payload }, index) => {
@@ -151,7 +166,7 @@ function frameHops(hops: readonly OnionHop[], payloadsLength: number): Uint8Arra
 
 /**
  * Returns the filler (BOLT 4, "Filler Generation"): the obfuscated padding that the intermediate hops will append. The
- * sender precomputes it because the final hop's HMAC covers it.
+ * final hop's HMAC covers this padding, so the sender has to compute the padding in advance.
  */
 function makeFiller(
   forwarders: readonly { readonly frame: Uint8Array; readonly rho: Uint8Array }[],
@@ -160,7 +175,8 @@ function makeFiller(
   let filler: Uint8Array = new Uint8Array();
   for (const { frame, rho } of forwarders) {
     const shift = frame.length + HMAC_LENGTH;
-    // Simulate the hop: it appends zeros to the payloads and decrypts them, which extends the filler by `shift` bytes.
+    // Simulate what the hop will do: append zeros to the payloads, and decrypt the result. This extends the filler by
+    // `shift` bytes.
     const extended = new Uint8Array(payloadsLength + shift);
     extended.set(filler, payloadsLength - filler.length);
     xorStream(rho, extended);
@@ -170,8 +186,8 @@ function makeFiller(
 }
 
 /**
- * Reads the frame at the front of the payloads: length, payload, next HMAC. Returns undefined where BOLT 4 wants the
- * HTLC refused.
+ * Reads the first frame of `payloads`: a length prefix, a payload and the next hop's HMAC. Returns undefined if the
+ * length prefix is invalid, in which case BOLT 4 requires us to fail the HTLC.
  */
 function readFrame(payloads: Uint8Array): { payload: Uint8Array; nextHmac: Uint8Array; length: number } | undefined {
   const reader = new Reader(payloads);
