@@ -4,8 +4,8 @@ import type { StreamTerms, Voucher } from './terms.ts';
 import { CLOSING_SEQUENCE, VoucherHashes } from './voucher-hash.ts';
 
 /**
- * Returns the payee's claim on the total that the payer has signed. The fee is paid from that total. The payee's key is
- * derived from `payeeSalt`.
+ * Returns the claim with which the payee closes the channel and collects the total signed by the payer. The on-chain
+ * fee comes out of that total. The payee's key is derived from `payeeSalt`.
  */
 export function closingClaim(
   terms: StreamTerms,
@@ -29,8 +29,8 @@ export function closingClaim(
 }
 
 /**
- * Returns the payer's claim on the whole channel. It is valid from the expiry height, unless the payee has closed the
- * channel.
+ * Returns the claim that refunds the channel's whole capacity to the payer. The claim becomes valid at the expiry
+ * height, provided that the payee has not closed the channel.
  */
 export function refundClaim(terms: StreamTerms): Claim {
   return {

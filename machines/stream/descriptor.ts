@@ -2,9 +2,9 @@ import { hexOf } from '../../protocols/hex.ts';
 import type { StreamKeys } from './script.ts';
 
 /**
- * Returns the output descriptor of a stream channel (BIPs 380 to 382, with miniscript). With it and the seed, another
- * wallet can claim the refund after the expiry. `refundKey` is a descriptor key expression that includes the derivation
- * path.
+ * Returns the output descriptor of a stream channel (BIPs 380 to 382, with miniscript). Given this descriptor and the
+ * payer's seed, another wallet can claim the refund once the channel has expired. `refundKey` is a descriptor key
+ * expression that includes the derivation path.
  */
 export function refundDescriptor(
   { payeeKey, payerKey, expiryHeight }: Omit<StreamKeys, 'refundKey'>,

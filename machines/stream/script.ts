@@ -2,7 +2,8 @@ import { concat } from 'uint8arrays/concat';
 import { sha256 } from '../../protocols/crypto/hash.ts';
 import type { StreamTerms } from './terms.ts';
 
-// Payers in a browser also build these scripts, so this file avoids the large bitcoinjs-lib.
+// We define the opcodes here instead of importing bitcoinjs-lib. That library is large, and this file also runs in
+// payers' browsers.
 const OP_1 = 0x51;
 const OP_IF = 0x63;
 const OP_ELSE = 0x67;
@@ -34,8 +35,8 @@ export function streamScript({ payeeKey, payerKey, refundKey, expiryHeight }: St
 export type StreamKeys = Pick<StreamTerms, 'payeeKey' | 'payerKey' | 'refundKey' | 'expiryHeight'>;
 
 /**
- * Returns the witness script of the payer's change output in the closing transaction. Its one-block CSV delay stops the
- * payer from pinning that transaction with a large, low-feerate child.
+ * Returns the witness script of the payer's change output in the closing transaction. The script has a one-block CSV
+ * delay, so the payer cannot pin the unconfirmed closing transaction by attaching a large, low-feerate child.
  */
 export function returnScript(refundKey: Uint8Array): Uint8Array {
   return concat([push(refundKey), Uint8Array.of(OP_CHECKSIGVERIFY, OP_1, OP_CHECKSEQUENCEVERIFY)]);
@@ -55,7 +56,7 @@ function pushNumber(value: number): Uint8Array {
   if (value <= 16) return Uint8Array.of(OP_1 - 1 + value);
   const bytes: number[] = [];
   for (let rest = value; rest > 0; rest = Math.floor(rest / 256)) bytes.push(rest % 256);
-  // The highest bit is the sign.
+  // Script treats the highest bit as the sign. If that bit is set, append a zero byte to keep the number positive.
   if ((bytes.at(-1) ?? 0) >= 0x80) bytes.push(0);
   return push(Uint8Array.from(bytes));
 }

@@ -5,8 +5,8 @@ import type { StreamPayeeData, StreamPayeeEffect, StreamPayeeEvent } from './str
 const { step, always, reportUnexpected } = stepsOf<StreamPayeeData, StreamPayeeEffect, StreamPayeeEvent>();
 
 /**
- * Individual payments bypass this chart, since thousands can arrive per second. `machines/credit/meter.ts` accounts for
- * them.
+ * The payee's statechart for a stream channel. Individual payments do not go through the statechart, because thousands
+ * can arrive per second. The accounting for payments is in `machines/credit/meter.ts`.
  */
 export const streamPayeeMachine = setup({
   types: {
@@ -45,7 +45,8 @@ export const streamPayeeMachine = setup({
       on: {
         unconfirmed: { target: 'funding' },
         close: { target: 'closing', actions: 'noteReason' },
-        // Nothing was paid, or the node was offline until the expiry.
+        // The payer's refund confirmed before we started to close. Either we had earned nothing, or this node was
+        // offline until the channel expired.
         refunded: { target: 'lost', actions: ['noteSpend', 'reportLoss'] },
       },
     },

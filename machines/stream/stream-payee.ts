@@ -2,8 +2,12 @@ import { stepOnce, type Stepped, type Unexpected } from '../payment/stepping.ts'
 import { streamPayeeMachine, type StreamPayeeState } from './stream-payee.machine.ts';
 
 /**
- * Why the payee closes: the payer or the user requested it, the channel is idle, its capacity is used up, or it is
- * about to expire.
+ * Why the payee closes the channel:
+ *
+ * - `asked`: the payer or the node's owner requested the close
+ * - `idle`: no payment has arrived for a long time
+ * - `usedUp`: the channel's capacity is exhausted
+ * - `expiring`: the channel is about to expire
  */
 export type ClosingReason = 'asked' | 'idle' | 'usedUp' | 'expiring';
 
@@ -11,7 +15,7 @@ export type ClosingReason = 'asked' | 'idle' | 'usedUp' | 'expiring';
 export interface StreamPayeeData {
   /** Undefined while the channel is open. */
   readonly reason: ClosingReason | undefined;
-  /** The height of the block with the transaction that spends the channel. Undefined while it is unspent. */
+  /** The block height at which the funding output was spent. Undefined while the output is unspent. */
   readonly spentHeight: number | undefined;
 }
 

@@ -5,8 +5,8 @@ import type { StreamPayerData, StreamPayerEffect, StreamPayerEvent } from './str
 const { step, always, reportUnexpected } = stepsOf<StreamPayerData, StreamPayerEffect, StreamPayerEvent>();
 
 /**
- * Individual payments bypass this chart, since there can be thousands per second. Each is just a signature over the new
- * total (`machines/stream/voucher-hash.ts`).
+ * The payer's statechart for a stream channel. Individual payments do not go through the statechart, because there can
+ * be thousands per second. A payment is just a signature over the new total (`machines/stream/voucher-hash.ts`).
  */
 export const streamPayerMachine = setup({
   types: {

@@ -11,7 +11,7 @@ export interface ReturnedOutput {
 
 /** The data that the payer's chart stores in addition to its state. */
 export interface StreamPayerData {
-  /** The height of the block with the transaction that spends the channel. Undefined while it is unspent. */
+  /** The block height at which the funding output was spent. Undefined while the output is unspent. */
   readonly spentHeight: number | undefined;
   /** Undefined unless the payee has closed. */
   readonly returned: ReturnedOutput | undefined;
@@ -27,7 +27,7 @@ export type StreamPayerEvent =
   | { readonly type: 'confirmed' }
   /** A reorg has removed the funding transaction from the chain. */
   | { readonly type: 'unconfirmed' }
-  /** The refund is valid from the next block on. */
+  /** The channel has expired, so our refund transaction can be included in the next block. */
   | { readonly type: 'expired' }
   /** A reorg has taken the chain back below the expiry. */
   | { readonly type: 'unexpired' }

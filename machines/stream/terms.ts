@@ -10,10 +10,13 @@ export interface StreamTerms {
   readonly capacitySat: Sat;
   /** From this height on, the payer can reclaim the funds unless the payee has closed the channel. */
   readonly expiryHeight: number;
-  /** 33-byte public keys. The payer's secret key can be used only to pay this payee. */
+  /**
+   * `payeeKey` and `payerKey` are the 33-byte public keys that sign the closing transaction. The private key for
+   * `payerKey` can only make payments to this payee. It cannot claim the refund.
+   */
   readonly payeeKey: Uint8Array;
   readonly payerKey: Uint8Array;
-  /** The payer's money goes back to this key. */
+  /** The public key that controls the payer's refund and the payer's change output. */
   readonly refundKey: Uint8Array;
 }
 
@@ -28,8 +31,8 @@ export interface Voucher {
 }
 
 /**
- * The minimum change that returns to the payer, so that every closing transaction has a change output. It meets the
- * dust limit of every segwit output type (BOLT 3, "Dust Limits").
+ * The part of the capacity that the payer cannot spend. It guarantees that every closing transaction has a change
+ * output for the payer. The amount meets the dust limit of every segwit output type (BOLT 3, "Dust Limits").
  */
 export const MIN_RETURN_SAT: Sat = 354n;
 
@@ -38,8 +41,8 @@ export const spendableMsat = ({ capacitySat }: Pick<StreamTerms, 'capacitySat'>)
   toMsat(capacitySat - MIN_RETURN_SAT);
 
 /**
- * Returns the lifetime of a new channel, in blocks. It is slightly below the payee's maximum, since the two nodes may
- * be at different block heights.
+ * Chooses the lifetime of a new channel, in blocks. We stay slightly below the payee's maximum, so that the payee
+ * accepts the channel even if its block height is behind ours.
  */
 export const channelLifetimeBlocks = (minBlocks: number, maxBlocks: number): number =>
   Math.max(minBlocks, maxBlocks - Math.ceil(maxBlocks / 25));

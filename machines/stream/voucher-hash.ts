@@ -6,18 +6,25 @@ import { returnScript, scriptHashOutput, streamScript } from './script.ts';
 import { spendableMsat, type StreamTerms } from './terms.ts';
 
 const SIGHASH_SINGLE_ANYONECANPAY = 0x83;
-/** The closing transaction can be replaced by one with a higher fee (BIP 125). */
+/**
+ * The `nSequence` of the closing transaction's input. It signals RBF (BIP 125), so that the transaction can be
+ * fee-bumped.
+ */
 export const CLOSING_SEQUENCE = 0xfffffffd;
 const NONE = new Uint8Array(32);
-/** The signed bytes end with the hash of the output, the lock time and the hash type. */
+/**
+ * The offset of `hashOutputs` from the end of the BIP 143 preimage. The preimage ends with `hashOutputs`, the lock time
+ * and the sighash type.
+ */
 const OUTPUT_HASH_FROM_END = 32 + 4 + 4;
 
 /**
- * Computes the sighashes that the payer of one channel signs. They use SIGHASH_SINGLE|ANYONECANPAY (BIP 143), so they
- * cover only the channel's input and the payer's change output. The payee chooses the rest of the transaction.
+ * Computes the sighashes that the payer signs for one channel. The sighash type is SIGHASH_SINGLE|ANYONECANPAY (BIP
+ * 143), so a signature covers only the channel's input and the payer's change output. The payee chooses the rest of the
+ * transaction.
  *
- * Only the change amount differs between payments, so the other bytes are serialized once. This matters at thousands of
- * payments per second.
+ * Only the change amount differs from one payment to the next, so we serialize everything else just once. That saving
+ * matters at thousands of payments per second.
  */
 export class VoucherHashes {
   readonly #terms: StreamTerms;

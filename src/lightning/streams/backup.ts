@@ -2,7 +2,10 @@ import type { StreamSigner } from '../../bitcoin/keys/signer-api.ts';
 import type { BackupStream } from '../backup/backup-stream.ts';
 import { isEnded, type PayerStream, type Stream } from './stream.ts';
 
-/** Whether the channel belongs in the backup, because it may still return funds to us. */
+/**
+ * Whether the channel belongs in the backup. We back up the outgoing channels that have not ended, because they may
+ * still return funds to us.
+ */
 export const isBackedUp = (stream: Stream): stream is PayerStream => stream.role === 'payer' && !isEnded(stream);
 
 export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: PayerStream): BackupStream {
@@ -21,7 +24,10 @@ export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: P
   };
 }
 
-/** Creates the row of a restored channel. Its actual state is then recovered by rescanning the chain. */
+/**
+ * Rebuilds a channel's record from a backup. The channel starts in the state `funding`, and reaches its actual state
+ * when we rescan the chain.
+ */
 export function fromBackup(backup: BackupStream, signer: Pick<StreamSigner, 'payerKeys'>): PayerStream {
   const { channelIndex, funding: outpoint, capacitySat, expiryHeight, payeeKey, ...rest } = backup;
   return {

@@ -23,7 +23,9 @@ export interface StreamBlockEvents {
   /** The transaction in which the payer swept its change from the closing transaction. */
   sweepTxid?: Txid;
   /**
-   * The output spent by the payer's refund or sweep transaction, and the total number of inputs of that transaction.
+   * Set if the block contains the payer's refund or the sweep of the payer's change. `outpoint` is the output being
+   * claimed. `numInputs` is the transaction's number of inputs, which we need to compute this channel's share of the
+   * fee.
    */
   taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }
@@ -65,10 +67,11 @@ export function blockEventsOf(
 }
 
 function spendOf({ terms }: Stream, transaction: Transaction, index: number): StreamSpend {
-  // The witness element before the script chooses the branch of `OP_IF`.
+  // The second-to-last witness element selects the branch of `OP_IF`. An empty element selects the refund branch.
   const isRefund = transaction.ins[index]?.witness.at(-2)?.length === 0;
   const paired = transaction.outs[index];
-  // The change output may be missing, since the holder of the payer's key can sign a close without it.
+  // Check that this really is the payer's change output. Anyone with the payer's key can sign a closing transaction
+  // that has no such output.
   const isPaired = paired !== undefined && equals(paired.script, scriptHashOutput(returnScript(terms.refundKey)));
   const returnedSat = isRefund ? terms.capacitySat : isPaired ? paired.value : 0n;
   return { txid: transaction.getHash(), isRefund, outputIndex: index, returnedSat };

@@ -7,7 +7,8 @@ export function claimsOf(stream: Stream): Claim[] {
   const { terms, data, payeeSalt } = stream;
   if (stream.role === 'payee') {
     const { voucher, confirmedHeight } = stream;
-    // Without any payment there is nothing to claim, since the whole capacity would return to the payer.
+    // We claim only if the payer has paid something. With a total of zero, a closing transaction would just return the
+    // whole capacity to the payer.
     const isDue = stream.state === 'closing' && data.spentHeight === undefined && confirmedHeight !== undefined;
     return isDue && voucher.totalMsat > 0n ? [closingClaim(terms, voucher, payeeSalt)] : [];
   }

@@ -1,24 +1,24 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
 /**
- * A stream channel, or a payment through one, is refused for one of these reasons.
+ * The reasons why a stream channel or a payment can be refused:
  *
  * - `stream_unknown`: this node has no such channel
- * - `stream_terms`: this node does not accept or open a channel with these terms
- * - `stream_signature`: the signature is not the payer's over this total
+ * - `stream_terms`: the channel's terms are not acceptable to this node
+ * - `stream_signature`: the payer's signature is not valid for this total
  * - `stream_unfunded`: the funding output is spent, or is in neither the chain nor the mempool
  * - `stream_limit`: this node has reached its maximum number of stream channels
- * - `chain_moving`: a new block is being processed; the same call works a moment later
+ * - `chain_moving`: the node is processing a new block, so retry the call in a moment
  *
  * These codes apply to payments to a Lightning peer:
  *
  * - `stream_waiting`: the peer does not accept payments yet
  * - `stream_closing`: the channel is closing and accepts no more payments
  * - `stream_exhausted`: the remaining balance is too low
- * - `stream_busy`: too many payments wait for the peer's acknowledgment
- * - `stream_refused`: the peer refuses, and says why
+ * - `stream_busy`: too many payments are waiting for the peer's acknowledgment
+ * - `stream_refused`: the peer refused, and the error message includes the peer's reason
  * - `stream_no_answer`: the peer did not respond to a request in time
- * - `stream_unanswered`: the peer has not acknowledged a payment in time, but can still claim it
+ * - `stream_unanswered`: the peer did not acknowledge a payment in time, but can still claim the payment
  */
 export type StreamErrorCode =
   | 'stream_unknown'

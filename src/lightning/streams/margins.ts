@@ -25,7 +25,8 @@ const margins: StreamMargins = {
   // One day, which leaves time to bump the fee or to restart a node that is down.
   closingBlocks: 144,
   idleBlocks: 1_008,
-  // The same as for Lightning channels (`channel.min_depth`). One-block reorgs happen every year.
+  // The same depth as for Lightning channels (`channel.min_depth`). A single confirmation is not enough, because
+  // one-block reorgs happen every year.
   confirmations: 3,
 };
 

@@ -3,8 +3,8 @@ import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../protocols/un
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
- * Returns the total paid over a channel. Payments to an HTTP server are signed by client programs, so the payer's node
- * learns their total only when the server closes the channel.
+ * Returns the total paid over a channel. If the payee is an HTTP server, client programs sign the payments without
+ * involving the payer's node. That node then learns the total only when the server closes the channel.
  */
 export function paidMsat(stream: Stream): Msat {
   if (stream.role === 'payee') return receivedMsat(stream);
@@ -13,7 +13,9 @@ export function paidMsat(stream: Stream): Msat {
 }
 
 /**
- * Once the closing transaction is confirmed, the amount received is capped at the amount that this transaction claimed.
+ * Returns the total that we have received as payee. Until our closing transaction confirms, we leave out `lateMsat`,
+ * which we may be unable to claim in time. After confirmation, we count the signed total, capped at the amount that the
+ * transaction actually claimed.
  */
 function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
   const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
@@ -31,9 +33,10 @@ export function leftMsat(stream: Stream): Msat {
 }
 
 /**
- * Returns the amount that a channel charges to a token's budget in the period since `sinceMs`. Locked funds always
- * count, since they can be spent at any time. The amount paid is charged at the time of the close. The fee of the
- * refund or sweep is charged when that transaction confirms.
+ * Returns how much of an API token's budget this channel uses in the period since `sinceMs`. The result is the sum of:
+ * - the funds that are still locked. They count in every period, because they can be spent at any time.
+ * - the funding fee and the amount paid, unless the channel was closed before `sinceMs`.
+ * - the fee of our refund or sweep transaction, if that transaction confirmed within the period.
  */
 export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
   const { state, spend, createdAtMs, spentAtMs = createdAtMs, returnFee } = stream;

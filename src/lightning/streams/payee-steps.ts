@@ -27,11 +27,13 @@ export function payeeConnected(
   stream = opened(stream, height, steps);
   if (news.spend !== undefined && stream.spend === undefined) {
     const { txid, isRefund, returnedSat } = news.spend;
-    // After a reorg, the spend may confirm before the funding transaction has regained its required depth. Keep
-    // tracking the channel, since another reorg may undo the spend.
+    // After a reorg, the funding output can be spent before the funding transaction has regained its required depth.
+    // Treat the channel as confirmed anyway, so that the statechart can record the spend. We must keep tracking the
+    // channel, because another reorg may undo the spend.
     if (stream.state === 'funding') stream = confirmed(stream, steps);
     stream = { ...stream, spend: { txid, returnedSat } };
-    // Another instance of this node may have closed the channel.
+    // A closing transaction can confirm while we still consider the channel open, if another instance of this node
+    // broadcast it. Move to `closing` first in that case.
     if (!isRefund && stream.state === 'open') stream = stepPayee(stream, { type: 'close', reason: 'asked' }, steps);
     stream = stepPayee(stream, { type: isRefund ? 'refunded' : 'closed', height }, steps);
   }
@@ -79,8 +81,8 @@ export const raised = (stream: PayeeStream, voucher: Voucher, height: number, st
   closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
 
 /**
- * Whether the voucher (a total signed by the payer) is still claimable and exceeds our stored total. This can happen
- * after a stale database is restored.
+ * Returns whether the given voucher has a higher total than we have stored, and we could still claim that total on
+ * chain. Our stored total can be too low after a restore from a stale database.
  */
 export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
   wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
@@ -92,7 +94,7 @@ export function recovered(stream: PayeeStream, voucher: Voucher, height: number,
   return { ...stream, voucher, lateMsat: voucher.totalMsat - paidMsat(stream) };
 }
 
-/** Closes a channel that is about to expire, exhausted or idle, or whose close was requested. */
+/** Starts closing an open channel if a close was requested, or if the channel is idle, exhausted or about to expire. */
 export function closedIfDue(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const reason = stream.state === 'open' ? reasonToClose(stream, height, steps) : undefined;
   return reason === undefined ? stream : stepPayee(stream, { type: 'close', reason }, steps);
@@ -102,14 +104,16 @@ function reasonToClose(stream: PayeeStream, height: number, { margins }: Steps):
   const { data, terms, paidAtHeight } = stream;
   if (data.reason !== undefined) return data.reason;
   if (height >= terms.expiryHeight - margins.closingBlocks) return 'expiring';
-  // Less than 0.1 % remains, which is too little for almost any request.
+  // Treat the channel as used up if less than 0.1 % of its funds remain, because that would hardly pay for another
+  // request.
   if (leftMsat(stream) * 1_000n < spendableMsat(terms)) return 'usedUp';
   return height - paidAtHeight >= margins.idleBlocks ? 'idle' : undefined;
 }
 
 /**
- * A reorg may undo the funding confirmation of a channel that was already open. Such a channel times out only at its
- * expiry.
+ * Returns whether to stop waiting for the funding transaction to confirm. A new channel times out after
+ * `FUNDING_TIMEOUT_BLOCKS`. If the channel was already open and a reorg removed its funding transaction, we wait until
+ * the channel expires.
  */
 const isTimedOut = ({ state, confirmedHeight, openedAtHeight, wasOpen, terms }: PayeeStream, height: number): boolean =>
   state === 'funding' &&

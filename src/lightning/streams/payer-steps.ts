@@ -14,15 +14,18 @@ export function stepPayer(stream: PayerStream, event: StreamPayerEvent, { onUnex
 }
 
 /**
- * Records the payee's announcement that it closes at this total. The payee might never broadcast the closing
- * transaction if the fee is too high.
+ * Records that the payee has announced a close, with `signedMsat` as the final total. The announcement is no guarantee:
+ * if fees are too high, the payee may never broadcast the closing transaction.
  */
 export function payerAnnounced(stream: PayerStream, signedMsat: Msat, steps: Steps): PayerStream {
   const isPaying = stream.state === 'open' || stream.state === 'funding';
   return isPaying ? stepPayer({ ...stream, signedMsat }, { type: 'announced' }, steps) : stream;
 }
 
-/** Returns whether the channel is funded and unexpired, so that only the payee can spend it. */
+/**
+ * Returns whether the funding output is confirmed, unspent and not yet expired. During that time, only the payee can
+ * spend the output.
+ */
 export const isLocked = ({ state, spend }: PayerStream): boolean =>
   state === 'open' || (state === 'closing' && spend === undefined);
 
@@ -50,16 +53,16 @@ export function payerConnected(
   return afterBlock(stream, height, steps);
 }
 
-/** The data needed to compute a channel's costs, besides the block itself. */
+/** Provides the inputs to `withCosts` that cannot be read from a block. */
 export interface Costs {
   readonly nowMs: () => number;
-  /** Returns the fee of this node's latest transaction that spends an output. */
+  /** Returns the fee of our most recent transaction spending `outpoint`, or undefined if we know of none. */
   readonly feeSatOf: (outpoint: Outpoint) => Sat | undefined;
 }
 
 /**
- * Records when the channel was spent, and what fee our refund or sweep paid. The budget of the token that funded the
- * channel depends on both.
+ * Records when the funding output was spent, and the fee of our refund or sweep transaction. If an API token funded the
+ * channel, we need both values to compute how much of the token's budget is used.
  */
 export function withCosts(
   before: PayerStream,
@@ -72,7 +75,8 @@ export function withCosts(
   if (taken === undefined) return stream;
   const wholeSat = costs.feeSatOf(taken.outpoint);
   const shares = BigInt(taken.numInputs);
-  // With a stale database, we may not know the transaction. Assume that it used its whole fee budget.
+  // Each input pays an equal share of the transaction's fee. After a restore from a stale database, we may not know
+  // that fee. We then keep any share recorded earlier, or else assume the highest fee that we allow for this claim.
   const feeSat =
     wholeSat === undefined
       ? (after.returnFee?.feeSat ?? budgetSat(after.spend.returnedSat, false))
@@ -97,11 +101,15 @@ export function payerReverted(before: PayerStream, height: number, steps: Steps)
   return afterBlock(stream, height, steps);
 }
 
-/** Expires the channel when due, and finalizes it once our funds are safe from reorgs. */
+/**
+ * Marks the channel as expired once the chain reaches the expiry height. Moves the channel to its final state once the
+ * transaction that returned our funds is safe from reorgs.
+ */
 function afterBlock(stream: PayerStream, height: number, steps: Steps): PayerStream {
   const { data, terms, sweptHeight } = stream;
   if (isLocked(stream) && height >= terms.expiryHeight) return stepPayer(stream, { type: 'expired' }, steps);
-  // If the close left us change, wait for our sweep to be buried. Otherwise wait for the channel's spend.
+  // If the closing transaction has a change output for us, count the confirmations of our sweep of that output.
+  // Otherwise count the confirmations of the transaction that spent the funding output.
   const isClosed = data.returned !== undefined && data.returned.amountSat > 0n;
   const takenHeight = isClosed ? sweptHeight : data.spentHeight;
   const isBuried = takenHeight !== undefined && height - takenHeight + 1 >= steps.irrevocableDepth;

@@ -1,6 +1,6 @@
 /**
- * Exports a proof of the total paid over a stream channel. One payer signature covers the total, so no journal is
- * needed.
+ * Exports a proof of the total paid over a stream channel. The proof needs no payment history, because the payer's
+ * latest signature covers the whole total.
  */
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import { hexOf } from '../../../protocols/hex.ts';

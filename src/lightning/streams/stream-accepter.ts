@@ -28,7 +28,8 @@ export interface StreamOffer {
   /** The name of the shop that receives the payments, or the node id of the paying peer. */
   readonly shop: string;
   /**
-   * Whether the sender claims that the channel has already carried payments. If so, we have lost our record of them.
+   * Whether the paywall or peer that sent the offer claims that the channel has already carried payments. If the claim
+   * is true and we do not know the channel, we have lost our record of it.
    */
   readonly isServed?: boolean;
 }
@@ -42,18 +43,25 @@ export interface StreamAccepterOptions {
   readonly clock: Clock;
   /** The last block that the node has processed. */
   readonly tip: () => BlockRef | undefined;
-  /** Returns the height on which a new channel's expiry is based. Throws `chain_old` if our chain tip is stale. */
+  /**
+   * Returns the current block height, for checking a new channel's expiry. Throws `chain_old` if our chain tip is
+   * stale.
+   */
   readonly currentHeight: () => number;
 }
 
 /**
- * We keep only the newest unconfirmed channels. A confirmed channel costs an attacker on-chain fees. Unconfirmed
- * channels are cheaper to create, since the attacker can still double-spend their funding transactions.
+ * The maximum number of incoming channels with an unconfirmed funding transaction. At the limit, we drop the oldest
+ * such channel. The limit is low because unconfirmed channels are cheap for an attacker, who can still double-spend the
+ * funding transactions. Every confirmed channel costs the attacker an on-chain fee.
  */
 const MAX_UNCONFIRMED = 100;
 const MAX_CHANNELS = 10_000;
 
-/** The UTXO lookup is retried until the backend's tip matches ours. The first attempt usually succeeds. */
+/**
+ * How many times we try to look up the funding output. A result is usable only if the chain backend's tip is the last
+ * block that we have processed. The first attempt usually succeeds.
+ */
 const TRIES = 5;
 const RETRY_MS = 500;
 
@@ -65,22 +73,29 @@ export class StreamAccepter {
     this.#options = options;
   }
 
-  /** The reason why we accept no stream channels at all, if any. A payer must learn this before it locks funds. */
+  /**
+   * The error to report if this node cannot accept stream channels at all, and undefined otherwise. We must report the
+   * error before a payer locks funds in a channel.
+   */
   get refusal(): StreamError | undefined {
     if (this.#options.chain.light === undefined) return undefined;
     const why = 'a light node accepts no stream channels, since it cannot check that their funding output is unspent';
     return new StreamError('stream_terms', `${why}: pay by invoice, or run the payee with --chain-backend bitcoind`);
   }
 
-  /** Returns the channel, which may be known already. Rejects with `StreamError` and the errors of the chain. */
+  /**
+   * Accepts an offered channel and returns it. If we already know the channel, returns the existing record. Rejects
+   * with `StreamError`, or with an error from the chain backend.
+   */
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
     if (stream.shop === offer.shop) return stream;
-    // A channel cannot serve two shops. Each shop tracks spending separately, so the payer could spend the same signed
-    // total at both.
+    // The channel already belongs to another shop or peer, so we reject the offer. Each shop tracks spending
+    // separately. If two shops shared a channel, the payer could spend the same signed total at both.
     //
-    // After data loss, a paywall may still have served requests against a peer's channel. Reject the offer, but keep
-    // the total that the paywall earned.
+    // After data loss, a channel can be recorded as a peer's channel even though a paywall has accepted payments over
+    // it. In that case, we store the paywall's total before rejecting the offer, so that we can still claim those
+    // earnings.
     if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
       await this.recover(stream, offer.voucher);
     throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
@@ -103,8 +118,8 @@ export class StreamAccepter {
     const { streams, signer, chain, dispatcher, clock, tip } = this.#options;
     const terms = { ...offered, payeeKey: derivePublicKey(signer.payeePoint, payeeSalt) };
     const known = streams.payeeOf(outpointKey(terms.outpoint));
-    // The terms must match. Otherwise a payer could name other keys, and the paywall would accept signatures that are
-    // invalid on chain.
+    // Return the known channel only if the offered terms match it. Otherwise a payer could offer the same outpoint with
+    // different keys, and the paywall would then accept signatures that are invalid on chain.
     if (known !== undefined && isSame(known.terms, terms)) return known;
     const { refusal } = this;
     if (refusal !== undefined) throw refusal;
@@ -145,9 +160,12 @@ export class StreamAccepter {
   }
 
   /**
-   * Validates a channel whose record we have lost. No minimum remaining lifetime applies, since the funds are already
-   * earned. If a paywall says that the channel has carried payments, we believe it. We believe a peer only if the
-   * channel met our policy at the time of its confirmation.
+   * Validates an offer for a channel that has supposedly carried payments, although we have no record of it. We require
+   * no minimum remaining lifetime, because we have already earned the funds and want to claim them.
+   *
+   * If the offer comes from a paywall, we trust it. If it comes from a peer, we check that we could have accepted the
+   * channel earlier: the channel must have enough confirmations, and must have had our minimum lifetime left when it
+   * confirmed.
    */
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;

@@ -6,7 +6,10 @@ import { formatSat } from '../../common/amounts.ts';
 import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
-/** Smaller amounts raise no alarm, since they are hardly worth the fee to claim. */
+/**
+ * We raise alarms only for channels in which we have earned at least this amount. Smaller earnings are hardly worth the
+ * on-chain fee.
+ */
 const MIN_ALARM_SAT: Sat = 1_000n;
 
 /** Raises alarms when earnings in stream channels are at risk or lost. */
@@ -21,7 +24,8 @@ export class StreamAlarms {
 
   /** Must be called when all blocks up to `height` are processed. */
   update(height: number): void {
-    // Raise the alarm once three quarters of the closing margin have passed.
+    // We start closing at the latest `closingBlocks` blocks before the expiry. Raise the alarm if the close is still
+    // unconfirmed when only a quarter of those blocks remain.
     const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
     for (const stream of this.#streams.all()) {
       if (stream.role !== 'payee' || paidMsat(stream) < MIN_ALARM_SAT * 1_000n) continue;

@@ -43,9 +43,12 @@ export interface StreamFunderOptions {
   readonly clock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly blockHeight: () => number;
-  /** Returns the height on which a new channel's expiry is based. Throws `chain_old` if our chain tip is stale. */
+  /**
+   * Returns the current block height, for computing a new channel's expiry. Throws `chain_old` if our chain tip is
+   * stale.
+   */
   readonly currentHeight: () => number;
-  /** Broadcasts a transaction of the wallet. Rejects with the chain's error. */
+  /** Broadcasts a wallet transaction. If that fails, rejects with the chain backend's error. */
   readonly broadcast: (transaction: Transaction) => Promise<void>;
   /** Throws if locking `neededMsat` would exceed the token's budget. */
   readonly checkLock: (tokenId: number, neededMsat: Msat) => void;
@@ -90,8 +93,11 @@ export class StreamFunder {
   }
 
   /**
-   * Abandons channels whose funding transaction can never confirm, and retries broadcasts that have not succeeded yet.
-   * The wallet rebroadcasts the other funding transactions. Call this when all blocks are processed.
+   * Follows up on unconfirmed funding transactions. Call this once the node has processed all known blocks.
+   *
+   * - If a funding transaction can never confirm, we abandon its channel.
+   * - If a funding transaction was never broadcast successfully, we try again. After the first successful broadcast,
+   *   the wallet takes care of rebroadcasting.
    */
   async resume(): Promise<void> {
     const { streams, logger } = this.#options;
@@ -126,12 +132,12 @@ export class StreamFunder {
         'stream_terms',
         `expected at least ${formatSat(minCapacitySat)} to lock, got ${formatSat(capacitySat)}`,
       );
-    // The payee chooses the lifetime. Cap it, since a malicious or vanished payee keeps our funds locked until the
-    // channel expires.
+    // The payee chooses the channel's lifetime, so we enforce a maximum. If the payee is malicious or disappears, our
+    // funds stay locked until the channel expires.
     if (blocks > mostBlocks)
       throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
-    // The payee must be an HTTP server or a node. A client pays a server with the channel's spending key, and we pay a
-    // node ourselves.
+    // The payee must be an HTTP server or a Lightning node, because there are only two ways to pay over the channel.
+    // Either a client program pays a server using the channel's spending key, or this node pays a peer directly.
     if (!/^https?:\/\/[^/]/.test(payee) && !isNodeId(payee))
       throw new StreamError(
         'stream_terms',
@@ -178,7 +184,10 @@ export class StreamFunder {
     return stream;
   }
 
-  /** Broadcasts a new funding transaction. If the backend rejects it, nobody else has seen it, so we free its UTXOs. */
+  /**
+   * Broadcasts a funding transaction for the first time. If the backend rejects it, we abandon the channel and release
+   * the UTXOs. That is safe because no other node has seen the transaction.
+   */
   async #publish(stream: PayerStream): Promise<PayerStream> {
     try {
       return await this.#offer(stream);
@@ -201,7 +210,10 @@ export class StreamFunder {
     return this.#step(stream, { type: 'published' });
   }
 
-  /** Applies an event to the channel's current state, unless its funding transaction has confirmed in the meantime. */
+  /**
+   * Reloads the channel and applies `event` to it. Does nothing if the funding transaction has confirmed since the
+   * caller read `given`.
+   */
   #step(given: PayerStream, event: StreamPayerEvent): Promise<PayerStream> {
     const { streams, wallet, dispatcher } = this.#options;
     const { channelIndex } = given;

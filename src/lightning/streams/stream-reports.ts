@@ -16,8 +16,8 @@ export interface StreamReport {
   readonly channel: string;
   readonly voucher: Voucher;
   /**
-   * The total price of the requests served. A paywall that is restored from stale data recovers this amount from the
-   * node.
+   * The total price of the requests that the paywall has served. The node stores this amount so that the paywall can
+   * recover it after a restore from stale data.
    */
   readonly spentMsat?: Msat | undefined;
   /** Whether the payer requests a close. The voucher's total is then the amount actually spent. */
@@ -35,7 +35,10 @@ export interface StreamReportsOptions {
 /** We yield to the event loop after this many signature checks, which take roughly ten milliseconds. */
 const CHECKS_AT_ONCE = 64;
 
-/** Processes reports from paywalls about incoming stream channels, and from clients about outgoing stream channels. */
+/**
+ * Processes two kinds of reports. Paywalls report the payments that they receive over our incoming stream channels.
+ * Client programs report when a server closes one of our outgoing stream channels.
+ */
 export class StreamReports {
   readonly #options: StreamReportsOptions;
 
@@ -63,7 +66,10 @@ export class StreamReports {
     });
   }
 
-  /** Closes a channel at the owner's request. Rejects with `StreamError` `stream_unknown`. */
+  /**
+   * Closes an incoming channel at the request of the node's owner. If there is no such channel, rejects with a
+   * `StreamError` with the code `stream_unknown`.
+   */
   close(channel: string): Promise<PayeeStream> {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
@@ -90,7 +96,10 @@ export class StreamReports {
     });
   }
 
-  /** Finds a shop's channel. Paywalls have no access to channels from Lightning peers. */
+  /**
+   * Finds an incoming channel that pays one of our shops. Returns undefined for a channel from a Lightning peer,
+   * because paywalls must not access those channels.
+   */
   #ofShop(channel: string): PayeeStream | undefined {
     const stream = this.#options.streams.payeeOf(channel);
     return stream === undefined || isNodeId(stream.shop) ? undefined : stream;
@@ -101,7 +110,9 @@ export class StreamReports {
     const stream = this.#ofShop(report.channel);
     if (stream === undefined || !isNews(stream, report)) return;
     const { close } = report;
-    // A paywall with stale data may agree to close below the amount already spent. Keep our voucher in that case.
+    // Keep our stored voucher if the reported total is too low. Normally the total must not decrease. On a close it may
+    // decrease, but not below the amount that the payer has already spent. A paywall with stale data could otherwise
+    // agree to close for less than we have earned.
     const isLower = report.voucher.totalMsat < (close ? (stream.spentMsat ?? 0n) : stream.voucher.totalMsat);
     const voucher = isLower ? stream.voucher : report.voucher;
     const hasPaid = voucher.totalMsat > stream.voucher.totalMsat;
@@ -125,8 +136,11 @@ export class StreamReports {
 }
 
 /**
- * Whether a report changes anything. A total can decrease only when payer and paywall agree on a close. The payer may
- * have signed for more than it spent, and then pays only the amount spent. The agreed total is final.
+ * Returns whether a report changes our record of the channel. Normally that requires a higher signed total or a higher
+ * amount spent.
+ *
+ * A close request counts even if its total is lower. The payer may have signed for more than it spent, and the paywall
+ * then agrees to close at the amount spent. That agreed total is final, so we ignore all later reports.
  */
 function isNews(stream: PayeeStream, report: StreamReport): boolean {
   const { voucher, spentMsat = 0n, isAgreed, state } = stream;
@@ -135,6 +149,9 @@ function isNews(stream: PayeeStream, report: StreamReport): boolean {
   return report.voucher.totalMsat > voucher.totalMsat || spentAfter(stream, report) > spentMsat;
 }
 
-/** The amount spent never decreases. A report can raise it at most to the signed total in that report. */
+/**
+ * Returns the amount spent after applying a report. The reported amount is capped at the report's signed total, and the
+ * result is never lower than the stored amount.
+ */
 const spentAfter = ({ spentMsat = 0n }: PayeeStream, report: StreamReport): Msat =>
   maxOf(spentMsat, minOf(report.spentMsat ?? 0n, report.voucher.totalMsat));

@@ -43,8 +43,8 @@ export const streamMigrations: readonly Migration[] = [
 type Role = Stream['role'];
 
 /**
- * Stores one row per stream channel. Payments overwrite the row, so they use no additional disk space. A node that pays
- * itself has two rows for one outpoint.
+ * Stores one row per stream channel. Each payment overwrites the channel's row, so disk usage does not grow with the
+ * number of payments. If a node opens a channel to itself, that outpoint has two rows: one as payer and one as payee.
  */
 export class StreamStore {
   readonly #database: Database;
@@ -74,10 +74,13 @@ export class StreamStore {
     );
   }
 
-  /** Returns the channels whose outpoint begins with these characters. Those that have ended come last. */
+  /**
+   * Returns the channels whose outpoint starts with the prefix `beginning`. Live channels come before ended channels.
+   */
   search(role: Role, beginning: string, limit: number): Stream[] {
     return this.#read(
-      // A prefix search: every character of an outpoint sorts before `g`.
+      // This range matches exactly the outpoints that start with `beginning`, because hex digits and `:` all sort
+      // before `g`.
       `SELECT row FROM streams WHERE role = ? AND channel >= ? AND channel < ? ORDER BY ended, channel LIMIT ?`,
       role,
       beginning,
@@ -86,7 +89,7 @@ export class StreamStore {
     );
   }
 
-  /** Returns the channels over which this node pays or has paid. */
+  /** Returns all outgoing channels, including those that have ended. */
   known(): { readonly channelIndex: number; readonly funding: Outpoint }[] {
     return this.#read("SELECT row FROM streams WHERE role = 'payer'").map(({ channelIndex, terms }) => ({
       channelIndex,
@@ -118,7 +121,7 @@ export class StreamStore {
     this.#database.run('DELETE FROM streams WHERE channel_index = ?', channelIndex);
   }
 
-  /** Adds up `chargeOf` over a token's ended channels. */
+  /** Returns the sum of `chargeOf` for all ended channels that were funded with this API token. */
   chargedSince(tokenId: number, sinceMs: number): Msat {
     const row = this.#database.get<{ sum_msat: Msat }>(
       `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)

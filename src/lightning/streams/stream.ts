@@ -13,7 +13,10 @@ interface CommonStream {
   /** The salt from which the payee derives its key. */
   readonly payeeSalt: Uint8Array;
   readonly createdAtMs: number;
-  /** The height at which we created this record. Any earlier confirmation is recorded in `confirmedHeight`. */
+  /**
+   * The block height at which we created this record. The funding transaction may have confirmed before this height:
+   * see `confirmedHeight`.
+   */
   readonly openedAtHeight: number;
   /** The height at which the funding transaction confirmed. */
   readonly confirmedHeight: number | undefined;
@@ -28,19 +31,31 @@ export interface PayerStream extends CommonStream {
   readonly data: StreamPayerData;
   /** The payee's server URL or node id. */
   readonly payee: string;
-  /** The total that we have signed. For a server, clients do the signing, so we learn the total only at the close. */
+  /**
+   * The total that we have signed. If the payee is an HTTP server, client programs sign the payments instead of this
+   * node, so we learn the total only when the channel closes.
+   */
   readonly signedMsat?: Msat;
   /** Undefined if the channel comes from a backup. */
   readonly funding: { readonly transaction: Uint8Array; readonly feeSat: Sat } | undefined;
-  /** The restricted token that funded the channel, if any. */
+  /**
+   * The id of the restricted API token that was used to open the channel, if any. The channel counts against that
+   * token's budget.
+   */
   readonly tokenId: number | undefined;
   /** The confirmation height of the transaction that swept our change from the payee's closing transaction. */
   readonly sweptHeight: number | undefined;
-  /** The txid of the sweep. Rows of earlier versions lack this. */
+  /** The txid of the transaction that swept our change. Absent in rows written by older versions of Runnel. */
   readonly sweepTxid?: Txid | undefined;
-  /** When this node saw the block that spends the channel. Rows of earlier versions lack this. */
+  /**
+   * When this node saw the block in which the funding output was spent. Absent in rows written by older versions of
+   * Runnel.
+   */
   readonly spentAtMs?: number;
-  /** The channel's share of the fee of its refund or sweep, and when this node saw the block with that transaction. */
+  /**
+   * The cost of our refund or sweep transaction. `feeSat` is this channel's share of the fee, and `atMs` is when this
+   * node saw the transaction confirm.
+   */
   readonly returnFee?: { readonly feeSat: Sat; readonly atMs: number };
 }
 
@@ -54,14 +69,16 @@ export interface PayeeStream extends CommonStream {
   /** The highest signed total that the paywall or the paying peer has reported to us. */
   readonly voucher: Voucher;
   /**
-   * The amount by which a peer raised the total after the close was already due. We try to claim this amount, but the
-   * payer's refund may confirm first. The amount therefore counts as paid only once the closing transaction is
-   * confirmed.
+   * The part of the total that a peer sent us late, when it was already time to close the channel. We try to claim this
+   * amount, but the payer's refund may confirm first. We therefore count the amount as received only after our closing
+   * transaction confirms.
    */
   readonly lateMsat?: Msat;
   /** The total price of the requests that the paywall has reported as served. The payer may have signed for more. */
   readonly spentMsat?: Msat;
-  /** The chain's height when the total last grew. */
+  /**
+   * The block height at the time of the latest payment, or of the channel's acceptance if there has been no payment.
+   */
   readonly paidAtHeight: number;
   /** Whether the funding transaction ever had enough confirmations for us to accept payments. */
   readonly wasOpen: boolean;

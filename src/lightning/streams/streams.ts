@@ -39,7 +39,7 @@ export class Streams {
     this.#listener = listener;
   }
 
-  /** Returns the channels that have not ended, and those that end in this turn. */
+  /** Returns the live channels. A channel that ends during the current turn is included until the turn is committed. */
   all(): readonly Stream[] {
     return [...this.#live.values()];
   }
@@ -97,7 +97,7 @@ export class Streams {
     });
   }
 
-  /** Returns the amount that a token's channels charge to its budget in the period since `sinceMs`. */
+  /** Returns how much of an API token's budget its stream channels have used since `sinceMs`. */
   lockedSince(tokenId: number, sinceMs: number): Msat {
     let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
     for (const stream of this.#live.values())
@@ -152,5 +152,8 @@ export class Streams {
   }
 }
 
-/** A channel that never opened is deleted, so that attackers cannot fill the disk. */
+/**
+ * Whether to delete the channel's row instead of saving it. We delete channels that timed out without ever opening, so
+ * that an attacker cannot fill our disk with them.
+ */
 const isForgotten = (stream: Stream): boolean => stream.state === 'void' && !stream.wasOpen;

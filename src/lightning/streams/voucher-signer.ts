@@ -8,7 +8,10 @@ export class VoucherSigner {
   readonly #hashes: VoucherHashes;
   readonly payerKey: Uint8Array;
   readonly #secret: Uint8Array;
-  /** The last signature. It covers whole satoshis, so sub-satoshi payments can often reuse it. */
+  /**
+   * The most recent signature, cached. A signature commits to the total rounded up to whole satoshis, so we can reuse
+   * it for sub-satoshi payments until the rounded total changes.
+   */
   #latest: { readonly totalSat: Sat; readonly signature: Uint8Array } | undefined;
 
   /** `secret` is the payer's private key. */
@@ -27,7 +30,10 @@ export class VoucherSigner {
     return { totalMsat, signature: this.#latest.signature };
   }
 
-  /** Returns whether the payer has signed this total, in this program or in another one with the same key. */
+  /**
+   * Returns whether the voucher has a valid signature by the payer's key. The signature may come from another program
+   * that holds the same key.
+   */
   hasSigned({ totalMsat, signature }: Voucher): boolean {
     return isSignedBy(this.payerKey, this.#hashes, { totalMsat, signature });
   }

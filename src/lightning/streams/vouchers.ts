@@ -5,7 +5,10 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 
 const hashes = new WeakMap<StreamTerms, VoucherHashes>();
 
-/** Whether the payer of the channel has signed for this total, so that its payee can claim it. */
+/**
+ * Returns whether the voucher has a valid signature by the channel's payer. The payee needs that signature to claim the
+ * total.
+ */
 export function isSigned(terms: StreamTerms, { totalMsat, signature }: Voucher): boolean {
   if (totalMsat > spendableMsat(terms)) return false;
   const known = hashes.get(terms) ?? new VoucherHashes(terms);

@@ -24,25 +24,29 @@ export interface TowerClientOptions {
   readonly loadScriptVerifier: () => Promise<ScriptVerifier>;
   readonly logger: Logger;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
-  /** Read the channels only between turns, when they match what is on disk. */
+  /** Read the channels only between turns. During a turn, they may contain changes that are not on disk yet. */
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known'>;
   readonly dispatcher: Pick<Dispatcher, 'submit'>;
-  /** This `owns` also returns true for cold storage addresses. */
+  /**
+   * Recognizes our own scripts. Here, `owns` returns true for cold storage addresses as well as for the wallet's
+   * addresses.
+   */
   readonly wallet: Pick<Wallet, 'owns'>;
   /**
-   * Returns the output script for a channel's penalty transactions. If we sign the penalty in advance, `presignedSat`
-   * is its amount.
+   * Returns the script that a channel's penalty transactions pay to. For a penalty that we sign in advance,
+   * `presignedSat` is the amount of the revoked output.
    */
   readonly penaltyScript: (channel: LiveChannel, presignedSat?: Sat) => Uint8Array;
   /**
-   * We upload a revoked state to third-party towers only once the peer could gain this much by broadcasting it. The
-   * gain is the peer's payout in that state, minus its current balance. With 0, every state is uploaded immediately.
+   * We defer uploading a revoked state to third-party towers until the peer could gain at least this amount by
+   * broadcasting the state. The gain is the peer's payout in the revoked state minus the peer's current balance. If
+   * `minGainSat` is 0, every state is uploaded immediately.
    */
   readonly minGainSat: Sat;
   readonly blockHeight: () => number;
   /**
-   * Called on each connection to the owner's tower. It gets the channels for which the tower has the same state as our
-   * database.
+   * Called each time we connect to our own tower. `channels` are the channels for which the tower has the same state as
+   * our database.
    */
   readonly onAgreed?: ((channels: LiveChannel[]) => void) | undefined;
 }

@@ -2,42 +2,61 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { TowerCheck } from './tower-store.ts';
 
 /**
- * Whether the channel has suffered data loss. We can then neither send its latest states to a tower, nor verify that a
- * tower has them.
+ * Whether the channel has suffered data loss. After data loss, we do not know the channel's latest states, so we can
+ * neither send them to a tower nor verify that a tower has them.
  */
 export const hasLostState = ({ data }: LiveChannel): boolean =>
   data.isRecovered || data.failure?.code === 'fallen_behind';
 
 export interface LinkStatus {
-  /** `connecting` lasts only until the first attempt has an outcome. */
+  /**
+   * The state is `connecting` only until the first connection attempt succeeds or fails. `covering` means that the
+   * tower accepts our updates, and `away` means that it is unreachable.
+   */
   readonly state: 'connecting' | 'covering' | 'away' | 'refused';
   /** Why the tower is offline or rejects us. It is printed after the tower's name and a colon. */
   readonly problem: string | undefined;
   /** When the tower last confirmed that it is up to date. Undefined if it has not done so since startup. */
   readonly coveredAtMs: number | undefined;
-  /** Describes the states or blocks that a connected tower lacks. Undefined if the tower is only briefly behind. */
+  /**
+   * Describes how far a connected tower is behind, in revoked states or in blocks. Undefined if the tower is up to date
+   * or only slightly behind.
+   */
   readonly lag: string | undefined;
 }
 
-/** The revoked states of open channels that a third-party tower will never have, since we cannot reconstruct them. */
+/**
+ * Counts the revoked states that a third-party tower is missing for our open channels. These gaps are permanent,
+ * because we cannot reconstruct old states.
+ */
 export interface TowerGaps {
   /** The number of commitments that were revoked before the tower was added, and the number of channels affected. */
   readonly earlierStates: number;
   readonly earlierChannels: number;
-  /** The number of channels for which the tower lacks later states, for example after it lost data. */
+  /**
+   * The number of channels with missing states from after the tower was added, for example because the tower lost data.
+   */
   readonly lostChannels: number;
 }
 
 /** A watchtower client. It sends one tower the data needed to punish breaches, in that tower's protocol. */
 export interface TowerClient {
   readonly status: LinkStatus;
-  /** Undefined for the owner's tower, which can catch up on all states at any time. */
+  /**
+   * Undefined for our own tower. It has no permanent gaps, because we can send it all revocation secrets at any time.
+   */
   readonly gaps?: TowerGaps;
-  /** Whether the tower could punish every revoked commitment of the peer, apart from those still being sent. */
+  /**
+   * Whether the tower could punish every commitment that the peer has revoked in this channel. States that we are still
+   * in the process of sending count as covered.
+   */
   covers(channel: LiveChannel): boolean;
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after a change to the channel has been committed to disk. */
   changed(channel: LiveChannel): void;
-  /** Must be called when revoked states of this feerate have been queued on disk. Only third-party towers need this. */
+  /**
+   * Must be called after revoked states have been added to the on-disk upload queue for `feeratePerKw`. Only clients of
+   * third-party towers implement this method.
+   */
   queued?(feeratePerKw: number): void;
   /**
    * Connects now if there is no connection. Resolves when the tower has accepted this node, or the attempt has failed.

@@ -1,13 +1,15 @@
 /**
  * Invariants of watchtowers and stream channels. Those marked [checked] are checked at run time.
  *
- * 1. No channel update waits for a tower.
- * 2. The data that a third-party tower needs for a revoked commitment is stored in the turn that revokes it. If that
- *    fails, the channel is marked as unprotected.
+ * 1. A channel update never waits for a tower.
+ * 2. When the peer revokes a commitment, we store the data for third-party towers in the same turn. If we cannot
+ *    capture that data, the channel is marked as unprotected.
  * 3. Only the owner's towers get revocation keys. Third-party towers get encrypted justice data.
- * 4. [checked] If the owner's tower knows a later state of a channel, we stop broadcasting its commitment.
- * 5. [checked] The payee of a stream channel accepts only a higher total, and only with the payer's signature.
- * 6. A stream channel's total is stored before the node sends or acknowledges it.
+ * 4. [checked] If the owner's tower has a later state of a channel than we do, we do not broadcast our commitment for
+ *    that channel.
+ * 5. [checked] The payee of a stream channel accepts a new payment total only if the total has increased and the payer
+ *    has signed it.
+ * 6. The node stores a stream channel's new total before sending or acknowledging that total.
  */
 import { equals } from 'uint8arrays';
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -57,7 +59,10 @@ export class Towers {
   readonly #options: TowerClientOptions;
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
-  /** The ids of the third-party towers. Revoked states must be stored for them even before their clients start. */
+  /**
+   * The ids of the third-party towers. They are tracked separately from `#linked`, because we must store revoked states
+   * for these towers even before the tower clients have started.
+   */
   readonly #thirdPartyIds: Set<number>;
 
   constructor(options: TowerClientOptions) {
@@ -71,7 +76,10 @@ export class Towers {
     });
   }
 
-  /** Connects to all towers, and resolves like `compare`. */
+  /**
+   * Connects to all towers. Resolves once each of our own towers has been compared with our database or found
+   * unreachable (see `compare`).
+   */
   start(): Promise<void> {
     for (const tower of this.#store.all()) this.#link(tower);
     this.revoked.tidy();
@@ -79,14 +87,15 @@ export class Towers {
   }
 
   /**
-   * Resolves once each of the owner's towers has been compared with our database, or is unreachable. If a tower knows a
-   * later state of a channel, that channel receives `outdated` before any event queued afterwards.
+   * Resolves once each of our own towers has been compared with our database or found unreachable. If a tower has a
+   * later state of a channel, an `outdated` event is already queued for that channel when the promise resolves. The
+   * channel therefore learns that it is stale before it handles any event submitted later.
    */
   async compare(): Promise<void> {
     await Promise.all([...this.#linked.values()].flatMap(({ tower, link }) => (tower.isOwn ? link.reach() : [])));
   }
 
-  /** Must be called when a turn that changed the channel is on disk. */
+  /** Must be called after a change to the channel has been committed to disk. */
   changed(channel: LiveChannel): void {
     for (const { link } of this.#linked.values()) link.changed(channel);
     if (channel.isEnded) this.revoked.tidy();
@@ -96,7 +105,10 @@ export class Towers {
     return [...this.#linked.values()].map((linked) => this.#standingOf(linked));
   }
 
-  /** Finds a tower by its name, its address, or its key. Throws `CoverError` `tower_unknown`. */
+  /**
+   * Finds a tower by its name, address or public key. Throws `CoverError` with the code `tower_unknown` if no tower
+   * matches.
+   */
   find(text: string): TowerStanding {
     const wanted = text.toLowerCase();
     const found = this.list().find(({ name, address }) =>
@@ -107,8 +119,10 @@ export class Towers {
   }
 
   /**
-   * Adds a tower, provided that it accepts us now. If its key is already known, its address is updated. Throws
-   * `CoverError` `tower_exists`, `too_many_towers`, `tower_unreachable` and `tower_refused`.
+   * Adds a tower. The tower must be reachable now, and must accept this node. If we already have a tower with the same
+   * public key, we update that tower's address instead.
+   *
+   * Throws `CoverError` with the code `tower_exists`, `too_many_towers`, `tower_unreachable` or `tower_refused`.
    */
   async add(wanted: Omit<TowerRecord, 'id' | 'name'> & { readonly name?: string | undefined }): Promise<TowerStanding> {
     const { address, isOwn, name = toHostPort(address) } = wanted;
@@ -124,13 +138,14 @@ export class Towers {
     await linked.link.reach();
     const { status } = linked.link;
     if (status.state === 'covering') return this.#standingOf(linked);
-    // The owner's tower may have rejected us after receiving some channel keys, so ask it to delete them.
+    // If our own tower refused us, it may already have received the revocation keys of some channels. Ask it to delete
+    // those keys.
     await (isOwn && status.state === 'refused' ? linked.link.leave() : linked.link.stop());
     this.#forget(linked);
     throw notTaken(status);
   }
 
-  /** Removes a tower. Returns whether it was reachable and was asked to delete our data. */
+  /** Removes a tower. Returns whether we were able to reach the tower and ask it to delete our data. */
   async remove(id: number): Promise<boolean> {
     const linked = this.#get(id);
     const isTold = await linked.link.leave();
@@ -148,8 +163,8 @@ export class Towers {
   }
 
   /**
-   * Changes a tower's address and keeps its sessions, since we could not resend old states to a third-party tower. If
-   * the new address fails, the old address is restored.
+   * Changes a tower's address. We keep the tower's sessions, because we can no longer resend old states to a
+   * third-party tower. If the tower does not accept us at the new address, we go back to the old address.
    */
   async #move(tower: TowerRecord, address: TowerAddress): Promise<TowerStanding> {
     const linked = await this.#relink({ ...tower, address });
@@ -214,7 +229,10 @@ const notTaken = ({ state, problem = 'the node is stopping' }: LinkStatus): Cove
     ? new CoverError('tower_refused', `the tower refuses this node: ${problem}`)
     : new CoverError('tower_unreachable', `the tower is unreachable: ${problem}`);
 
-/** A tower may be offline or lagging for this long without an alarm, which is enough for a restart or an upgrade. */
+/**
+ * How long a tower may be offline or lagging before we raise an alarm. The delay gives the tower time for a restart or
+ * an upgrade.
+ */
 const ALARM_DELAY_MS = 5 * 60_000;
 
 const CODES = ['tower_away', 'tower_behind', 'tower_refused', 'tower_check_failed'] as const satisfies AlarmCode[];

@@ -53,8 +53,8 @@ export class PaidChannel {
   }
 
   /**
-   * Sends `offer_stream`, unless the peer has already accepted the channel. The response reports the peer's stored
-   * total. `signedMsat` is the total that we have signed.
+   * Sends `offer_stream`, unless the peer has already accepted the channel. `signedMsat` is the total that we have
+   * signed so far. The peer responds with the total that it has stored.
    */
   offer(signedMsat: Msat): void {
     if (this.#status === 'open' || this.#status === 'closing') return;
@@ -79,7 +79,10 @@ export class PaidChannel {
       throw new StreamError('stream_busy', `${MAX_UNANSWERED} payments await acknowledgment by ${this.nodeId}`);
   }
 
-  /** Sends a total that we have already stored. Resolves when the peer confirms that it has stored the total too. */
+  /**
+   * Pays the peer by signing and sending a new total. The caller must have stored `totalMsat` first. Resolves when the
+   * peer confirms that it has stored the total too.
+   */
   pay(totalMsat: Msat, text: Uint8Array | undefined): Promise<void> {
     const { clock, link, terms } = this.#options;
     if (this.#status === 'closing') return Promise.reject(closing(this.nodeId));
@@ -129,8 +132,9 @@ export class PaidChannel {
   }
 
   /**
-   * Blocks new payments until the peer accepts the channel again. Unacknowledged payments stay pending, since they are
-   * already signed. Reporting them as failed could make the caller pay twice.
+   * Handles `stream_refused` by blocking new payments until the peer accepts the channel again. Unacknowledged payments
+   * stay pending, because we have signed them and the peer may still claim them. If we reported them as failed, the
+   * caller might retry and pay twice.
    */
   refused(reason: string): void {
     this.#refusal = new StreamError('stream_refused', `${this.nodeId} refuses the stream channel: ${reason}`);
@@ -148,7 +152,10 @@ export class PaidChannel {
     this.#closings.refuseAll(error);
   }
 
-  /** Retransmits the payments that the peer missed. Payments signed before a restart are combined into one. */
+  /**
+   * Retransmits the payments that the peer missed. After a restart we know only the signed total, so we send that total
+   * as a single payment.
+   */
   #sendAgain(signedMsat: Msat): void {
     const { link, terms } = this.#options;
     for (const { message } of this.#unanswered) link.send(this.nodeId, message);

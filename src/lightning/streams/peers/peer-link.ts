@@ -34,10 +34,13 @@ export class PeerLink {
 
 const MAX_REASON_CHARACTERS = 500;
 
-/** In `stream_refused`, the all-zero outpoint refers to `ask_stream_terms` rather than to a channel. */
+/**
+ * The all-zero outpoint. A `stream_refused` with this outpoint rejects an `ask_stream_terms` request, for which no
+ * channel exists yet.
+ */
 export const NO_CHANNEL: Outpoint = { txid: new Uint8Array(32), outputIndex: 0 };
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;
 
-/** Whether a payee or payer is a node, and not a server or shop. */
+/** Whether `peer` is a node id, as opposed to a server's URL or a shop's name. */
 export const isNodeId = (peer: string): peer is NodeId => NODE_ID.test(peer);

@@ -38,9 +38,15 @@ export interface PeerPayeeOptions {
   readonly peerLog: PeerLog;
   readonly randomBytes: RandomBytes;
   readonly blockHeight: () => number;
-  /** Whether our chain tip is stale, so that any channel may already have expired. */
+  /**
+   * Whether our chain tip is stale. If it is, we accept no payments, because a channel could have expired without our
+   * knowledge.
+   */
   readonly isChainOld: () => boolean;
-  /** Called after a payment is committed. A crash can skip the call, so the stored total is authoritative. */
+  /**
+   * Called after a payment is committed to the database. If the node crashes right after the commit, this callback is
+   * never called for that payment. Only the channel's stored total is authoritative.
+   */
   readonly onPayment: (payment: PeerPayment) => void;
 }
 
@@ -52,8 +58,8 @@ const REQUEST_RATE = { burst: 2 * MAX_CHANNELS_OF_PEER, perSecond: 0.1 };
 const MAX_ASKING_PEERS = 1_000;
 
 /**
- * Receives stream channel payments from peers. A response reports the stored total, so it is sent only after the
- * database commit.
+ * Receives stream channel payments from peers. We acknowledge a payment by reporting the total that we have stored, so
+ * we respond only after the database commit.
  */
 export class PeerPayee {
   readonly #options: PeerPayeeOptions;
@@ -86,10 +92,12 @@ export class PeerPayee {
     const { capacitySatoshis: capacitySat, expiryHeight, payerKey, refundKey, totalMsat, signature } = offer;
     const voucher = { totalMsat, signature };
     if (known?.shop === nodeId) {
-      // Take a higher total from the offer only if the channel is closing. Otherwise the payer retransmits the missing
-      // payments, with their texts.
+      // The offer may carry a higher total than we have stored. We adopt that total only if the channel is closing. If
+      // the channel is open, the payer will retransmit the missing payments, and we then also receive the text attached
+      // to each payment.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
-      // Accept only one late total, since each can cost us the fee of a new closing transaction.
+      // Let the payer raise the total of a closing channel only once (`lateMsat` records that it has done so). Each
+      // increase can cost us the fee of a new closing transaction.
       if (!isBehind || known.lateMsat !== undefined) return this.sendTotal(known);
       if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_REQUESTS);
       return this.sendTotal(await accepter.recover(known, voucher));
@@ -101,7 +109,8 @@ export class PeerPayee {
     this.#offered.set(channel, nodeId);
     try {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
-      // A non-zero total in a new offer means that we accepted this channel before and have lost its record.
+      // We do not know this channel, so its total should be zero. With a higher total, the payer claims that we
+      // accepted the channel earlier and have since lost our record of it.
       const isServed = totalMsat > 0n;
       this.sendTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
@@ -134,8 +143,9 @@ export class PeerPayee {
   }
 
   /**
-   * Notifies the payer that the channel has opened or is closing. If payments are being written, their acknowledgment
-   * carries the new status instead. An earlier message would make the payer think that those payments were rejected.
+   * Notifies the payer that the channel has opened or is closing. If we are currently writing payments to the database,
+   * we send nothing, because the acknowledgment of those payments will carry the new status. A message sent now would
+   * report the old total, and the payer would conclude that we had rejected the payments.
    */
   stateChanged(stream: PayeeStream): void {
     if (this.#inboxes.get(outpointKey(stream.terms.outpoint))?.isBusy !== true) this.sendTotal(stream);
@@ -153,7 +163,8 @@ export class PeerPayee {
     const close = batch.some((payment) => payment.close);
     const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
     const voucher = { totalMsat, signature };
-    // `close_stream` is treated like a payment: it can only raise the total, and only while we accept payments.
+    // The total in `close_stream` follows the same rules as a payment. We accept a total only if it is higher than our
+    // stored total and the channel still accepts payments.
     const pays = (stream: PayeeStream): boolean =>
       this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
     const isPayment = pays(before);
@@ -162,7 +173,8 @@ export class PeerPayee {
       return link.refuse(nodeId, before.terms.outpoint, `the signature is not that of a total of ${totalMsat} msat`);
     try {
       const { after, raisedFromMsat } = await dispatcher.inTurn(() => {
-        // A block or the owner may have closed the channel meanwhile.
+        // Read the channel again. While we waited for this turn, a new block or the node's owner may have triggered a
+        // close.
         const stream = streams.payeeOf(channel);
         if (stream?.shop !== nodeId) return {};
         const isPaid = isPayment && pays(stream);
@@ -173,10 +185,12 @@ export class PeerPayee {
       });
       if (after === undefined) return;
       if (raisedFromMsat !== undefined) this.#announce(channel, nodeId, batch, raisedFromMsat);
-      // Another part of the node may have closed the channel in the same turn.
+      // Prefer the channel's current state to `after`, because another component may have closed the channel later in
+      // the same turn.
       this.sendTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
-      // Nothing was stored. The payer retransmits after a reconnect, and its next total includes these payments too.
+      // Nothing was stored, but the payments are not lost. The payer retransmits them after a reconnect. Totals are
+      // cumulative, so the payer's next payment also includes these amounts.
       peerLog(nodeId)?.warn(
         { peer: nodeId, channel, err: error },
         'payments over a stream channel could not be written',
@@ -215,12 +229,15 @@ export interface Arrived extends Voucher {
   readonly close: boolean;
 }
 
-/** A conforming payer never has more unacknowledged payments than this. */
+/**
+ * The maximum number of queued payments per channel. A payer that follows the protocol never has more payments awaiting
+ * acknowledgment.
+ */
 const MAX_WAITING = 1_000;
 
 /**
- * Batches the payments of one channel: while one batch is being written, the next accumulates. However fast the payer
- * sends, we do only one signature check and one commit at a time.
+ * Batches the payments of one channel. Payments that arrive while a batch is being written form the next batch. No
+ * matter how fast the payer sends, only one signature check and one database commit are in progress at a time.
  */
 class PaymentInbox {
   readonly #take: (batch: readonly Arrived[]) => Promise<void>;
@@ -238,7 +255,8 @@ class PaymentInbox {
   }
 
   async add(payment: Arrived): Promise<void> {
-    // Totals are cumulative, so the new payment can replace the last queued one.
+    // If the queue is full, replace its last payment with the new payment. No money is lost, because totals are
+    // cumulative.
     if (this.#waiting.length >= MAX_WAITING) this.#waiting.pop();
     this.#waiting.push(payment);
     if (this.#isBusy) return;

@@ -65,7 +65,10 @@ export class PeerPayer {
     return this.#options.funder.fund({ ...request, payee: nodeId, payeeKey, payeeSalt, blocks });
   }
 
-  /** Resolves with the new total when the peer has it on disk. Rejects with `StreamError` and `PeerError`. */
+  /**
+   * Pays `amountMsat` to the peer. Resolves with the updated channel once the peer has stored the new total. Rejects
+   * with `StreamError` or `PeerError`.
+   */
   async pay({ channelIndex }: PayerStream, amountMsat: Msat, text: Uint8Array | undefined): Promise<PayerStream> {
     const { streams, dispatcher } = this.#options;
     const { stream, channel } = await dispatcher.inTurn(() => {
@@ -87,7 +90,10 @@ export class PeerPayer {
     return stream;
   }
 
-  /** Asks the peer to close a channel. Resolves with the channel once the peer is closing it. Rejects as `pay` does. */
+  /**
+   * Asks the peer to close a channel. Resolves with the updated channel once the peer reports that the close has begun.
+   * Rejects with `StreamError` or `PeerError`.
+   */
   async close({ channelIndex }: PayerStream): Promise<PayerStream> {
     const stream = this.#lockedStream(channelIndex);
     this.#requireUp(stream.payee);
@@ -96,15 +102,19 @@ export class PeerPayer {
   }
 
   /**
-   * Resets the sessions of the peer's channels, and offers the channels again. The reset is needed because a late
-   * response from the old connection may have marked a channel as open.
+   * Called when a peer connects. Resets the status of our channels to that peer, and sends `offer_stream` for them
+   * again. The disconnect already reset the status, but a late response from the old connection may have marked a
+   * channel as open since then.
    */
   connected(nodeId: NodeId): void {
     for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
     this.offer(nodeId);
   }
 
-  /** Offers the peer every confirmed channel that it has not accepted yet. */
+  /**
+   * Sends `offer_stream` for each of our confirmed channels to this peer, unless the peer has already accepted the
+   * channel.
+   */
   offer(nodeId: NodeId): void {
     const { streams, link } = this.#options;
     if (!link.isUp(nodeId)) return;
@@ -145,9 +155,9 @@ export class PeerPayer {
   }
 
   /**
-   * Handles the peer's `stream_total`. If our database is stale, the peer's total may exceed ours. We accept the higher
-   * total only if it carries our own valid signature. Signatures cover whole satoshis, so differences within one
-   * satoshi are ignored.
+   * Handles the peer's `stream_total`. If our database is stale, the peer's total may exceed ours. We adopt the higher
+   * total only if it comes with a valid signature of ours. A signature commits only to the total rounded up to whole
+   * satoshis, so we ignore an increase that does not change the rounded amount.
    */
   async takeTotal(nodeId: NodeId, message: MessageOf<'stream_total'>): Promise<void> {
     const { outpoint, status, totalMsat } = message;
@@ -166,7 +176,8 @@ export class PeerPayer {
       const stream = streams.get(channel.channelIndex);
       if (stream?.role !== 'payer') return 0n;
       const isMissed = isHigher && totalMsat > paidMsat(stream);
-      // The peer is closing, so payments that it has not accepted are void.
+      // If the peer is closing at a lower total than we signed, it has not accepted our last payments. Treat those
+      // payments as void, and adopt the peer's total.
       const isUntaken = isLast && totalMsat < paidMsat(stream);
       const agreed = isMissed || isUntaken ? { ...stream, signedMsat: totalMsat } : stream;
       streams.put(isLast ? payerAnnounced(agreed, paidMsat(agreed), streams.steps) : agreed);

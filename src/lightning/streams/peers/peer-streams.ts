@@ -10,7 +10,7 @@ export interface PeerStreamsOptions {
   readonly payer: PeerPayer;
   readonly payee: PeerPayee;
   readonly logger: Logger;
-  /** Keeps a connection to a peer that this node pays. */
+  /** Asks the node to stay connected to a peer, because we have an outgoing stream channel to that peer. */
   readonly want: (nodeId: NodeId) => void;
   /** Called when our last stream channel to a peer has closed. */
   readonly unwant: (nodeId: NodeId) => void;
@@ -24,7 +24,7 @@ export class PeerStreams {
     this.#options = options;
   }
 
-  /** Call this once the network runs. */
+  /** Connects to the peers that we pay. Call this after networking has started. */
   start(): void {
     for (const nodeId of this.#options.payer.payees()) this.#options.want(nodeId);
   }
@@ -33,7 +33,7 @@ export class PeerStreams {
     this.#options.payer.stop(error);
   }
 
-  /** Whether this node pays the peer through a channel that has not ended. */
+  /** Whether we have a live outgoing stream channel to this peer. */
   isPaying(nodeId: NodeId): boolean {
     return this.#options.payer.payees().has(nodeId);
   }
@@ -44,7 +44,10 @@ export class PeerStreams {
     else payer.disconnected(nodeId);
   }
 
-  /** Offers rejected channels again, since the peer may have caught up with the chain. */
+  /**
+   * Sends `offer_stream` again for the channels that a peer has not accepted. The peer may have been behind on the
+   * chain when it rejected the last offer.
+   */
   blockConnected(): void {
     const { payer } = this.#options;
     for (const nodeId of payer.payees()) payer.offer(nodeId);

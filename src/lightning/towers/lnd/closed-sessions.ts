@@ -4,9 +4,14 @@ import type { LndOptions } from './lnd-options.ts';
 import { appliedOf, createSession, outOfTurn, SessionConnection, type Failure } from './session-connection.ts';
 import type { Session } from './session-store.ts';
 
-/** The delay between requests. Each needs a new connection, and towers rate-limit connections per host. */
+/**
+ * The delay between requests. Every request needs a new connection, and towers limit how often one host may connect.
+ */
 const PAUSE_MS = 200;
-/** The number of closed sessions that one check queries. The next check continues with other sessions. */
+/**
+ * The maximum number of closed sessions that we query in one check of the tower. Successive checks rotate through the
+ * sessions.
+ */
 const CHECKED_SESSIONS = 16;
 /** The batch size for deleting sessions. */
 const DELETED_AT_ONCE = 100;
@@ -19,15 +24,15 @@ interface QueryResult {
 }
 
 /**
- * Checks and deletes the sessions that accept no more updates. One task runs at a time, since a tower lets a session
- * have only one connection.
+ * Checks and deletes closed sessions, which are sessions that we no longer send updates to. The tasks run one at a
+ * time, because a tower allows only one connection per session.
  */
 export class ClosedSessions {
   readonly #options: LndOptions;
   #tasks: Promise<unknown> = Promise.resolve();
   #isQueryingUnverified = false;
   #abort: ((failure: Failure) => void) | undefined;
-  /** Every task ends with this failure after `stop`. */
+  /** Set by `stop`. From then on, every task returns this failure. */
   #stopped: Failure | undefined;
 
   constructor(options: LndOptions) {
@@ -39,7 +44,10 @@ export class ClosedSessions {
     return this.#inOrder(() => this.#ask(this.#options.sessions.toCheck(CHECKED_SESSIONS)));
   }
 
-  /** After the tower has lost a session, queries all other closed sessions. Stops if the tower fails to respond. */
+  /**
+   * Queries the closed sessions that are marked as unverified. We mark them when the tower turns out to have lost a
+   * session, because it may have lost more. Gives up if the tower does not respond.
+   */
   checkUnverified(): void {
     if (this.#isQueryingUnverified) return;
     this.#isQueryingUnverified = true;
@@ -53,32 +61,38 @@ export class ClosedSessions {
     return this.#inOrder(() => this.#delete(() => sessions.without(live(), DELETED_AT_ONCE)));
   }
 
-  /** Deletes all sessions, which must not be in use. Returns the failure, if any. */
+  /** Deletes all sessions. The caller must first stop sending updates. Returns the failure, if any. */
   deleteAll(): Promise<Failure | undefined> {
     const { sessions, channels, database } = this.#options;
     return this.#inOrder(() => {
-      // Mark the channels as unprotected first. If we crash during the deletion, the tower stays configured but lacks
-      // some sessions.
+      // Mark the channels as unprotected before deleting anything. If we crash partway through, the tower will still be
+      // configured after the restart, and we must not assume that it has all of our states.
       const exposed = [...channels.all()].filter(({ data }) => data.remoteRevocations > 0);
       database.transaction(() => sessions.noteGaps(exposed.map(({ index }) => index)));
       return this.#delete(() => sessions.all(DELETED_AT_ONCE));
     });
   }
 
-  /** Resolves once no task can write any more. Aborted tasks fail with `problem` as their reason. */
+  /**
+   * Aborts all tasks, which fail with `problem` as their reason. Once the promise resolves, no task will write to the
+   * database.
+   */
   async stop(problem: string): Promise<void> {
     this.#stopped ??= { type: 'lost', problem };
     this.#abort?.(this.#stopped);
     await this.#tasks;
   }
 
-  /** Each batch is a separate task, so that a check or a removal does not wait for all of them. */
+  /**
+   * Queries the unverified sessions in batches. Each batch is queued as a separate task, so that checking or removing
+   * the tower does not have to wait for all batches.
+   */
   async #queryUnverified(): Promise<void> {
     for (;;) {
       const answers = await this.#inOrder(() => this.#ask(this.#options.sessions.unverified(CHECKED_SESSIONS)));
       if ('problem' in answers || answers.sessions.length === 0) return;
-      // If we query a session that the tower has lost, the tower creates an empty session. Delete such sessions, since
-      // they count against our quota.
+      // A query is a `create_session` message, so querying a lost session makes the tower create a new, empty session.
+      // Delete these empty sessions, because they count against our quota.
       await this.deleteEnded();
     }
   }
@@ -87,13 +101,15 @@ export class ClosedSessions {
     const { sessions, clock, onLoss } = this.#options;
     let refusal: string | undefined;
     for (const session of asked) {
-      // Record the attempt first, so that a session that never gets a response cannot starve the others.
+      // Record the attempt before sending the query, which moves this session to the back of the queue. Otherwise a
+      // session whose query always fails would stay at the front and block the other sessions.
       sessions.noteAsked(session, clock.now());
       const reply = await this.#request(session, createSession(session), (message) =>
         message.type === 'create_session_reply' ? message : outOfTurn(message),
       );
       if ('problem' in reply) return reply;
-      // A tower checks quota and terms only for new sessions, so a refusal means that it has lost this session.
+      // Treat a refusal as an update count of 0. A tower checks quota and terms only for new sessions, so it can refuse
+      // this session only if it has lost the session.
       const answer = appliedOf(reply);
       const applied = typeof answer === 'number' ? answer : 0;
       if (applied < session.applied) sessions.noteLoss(session, applied);
@@ -156,7 +172,10 @@ export class ClosedSessions {
   }
 }
 
-/** Only a temporary failure is worth a retry. A session that the tower does not know counts as deleted. */
+/**
+ * Interprets the reply to `delete_session`. Of the tower's error codes, only `temporaryFailure` is worth a retry and is
+ * returned as a failure. With any other code, including "session not found", we consider the session deleted.
+ */
 function deletionFailure(reply: LndMessage): Failure | undefined {
   if (reply.type !== 'delete_session_reply') return outOfTurn(reply);
   if (reply.code !== LND_CODES.temporaryFailure) return undefined;

@@ -16,7 +16,10 @@ import { SessionStore } from './session-store.ts';
 const LAG_MS = 10_000;
 /** The time limit for sending the remaining states at shutdown. */
 const STOP_MS = 5_000;
-/** The time limit for deleting sessions when a tower is removed, since the owner is waiting. */
+/**
+ * The time limit for deleting our sessions when a tower is removed, so that the node's owner is not kept waiting for
+ * long.
+ */
 const LEAVE_MS = 25_000;
 
 /**
@@ -76,8 +79,8 @@ export class LndTowerClient implements TowerClient {
   }
 
   changed({ isEnded, data }: LiveChannel): void {
-    // Only closed sessions are deleted, so contact the tower first. When the tower responds, we close any open session
-    // whose channels are all closed.
+    // Once a channel has closed, delete the sessions that we no longer need. `deleteEnded` skips open sessions, so call
+    // `reach` first. When the tower responds, we close each open session that contains only states of closed channels.
     if (isEnded && data.remoteRevocations > 0) void this.reach().then(() => this.#closed.deleteEnded());
   }
 
@@ -89,14 +92,18 @@ export class LndTowerClient implements TowerClient {
     await Promise.all(this.#runners.map((runner) => runner.reach()));
   }
 
-  /** The protocol cannot read penalties back, so this verifies only that the tower's update counts match ours. */
+  /**
+   * Checks that the tower's update counts match ours. We cannot verify more than that, because lnd's protocol has no
+   * way to download a stored penalty.
+   */
   async check(): Promise<TowerCheck> {
     const { clock, sessions, channels } = this.#options;
     await this.reach();
     await this.#closed.deleteEnded();
     const failed = (why: string): TowerCheck => ({ atMs: clock.now(), channels: 0, failure: this.#lossText() ?? why });
     const { state, problem } = this.status;
-    // A tower that refuses new sessions still responds to queries for existing sessions.
+    // Skip the queries only if the tower is unreachable. A tower that refuses new sessions still answers queries about
+    // existing sessions.
     const asked = state === 'away' && problem !== undefined ? { problem } : await this.#closed.check();
     if ('problem' in asked) return failed(asked.problem);
     this.#closed.checkUnverified();
@@ -107,7 +114,8 @@ export class LndTowerClient implements TowerClient {
   }
 
   async stop(): Promise<void> {
-    // Send the remaining states first, since we rely on the tower while offline and may have just made a payment.
+    // Send the remaining states before we stop. A recent payment may have revoked a state, and we rely on the tower to
+    // protect us while we are offline.
     await answerWithin(this.#options.clock, STOP_MS, Promise.all(this.#runners.map((runner) => runner.drain())));
     this.#stopSending();
     await this.#closed.stop('the node is stopping');
@@ -127,8 +135,10 @@ export class LndTowerClient implements TowerClient {
   }
 
   /**
-   * Describes the tower's lag. The age of the oldest unacknowledged state is not enough, since a deferred state's age
-   * counts only from when it is queued.
+   * Describes how far the tower is lagging, or returns undefined if it is keeping up. `behindMs` is how long the oldest
+   * unacknowledged state has been queued. That time can understate the lag, because states deferred by `minGainSat` may
+   * still be waiting to enter the queue. We therefore also check the queue's length and look for overdue deferred
+   * states.
    */
   #lagText(behindMs: number): string | undefined {
     if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;
@@ -164,7 +174,10 @@ export class LndTowerClient implements TowerClient {
     return check;
   }
 
-  /** A check that covered no channel proved nothing, so it is repeated sooner. */
+  /**
+   * Returns the time until the next check. If the last check covered no channels, it proved nothing, so we check again
+   * after an hour instead of a day.
+   */
   #checkDelayMs(last: TowerCheck | undefined): number {
     return last === undefined || last.channels === 0 ? CHECK_AGAIN_MS : checkDelayMs(last, this.#options.clock.now());
   }

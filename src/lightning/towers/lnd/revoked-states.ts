@@ -19,22 +19,28 @@ interface RevokedStatesOptions extends Pick<
 > {
   /** Whether the node has a tower that needs revoked states. */
   readonly isWanted: () => boolean;
-  /** Called after new states for this feerate have been queued on disk. */
+  /** Called after new states have been added to the on-disk upload queue for `feeratePerKw`. */
   readonly onQueued: (feeratePerKw: number) => void;
 }
 
 /**
- * Stores the data that third-party towers need for each revoked commitment. This must happen within the turn, since a
- * channel forgets a commitment as soon as it is revoked.
+ * Stores the data that third-party towers need for each revoked commitment. A channel forgets a commitment as soon as
+ * the peer revokes it, so we capture the data in the same turn that processes the revocation.
  */
 export class RevokedStates {
   readonly store: StateStore;
   readonly #options: RevokedStatesOptions;
-  /** These states may have been revoked in this turn, by channel and commitment number. */
+  /**
+   * The states captured by `revoking` in this turn, by channel and commitment number. A state is stored only if its
+   * `revoke_and_ack` turns out to be valid.
+   */
   readonly #noted = new Map<LiveChannel, Map<number, StateAtStake[]>>();
-  /** For each channel, the first commitment number whose state could not be captured in this turn. */
+  /** For each channel, the first commitment number for which `revoking` hit an error in this turn. */
   readonly #missed = new Map<LiveChannel, number>();
-  /** The rows of these channels may have to be queued or deleted. */
+  /**
+   * The indexes of the channels that await cleanup. A cleanup queues a channel's deferred states if they are due, or
+   * deletes its states if no tower needs them.
+   */
   readonly #awaitingCleanup = new Set<number>();
   #cancelCleanup: (() => void) | undefined;
 
@@ -44,8 +50,11 @@ export class RevokedStates {
   }
 
   /**
-   * Must be called before the channel receives a `revoke_and_ack`, which may still turn out to be invalid. Throwing
-   * would freeze the channel, so an error only marks the channel as unprotected.
+   * Captures the states that an incoming `revoke_and_ack` will revoke if it is valid. Must be called before the channel
+   * processes the message.
+   *
+   * An exception from this method would freeze the channel. We therefore catch any error, and record that third-party
+   * towers no longer protect the channel.
    */
   revoking(channel: LiveChannel): void {
     if (!this.#options.isWanted()) return;
@@ -88,20 +97,24 @@ export class RevokedStates {
   }
 
   /**
-   * Schedules a cleanup of these channels: deletes states that no tower needs, and queues deferred states that are due.
+   * Schedules a cleanup of these channels. The cleanup deletes the states that no tower needs. It also queues deferred
+   * states for upload, if the peer could now gain at least `minGainSat` by broadcasting them.
    */
   tidy(channelIndexes: Iterable<number> = this.store.channels()): void {
     for (const index of channelIndexes) this.#awaitingCleanup.add(index);
     if (this.#awaitingCleanup.size > 0) this.#cleanUpAfter(PAUSE_MS);
   }
 
-  /** Whether any deferred state is due but not queued yet. Only channels that await cleanup can have such states. */
+  /**
+   * Whether a state that we deferred because of `minGainSat` is now due for upload, but has not been queued yet. Only
+   * the channels in `#awaitingCleanup` can have such a state.
+   */
   get hasOverdue(): boolean {
     const channels = [...this.#awaitingCleanup].flatMap((index) => this.#options.channels.get(index) ?? []);
     return channels.some((channel) => this.#isOverdue(channel));
   }
 
-  /** Queues a final batch, which the tower clients can still send before shutdown. */
+  /** Runs one last cleanup batch. If that queues any states, the tower clients can still send them before shutdown. */
   stop(): void {
     if (this.#awaitingCleanup.size > 0) this.#cleanUpBatch();
     this.#cancelCleanup?.();
@@ -117,8 +130,8 @@ export class RevokedStates {
   }
 
   /**
-   * Returns the threshold for sending deferred states: a state is due once it is worth this much to the peer. If
-   * `minGainSat` is now 0, all states are due.
+   * Returns the threshold for uploading the channel's deferred states. A state is due for upload once its value to the
+   * peer (`worthSat`) reaches the threshold. If `minGainSat` has been changed to 0, all deferred states are due.
    */
   #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
     const { minGainSat } = this.#options;

@@ -22,7 +22,10 @@ export interface Failure {
   readonly problem: string;
 }
 
-/** These handlers are never called synchronously from a method of the connection, or after it is closed. */
+/**
+ * The handlers are always called asynchronously, never from within a method call on the `SessionConnection`. They are
+ * not called after `close`.
+ */
 interface SessionHandlers {
   readonly onReply: (reply: LndMessage) => void;
   readonly onFailure: (failure: Failure) => void;
@@ -30,7 +33,10 @@ interface SessionHandlers {
 
 type ConnectionOptions = Pick<LinkOptions, 'transport' | 'tower' | 'chainHash'>;
 
-/** Connects to a tower with the key of a session, and holds messages back until both ends have exchanged `init`. */
+/**
+ * A connection to a tower, authenticated with a session's key. Outgoing messages are buffered until both sides have
+ * sent `init`.
+ */
 export class SessionConnection {
   readonly #chainHash: Uint8Array;
   readonly #handlers: SessionHandlers;
@@ -97,8 +103,9 @@ export const outOfTurn = ({ type }: LndMessage): Failure => ({
 });
 
 /**
- * Builds the message that creates a session, or queries an existing session's update count. The terms are always the
- * same, since lnd's tower overwrites a session that has no updates yet.
+ * Builds a `create_session` message. We use it both to create a session and to query the update count of an existing
+ * session. A query must repeat the original terms, because lnd's tower overwrites the terms if the session has no
+ * updates yet.
  */
 export const createSession = ({ feeratePerKw }: Session): LndMessage => ({
   type: 'create_session',

@@ -19,7 +19,10 @@ import type { QueuedState } from './state-store.ts';
 /** The maximum number of penalties signed in one batch. The next batch waits for the tower's acknowledgments. */
 export const BATCH_SIZE = 32;
 
-/** Runs the statechart for one tower's sessions at one feerate, and performs its effects. */
+/**
+ * Uploads revoked states to one tower at one feerate. It runs `clientSessionMachine` and performs that statechart's
+ * effects.
+ */
 export class SessionRunner {
   readonly feeratePerKw: number;
   /** The time of the tower's last valid response. */
@@ -29,11 +32,12 @@ export class SessionRunner {
   readonly #effects: ClientSessionEffect[] = [];
   #session: Session | undefined;
   /**
-   * The session that was open at startup. If our database is stale, the tower may have more updates than we recorded.
+   * The id of the session that was already open at startup. If we started from a stale database, the tower may have
+   * more updates in this session than we have recorded.
    */
   readonly #inheritedId: number | undefined;
   #connection: SessionConnection | undefined;
-  /** The number of pending updates that the tower has acknowledged. */
+  /** How many updates of the current batch the tower has acknowledged so far. */
   #answered = 0;
   #cancelTimer: () => void = () => {};
 
@@ -73,14 +77,17 @@ export class SessionRunner {
     return states.hasOfChannel(index, this.feeratePerKw, sessions.cursor(this.feeratePerKw));
   }
 
-  /** Must be called when the states that the tower lacks may have changed. */
+  /** Must be called whenever this tower's upload queue may have changed. */
   changed(): void {
     const event = { type: 'changed' } as const;
     if (this.#actor.getSnapshot().can(event) && this.waiting(1).length > 0) this.#send(event);
     else this.#noteIfEmptied();
   }
 
-  /** Resolves after the tower's next valid response or failure. It creates a session only if one is needed. */
+  /**
+   * Contacts the tower, and resolves after the next valid response or failure. Returns immediately if this runner
+   * neither has a session nor needs one.
+   */
   async reach(): Promise<void> {
     const { context } = this.#actor.getSnapshot();
     if (!context.isStanding && this.#session === undefined && this.waiting(1).length === 0) return;
@@ -120,7 +127,10 @@ export class SessionRunner {
     if (event.type !== 'changed') this.#options.onStatus();
   }
 
-  /** Catches errors, so that a failed write in a timer cannot crash the node. The session later resumes from disk. */
+  /**
+   * Runs `work`, and treats any error as a lost connection. Otherwise a failed database write in a timer callback would
+   * crash the node. The next attempt resumes the session from its stored state.
+   */
   #guarded(work: () => void): void {
     try {
       work();
@@ -200,7 +210,8 @@ export class SessionRunner {
   #sendPortion(session: Session): void {
     const { sessions, channels } = this.#options;
     const states = this.waiting(Math.min(BATCH_SIZE, SESSION_UPDATES - session.applied));
-    // Stop at the first state of a closed channel, since its rows are about to be deleted.
+    // End the batch before the first state that belongs to a closed channel. That channel's states are about to be
+    // deleted from the queue.
     const ended = states.findIndex(({ channelIndex }) => channels.get(channelIndex) === undefined);
     const portion = ended === -1 ? states : states.slice(0, ended);
     if (portion.length === 0)

@@ -9,11 +9,14 @@ export const SESSION_UPDATES = 1_024;
 export interface Session {
   readonly id: number;
   readonly feeratePerKw: number;
-  /** The session's private key, used for nothing else. The tower identifies the session by its public key. */
+  /** A private key used only for this session. The tower identifies the session by the corresponding public key. */
   readonly secretKey: Uint8Array;
   /** The number of updates that the tower has acknowledged. */
   readonly applied: number;
-  /** The ids of the states in the unacknowledged updates, which may or may not have been sent. */
+  /**
+   * The ids of the states that have sequence numbers but are not acknowledged yet. The tower may or may not have
+   * received them.
+   */
   readonly pendingIds: readonly number[];
 }
 
@@ -22,7 +25,9 @@ export interface Gap {
   readonly channelIndex: number;
   /** The number of commitments that the peer had already revoked when the tower was added. */
   readonly earlierStates: number;
-  /** Whether the tower also lacks later states that we can no longer send. */
+  /**
+   * Whether the tower is missing a state from after it was added, and we no longer have the data to send that state.
+   */
   readonly hasLost: boolean;
 }
 
@@ -34,7 +39,10 @@ interface SessionRow {
   pending_ids: string;
 }
 
-/** Stores one tower's sessions, and its position in each queue of revoked states. */
+/**
+ * Stores our sessions with one tower. Also stores the tower's cursors: each feerate has a queue of revoked states, and
+ * a cursor marks the last state in the queue that the tower has acknowledged.
+ */
 export class SessionStore {
   readonly #database: Database;
   readonly #states: StateStore;
@@ -88,7 +96,7 @@ export class SessionStore {
     return this.#sessions('is_open = 0 AND applied > 0 ORDER BY asked_at_ms, id DESC LIMIT ?', limit);
   }
 
-  /** Returns closed sessions that have not been verified since the tower lost another session. */
+  /** Returns the closed sessions that we still have to query after discovering that the tower lost a session. */
   unverified(limit: number): Session[] {
     return this.#sessions(
       'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',
@@ -96,7 +104,10 @@ export class SessionStore {
     );
   }
 
-  /** Returns closed sessions that contain no acknowledged state of any of these channels. */
+  /**
+   * Returns the closed sessions that can be deleted, given that `channelIndexes` lists the channels that still need
+   * protection. A session qualifies if it is empty or contains only states of other channels.
+   */
   without(channelIndexes: readonly number[], limit: number): Session[] {
     const where = `is_open = 0 AND is_ahead = 0 AND (applied = 0 OR NOT EXISTS (
       SELECT 1 FROM tower_session_channels
@@ -128,14 +139,18 @@ export class SessionStore {
     return { ...session, pendingIds };
   }
 
-  /** Records that the tower has the updates up to `applied`, and none of the pending ones after them. */
+  /**
+   * Records that the tower has exactly `applied` updates in this session. Any pending states beyond that count stay in
+   * the queue and will be sent again.
+   */
   confirm(session: Session, applied: number): Session {
     const { id, feeratePerKw, pendingIds } = session;
     if (pendingIds.length === 0) return session;
     this.#database.transaction(() => {
       this.#database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]' WHERE id = ?", applied, id);
       const lastId = pendingIds[applied - session.applied - 1];
-      // Do not advance a cursor that was rewound in the meantime, since the earlier states must be sent again.
+      // `noteLoss` may have rewound the cursor while this batch was in flight. If so, leave the cursor where it is,
+      // because advancing it would skip states that must be sent again.
       const [first] = this.#states.next(feeratePerKw, this.cursor(feeratePerKw), 1);
       if (lastId === undefined || first === undefined || first.id < (pendingIds[0] ?? 0)) return;
       this.#moveCursor(feeratePerKw, lastId);
@@ -145,9 +160,10 @@ export class SessionStore {
   }
 
   /**
-   * Records that the tower has only `applied` updates, although it acknowledged more. The session's states are queued
-   * again if we still have them. Otherwise its channels are marked as unprotected. All closed sessions must then be
-   * verified again.
+   * Records that the tower has lost data: it has only `applied` updates in this session, although it acknowledged more.
+   *
+   * If we still have the session's states, we queue them again. Otherwise we mark the session's channels as
+   * unprotected. The tower may have lost other sessions too, so all closed sessions must be verified again.
    */
   noteLoss(session: Session, applied: number): void {
     const { id, feeratePerKw } = session;
@@ -156,19 +172,21 @@ export class SessionStore {
       const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
       const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
       const firstId = row?.first ?? 0;
-      // If this session was already marked for verification, the tower lost it in an incident that we already know of.
-      // The other sessions then need no further check.
+      // Mark all closed sessions for verification, unless this session is already marked. An existing mark means that
+      // this loss is part of a known incident, for which we have already marked the other sessions.
       if (row?.is_doubted === 0)
         database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
-      // States are deleted in id order, so if the first state still exists, all later states do too.
+      // Record a gap unless we can resend all of the session's states. It is enough to look for the session's first
+      // state, because states are deleted in id order.
       if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
       database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_open = 0 WHERE id = ?", applied, id);
     });
   }
 
   /**
-   * Records that the tower has more updates than our database knows. The session is kept until the tower is removed.
+   * Records that the tower has more updates in this session than our database knows of. The unknown updates could
+   * protect any channel, so we keep the session until the tower is removed.
    */
   noteAhead({ id }: Session, applied: number): void {
     const sql = "UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_ahead = 1, is_open = 0 WHERE id = ?";

@@ -46,7 +46,10 @@ export class StateStore {
     this.#database.run(sql, channelIndex, ...valuesOf(state), state.worthSat);
   }
 
-  /** Records that a state of this channel is lost to all third-party towers. */
+  /**
+   * Records that we failed to capture a revoked state of this channel, so no third-party tower will ever receive that
+   * state.
+   */
   noteMissed(channelIndex: number): void {
     const sql = `INSERT INTO tower_gaps (tower_id, channel_index, has_lost)
       SELECT id, ?, 1 FROM towers WHERE is_own = 0 ON CONFLICT DO UPDATE SET has_lost = 1`;
@@ -58,7 +61,10 @@ export class StateStore {
     return this.#database.get(sql, channelIndex, minWorthSat) !== undefined;
   }
 
-  /** Queues a batch of deferred states worth at least `minWorthSat`, highest first. Call this in a transaction. */
+  /**
+   * Moves a batch of deferred states into the upload queue. It takes the states that are worth at least `minWorthSat`
+   * to the peer, starting with the most valuable. Call this in a transaction.
+   */
   release(channelIndex: number, minWorthSat: Sat, nowMs: number): void {
     const rows = this.#database.all<StateRow & { worth_sat: Sat }>(
       `SELECT * FROM held_states WHERE channel_index = ? AND worth_sat >= ? ORDER BY worth_sat DESC LIMIT ${MAX_ROWS}`,
@@ -92,7 +98,10 @@ export class StateStore {
     return this.#database.get(sql, channelIndex, feeratePerKw, afterId) !== undefined;
   }
 
-  /** Returns the channels that have rows. This takes one lookup per channel, however many rows each has. */
+  /**
+   * Returns the indexes of the channels that have queued or deferred states. The queries skip from one channel index to
+   * the next instead of scanning every row.
+   */
   channels(): Set<number> {
     const found = new Set<number>();
     for (const table of TABLES) {
@@ -105,7 +114,8 @@ export class StateStore {
 
   /** Deletes a batch of a channel's rows. Returns whether there were any. */
   dropChannel(channelIndex: number): boolean {
-    // ORDER BY makes the deletion deterministic, so that a standby deletes the same rows. Both orders use an index.
+    // ORDER BY makes the choice of rows deterministic, so that a standby node deletes the same rows when it replays the
+    // statement. In both tables, an index already provides the order.
     const drop = (table: string, key: string, order = key): number =>
       this.#database.run(
         `DELETE FROM ${table} WHERE (${key}) IN (SELECT ${key} FROM ${table} WHERE channel_index = ? ORDER BY ${order} LIMIT ${MAX_ROWS})`,
@@ -117,7 +127,9 @@ export class StateStore {
     );
   }
 
-  /** Deletes a batch of the states that every tower has, the oldest first. Returns whether there were any. */
+  /**
+   * Deletes a batch of states that all towers have acknowledged, oldest first. Returns whether anything was deleted.
+   */
   dropConfirmed(feeratePerKw: number): boolean {
     const sql = `DELETE FROM revoked_states WHERE id IN (
       SELECT id FROM revoked_states

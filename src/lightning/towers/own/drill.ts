@@ -11,12 +11,18 @@ import { perVbyte } from '../../../common/feerates.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { TowerClientOptions } from '../client-options.ts';
 
-/** Two backends may be this many blocks apart while a new block spreads. */
+/**
+ * How many blocks the tower may be behind us before it counts as lagging. A small difference is normal while new blocks
+ * propagate.
+ */
 export const LAG_BLOCKS = 2;
 
 type DrillOptions = Pick<TowerClientOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
 
-/** Builds a dummy revoked commitment to test the tower, with a random commitment number below `revocations`. */
+/**
+ * Builds a dummy revoked commitment for testing the tower. Its commitment number is chosen at random from the first
+ * `revocations` commitments.
+ */
 export function drillCommitment(
   { data }: LiveChannel,
   revocations: number,
@@ -27,7 +33,8 @@ export function drillCommitment(
 }
 
 /**
- * Validates the tower's penalty transaction for a test commitment. Returns the problem, or undefined if it is valid.
+ * Validates the penalty transaction that the tower built for a test commitment. Returns a description of the problem,
+ * or undefined if the penalty is valid.
  */
 export async function drillFailure(
   commitment: Transaction,
@@ -45,7 +52,8 @@ export async function drillFailure(
   if (!equals(input.hash, commitment.getHash()) || input.index !== 0) return 'its penalty spends the wrong output';
   if (!wallet.owns(output.script)) return "its penalty does not pay to this node's wallet";
   const feerate = feerateOf(DRILL_SAT - output.value, penalty.weight());
-  // Towers size the fee for the longest signature, so the actual feerate may slightly exceed their maximum.
+  // Allow some margin above the maximum feerate. The tower computes its fee for the longest possible signature, so a
+  // shorter signature raises the actual feerate slightly.
   if (feerate < FLOOR_FEERATE_PER_KW || feerate > 2 * MAX_FEERATE_PER_KW)
     return `its penalty pays ${perVbyte(feerate)}, which is below the relay minimum or unreasonably high`;
   const verifyScript = await loadScriptVerifier();

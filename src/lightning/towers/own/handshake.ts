@@ -1,4 +1,7 @@
-/** The handshake with the owner's tower: we authenticate with the node key, send `hello`, and receive `standing`. */
+/**
+ * The handshake with our own tower. We authenticate with the node key and send `hello`. The tower replies with
+ * `standing` messages, which list its latest state of each of our channels.
+ */
 import { fromString } from 'uint8arrays';
 import type { StaticKey } from '../../../../protocols/noise/handshake.ts';
 import {
@@ -23,8 +26,8 @@ export const helloOf = ({ chainHash, alias }: Pick<TowerClientOptions, 'chainHas
 });
 
 /**
- * Appends a message's channels to the list, and returns whether the list is complete. Throws `WireError` if the list is
- * too long.
+ * Appends the channels from one `standing` message to `standings`, and returns whether this was the tower's last such
+ * message. Throws `WireError` if the tower lists too many channels.
  */
 export function addStandings(standings: ChannelStanding[], { channels, isLast }: OwnMessageOf<'standing'>): boolean {
   standings.push(...channels);

@@ -42,7 +42,10 @@ interface Attempt {
   onDrilled?: (drilled: OwnMessageOf<'drilled'> | undefined) => void;
 }
 
-/** The client for a tower that the node's owner runs. It runs the connection's statechart and performs its effects. */
+/**
+ * The client for our own tower, meaning a tower operated by the node's owner. This class runs `towerLinkMachine` and
+ * performs that statechart's effects.
+ */
 export class OwnTowerClient implements TowerClient {
   readonly #options: LinkOptions;
   readonly #knowledge: TowerKnowledge;
@@ -99,7 +102,8 @@ export class OwnTowerClient implements TowerClient {
   }
 
   async stop(): Promise<void> {
-    // Send the remaining states first, since we rely on the tower while offline and may have just made a payment.
+    // Send the remaining states before we stop. A recent payment may have revoked a state, and we rely on the tower to
+    // protect us while we are offline.
     if (this.#is({ connection: 'covering' })) this.#say(this.#knowledge.batch().messages);
     await this.#end();
   }
@@ -246,7 +250,10 @@ export class OwnTowerClient implements TowerClient {
     return check;
   }
 
-  /** Returns why the tower failed for this channel, if it did. */
+  /**
+   * Tests the tower with a fake breach of one channel. Returns the reason if the tower fails the test, and undefined
+   * otherwise.
+   */
   async #drillOne(attempt: Attempt | undefined, channel: LiveChannel): Promise<string | undefined> {
     const { funding } = channel.data;
     const revocations = this.#knowledge.revocationsOf(channel);
@@ -269,8 +276,8 @@ export class OwnTowerClient implements TowerClient {
 }
 
 /**
- * Asks a tower to delete our channels, and returns whether it confirmed. This uses a separate connection, so that it
- * works even if the tower rejects all our updates.
+ * Asks a tower to delete our channels, and returns whether the tower confirmed the deletion. We open a separate
+ * connection and send no channel updates on it, so that the deletion works even if the tower rejects our updates.
  */
 async function requestDeletion(options: LinkOptions): Promise<boolean> {
   const { transport, tower, clock } = options;

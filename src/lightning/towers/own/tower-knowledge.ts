@@ -27,7 +27,10 @@ export interface Batch {
   confirm(): void;
 }
 
-/** The result of comparing the tower with our database. If the tower knows more, the database is stale. */
+/**
+ * The result of comparing the tower's channel states with our database. Any entry in `outdated` or `unknown` means that
+ * our database is stale.
+ */
 export interface TowerComparison {
   /** The tower has later states of these channels. */
   readonly outdated: readonly LiveChannel[];
@@ -38,17 +41,21 @@ export interface TowerComparison {
 }
 
 /**
- * Tracks which revocations a tower has for each channel. Updates are computed from the channel's secret store, which
- * holds all secrets in at most 49 entries. No queue is needed, and the backlog stays small however long the tower is
- * offline.
+ * Tracks which revocations a tower has for each channel, and builds the updates that the tower still needs. We compute
+ * each update from the channel's secret store, so no queue is needed. The store represents all of the peer's secrets in
+ * at most 49 entries, so an update is small even after the tower has been offline for a long time.
  */
 export class TowerKnowledge {
   readonly #options: KnowledgeOptions;
-  /** Keyed by channel index. A funding output stays here until the tower has been told to forget it. */
+  /**
+   * The tower's revocation counts for each funding output, keyed by channel index. A funding output stays in this map
+   * until the tower acknowledges our `forget` message for it.
+   */
   #known = new Map<number, readonly Progress[]>();
   /**
-   * Channels for which the tower has a later state than our database. We never update or delete them at the tower. The
-   * tower has the only copy of their later secrets, and may still punish a breach after we consider the channel closed.
+   * The channels for which the tower has a later state than our database. We never ask the tower to update or forget
+   * these channels, because the tower holds the only copy of the later revocation secrets. The tower may need those
+   * secrets to punish a breach, even after we consider the channel closed.
    */
   #ahead = new Set<number>();
 
@@ -56,7 +63,10 @@ export class TowerKnowledge {
     this.#options = options;
   }
 
-  /** Replaces our view of the tower by the state that it reports on connecting, and compares that with our channels. */
+  /**
+   * Compares our channels with `standings`, the channel states that the tower reports when we connect. The report also
+   * replaces everything that we previously knew about the tower.
+   */
   compare(standings: readonly ChannelStanding[]): TowerComparison {
     const { channels } = this.#options;
     const live = byKey([...channels.all()].map(({ data }) => data));
@@ -85,7 +95,10 @@ export class TowerKnowledge {
     return this.#needless().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
   }
 
-  /** Returns how many revoked commitments the tower can punish, as the minimum over the channel's funding outputs. */
+  /**
+   * Returns how many of the channel's revoked commitments the tower can punish. If the channel has several funding
+   * outputs, returns the lowest count among them.
+   */
   revocationsOf(channel: LiveChannel): number {
     const counts = this.#fundingOutputsOf(channel).map(
       (funding) => this.#find(channel.index, funding)?.revocations ?? 0,
@@ -93,7 +106,10 @@ export class TowerKnowledge {
     return counts.length === 0 ? 0 : Math.min(...counts);
   }
 
-  /** Must be called between turns, so that only committed state is sent. */
+  /**
+   * Builds the messages that bring the tower up to date. Must be called between turns, so that we send only data that
+   * is already committed to the database.
+   */
   batch(): Batch {
     const needless = this.#needless();
     const messages = needless.map(([, funding]): OwnMessage => ({ type: 'forget', funding }));
@@ -118,15 +134,18 @@ export class TowerKnowledge {
   }
 
   /**
-   * Returns the messages that ask the tower to forget our channels and to acknowledge this. A channel is left out if
-   * the tower has a later state of it than we do.
+   * Returns a `forget` message for each funding output, followed by an empty `cover` message for the tower to
+   * acknowledge. We skip the channels for which the tower has a later state than our database.
    */
   farewell(): OwnMessage[] {
     const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
     return [...forgets, ...coverMessages([])];
   }
 
-  /** Returns the funding outputs that the tower should watch. Once the channel closes on chain, the set is fixed. */
+  /**
+   * Returns the funding outputs that the tower should watch. Once the channel has closed on chain, we keep the outputs
+   * that the tower already watches, and add no others.
+   */
   #fundingOutputsOf({ index, data }: LiveChannel): Funding[] {
     if (isWatchable(data)) return fundingOutputsToCover(data, this.#options.blockHeight());
     return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
@@ -184,8 +203,9 @@ export class TowerKnowledge {
 }
 
 /**
- * A channel restored from a backup cannot be watched, since we lack its secrets. Neither can a channel whose funding
- * output is already spent, since towers do not rescan old blocks.
+ * Returns whether a tower can start watching the channel. That is impossible in two cases:
+ * - The channel was restored from a backup, so we do not have the peer's revocation secrets.
+ * - The funding output is already spent. Towers do not rescan old blocks, so the tower would miss the spend.
  */
 export const isWatchable = ({ isRecovered, fundingSpend }: ChannelData): boolean =>
   !isRecovered && fundingSpend === undefined;
@@ -194,7 +214,10 @@ type Counts = Omit<Progress, 'funding'>;
 
 const NOTHING: Counts = { revocations: 0, ownRevocations: 0 };
 
-/** Our commitment number equals the number of commitments that we have revoked. */
+/**
+ * Returns how many commitments each side has revoked. Commitment numbers start at 0, so our own count equals our
+ * current commitment number.
+ */
 const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): Counts => ({
   revocations: remoteRevocations,
   ownRevocations: localCommitmentNumber,
@@ -204,8 +227,9 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
 /**
- * Returns whether the funding output belongs to the channel, or may once have belonged to it. We cannot be sure, since
- * the channel data omits replaced RBF attempts and splices that a reorg undid.
+ * Returns whether `funding` is, or may once have been, a funding output of the channel. For a channel that has been
+ * spliced or closed, we always return true. Its data may no longer list every funding output, because we do not keep
+ * replaced RBF attempts or splices undone by a reorg.
  */
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
@@ -213,8 +237,8 @@ const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   [data, ...splicesOf(data), ...(data.otherOpenings ?? [])].some((each) => isSameOutpoint(funding, each.funding));
 
 /**
- * Identifies a channel by our revocation basepoint. Unlike the funding outpoint, it survives splices, and an attacker
- * cannot reuse it for another channel.
+ * Identifies a channel by our revocation basepoint. The funding outpoint would be a poor key: it changes with each
+ * splice, and an attacker could reuse it for another channel.
  */
 const keyOf = ({ revocationBasepoint }: Pick<ChannelStanding, 'revocationBasepoint'>): string =>
   hexOf(revocationBasepoint);
