@@ -102,6 +102,19 @@ describeInBrowser('the dashboard of a cluster with a tower', () => {
     expect(cluster.failed).toEqual([]);
   });
 
+  it('does not warn of a force close once the unverified channel is closing on chain', SLOW, async () => {
+    // Whether the killed victim's state is still unverified depends on a race between the tower and the chain.
+    await visitor.page.route(/\/channels\/\w+$/, async (route) => {
+      const response = await route.fetch();
+      await route.fulfill({ response, json: { ...(await response.json()), doubt: 'unconfirmed' } });
+    });
+    await visitor.page.reload();
+    await visitor.sees('state unverified');
+    await expectOnFirstScreen(visitor, ['Lifecycle']);
+    expect(await visitor.page.getByText('a force close lets the peer').count()).toBe(0);
+    await visitor.page.unrouteAll({ behavior: 'wait' });
+  });
+
   it('shows the tower’s guests in the tower’s own `runnel dashboard`', SLOW, async () => {
     const args = [programPath('runnel'), '--datadir', cluster.tower!.options.dataDir, 'dashboard'];
     const owner = await Visitor.open(browser, execFileSync(process.execPath, args, { encoding: 'utf8' }).trim());

@@ -11,7 +11,7 @@ const FAULTS = `(() => {
       (frame.scrollWidth > frame.clientWidth || frame.scrollHeight > frame.clientHeight) && 'scrolls',
     ].flatMap((fault) => (fault ? frame.ariaLabel + ' ' + fault : []));
   });
-  return story.bottom + scrollY > innerHeight ? [...faults, 'the story is cut off'] : faults;
+  return (story.bottom + scrollY > innerHeight ? [...faults, 'the story is cut off'] : faults).join('; ');
 })()`;
 
 /** Checks that a channel's story and the regions with these headings are side by side and whole at 1280 × 800. */
@@ -21,7 +21,7 @@ export async function expectOnFirstScreen({ page }: Visitor, headings: readonly 
   await page.locator('.channel-summary').waitFor();
   const patience = { timeout: 20_000 };
   await expect.poll(() => page.locator('.statechart .heading').allTextContents(), patience).toEqual(headings);
-  await expect.poll(() => page.evaluate(FAULTS), patience).toEqual([]);
+  await expect.poll(() => page.evaluate(FAULTS), patience).toBe('');
   await page.setViewportSize(before);
 }
 

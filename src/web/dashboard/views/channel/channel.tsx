@@ -104,7 +104,9 @@ function Channel({ client, detail }: { readonly client: NodeClient; readonly det
   return (
     <div class={`stack channel-page ${isPast ? 'past' : ''}`}>
       <Head client={client} detail={detail} shown={shown} isPast={isPast} />
-      {!isPast && detail.doubt !== undefined && <Warnings texts={[DOUBT_WARNINGS[detail.doubt]]} />}
+      {!isPast && detail.doubt !== undefined && !hasClosingTransaction(detail.state) && (
+        <Warnings texts={[DOUBT_WARNINGS[detail.doubt]]} />
+      )}
       <History
         ends={endsOf(client, detail)}
         moments={moments}
