@@ -139,7 +139,10 @@ export class Backups {
     if (feed.tip === undefined) this.#firstHeight = (await chain.tip()).height;
     const aside = this.#writer.start((channel) => this.#isKnown(channel));
     if (aside !== undefined)
-      logger.warn({ file: aside }, 'the channel backup in the data folder belongs to another seed: it was set aside');
+      logger.warn(
+        { file: aside },
+        'set aside a channel backup that this node cannot read: `runnel backup verify` on that file says why',
+      );
   }
 
   /** Connects to the peers of restored channels at the addresses in the backup. */
