@@ -19,7 +19,8 @@ export const isTowerPenalty = ({ kind, spend }: OutputRow, notes: NodeNotes | un
   spend?.by === 'us' &&
   notes?.towerPenalties.some((txid) => equals(txid, spend.txid)) === true;
 
-const ONE_WORD = /^\p{L}(?:[\p{L}\p{N}._-]*[\p{L}\p{N}])?$/u;
+/** Only ASCII: with lookalike or invisible letters, a peer's alias could pass for ours. */
+const ONE_WORD = /^[a-z](?:[\w.-]*[a-z0-9])?$/i;
 const PRONOUN = /^(?:i|me|we|us|you|it|they|them|both|neither|none|(?:no|some|any|every)(?:body|one|thing))$/i;
 /** Control characters, line breaks and quotation marks would let an alias escape from its quotes. */
 const UNSAFE = /[\p{C}\p{Zl}\p{Zp}\p{Quotation_Mark}]/u;

@@ -291,6 +291,8 @@ it.each([
   ['bob', 'alice paid bob'],
   ['this node', 'alice paid “this node”'],
   ['nobody', 'alice paid “nobody”'],
+  ['\u0430lice', 'alice paid “\u0430lice”'],
+  ['alice\u3164', 'alice paid “alice\u3164”'],
   ['$& 5 sat', 'alice paid “$& 5 sat”'],
   ['bob” twice, and “bob', 'alice paid the peer'],
   ['bob\u001b[2J', 'alice paid the peer'],
