@@ -52,7 +52,11 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
   await check(['close', 'bob', '--wait'], closed, /our commitment \d[^]*last journal entries/);
   const file = join(dataDir, 'channel.audit');
   await run(['audit', 'export', 'bob', '--out', file], { environment });
-  await check(['audit', 'verify', file], /^Everything in the file is correct[^]*closed cooperatively/, /funding key/);
+  await check(
+    ['audit', 'verify', file],
+    /^Everything in the file is correct[^]*closed cooperatively[^]*The aliases and the chain were not checked/,
+    /funding key/,
+  );
 }, 120_000);
 
 it.each<VerbName>(['keysend', 'rebalance', 'refund', 'invoice', 'open', 'close', 'spliceIn', 'withdraw'])(

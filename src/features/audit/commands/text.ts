@@ -1,6 +1,6 @@
+/** Renders audits for people. */
 import { satCell } from '../../../cli/render/cells.ts';
 import { nodeName } from '../../../cli/render/names.ts';
-/** Renders audits for people. */
 import { formatMsat } from '../../../common/amounts.ts';
 import { perVbyte } from '../../../common/feerates.ts';
 import { localTime } from '../../../common/local-time.ts';
@@ -46,26 +46,31 @@ export function renderProof(proof: StreamProof): string {
 
 /** A caveat that names a node id or a txid says that the file's author could have invented that peer or that splice. */
 const NAMES_AN_ID = /[0-9a-f]{64}/;
+/** This caveat says that the file omits the latest entries, so the balances in its story may be out of date. */
+const OMITS_ENTRIES = /^\d+ entries from /;
 
 /** The story has already put an unusual alias in quotes, and `nodeName` adds its own. */
 const partyName = (nodeId: string, alias: string | undefined): string =>
   nodeName(nodeId, alias?.replace(/^“(.*)”$/, '$1'));
 
-/** Renders the verdict and the story. Of the caveats, it includes those that would allow a forged file. */
+/** Renders the verdict and the story. Of the caveats, it includes those about a possible forgery or omitted entries. */
 export function briefReport(report: AuditReport): string {
   const { failure, story, channel, notChecked } = report;
   const parties =
     channel &&
     `${partyName(channel.nodeId, story?.aliases?.node)}, with ${partyName(channel.peerId, story?.aliases?.peer)}`;
+  const unchecked = story?.aliases ? 'The aliases and the chain were' : 'The chain was';
   return [
     headlineOf(report),
     failure && section('WHAT IS WRONG', failureText(failure)),
     channel &&
       `Channel ${channel.shortChannelId ?? channel.channelId.slice(0, 16)} on ${channel.network}, exported by ${parties}:`,
     story && storyText(story).replace(/^/gm, '  '),
-    ...notChecked.filter((each) => NAMES_AN_ID.test(each)).map((each) => paragraph(`Not proven: ${each}.`)),
+    ...notChecked
+      .filter((each) => NAMES_AN_ID.test(each) || OMITS_ENTRIES.test(each))
+      .map((each) => paragraph(`Not proven: ${each}.`)),
     notChecked.length > 0 &&
-      `The chain was not checked. --verbose lists all ${notChecked.length} facts that the file cannot prove.`,
+      `${unchecked} not checked. --verbose lists all ${notChecked.length} facts that the file cannot prove.`,
   ]
     .filter(Boolean)
     .join('\n');

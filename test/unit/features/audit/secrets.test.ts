@@ -5,6 +5,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { keyTree } from '../../../../src/bitcoin/keys/derivation.ts';
 import { verifyTexts } from '../../../../src/devnet/testing/simulated/audit-lines.ts';
 import { seedOf, signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
+import { briefReport } from '../../../../src/features/audit/commands/text.ts';
 import { entryLine } from '../../../../src/features/audit/entry-line.ts';
 import { headerLine } from '../../../../src/features/audit/header.ts';
 import { makeHeader, type SignedHeader } from '../../../../src/features/audit/make-header.ts';
@@ -116,6 +117,7 @@ describe('an export', () => {
     const report = verifyTexts(withheld.lines);
     expect(report).toMatchObject({ holds: true });
     expect(report.notChecked.join()).toContain('left out');
+    expect(briefReport(report)).toContain(`${length - offline} entries from ${offline} on, which are left out`);
 
     alice.reconnect();
     alice.settle();
