@@ -59,6 +59,13 @@ describe('a list as CSV', () => {
     }
   });
 
+  it('has plain digits in the amounts of a failure', async () => {
+    const [payment] = exampleOutput('payments').payments;
+    const failure = { code: 'no_route', message: 'No route for 1\u202f250\u202f000 sat' };
+    await start({ payments: async () => ({ total: 1, payments: [{ ...payment!, failure }] }) });
+    expect((await runnel('payments', '--csv')).stdout).toContain(',No route for 1250000 sat,');
+  });
+
   it('has every page, with the filters of the table', async () => {
     const [payment] = exampleOutput('payments').payments;
     let page = 0;

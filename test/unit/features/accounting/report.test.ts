@@ -138,4 +138,18 @@ describe('runnel audit report', () => {
     expect(text.stdout).toContain('the entries leave a remainder in 1 account');
     expect(readCsv(csv.stdout).filter(({ kind }) => kind === 'remainder')).toMatchObject([{ amount_msat: '-1234567' }]);
   });
+
+  it('has plain digits in the notes of the CSV', async () => {
+    const { mesh } = started;
+    const paymentHash = 'ab'.repeat(32);
+    const { invoice } = await mesh.node('bob').holdinvoice({ amountMsat: 25_000_000n, paymentHash });
+    const paying = mesh.node('alice').pay({ invoice });
+    await expect
+      .poll(async () => (await mesh.node('bob').invoices({ paymentHash })).invoices[0]?.status)
+      .toBe('accepted');
+    const { stdout } = await report('--csv');
+    await mesh.node('bob').cancelinvoice({ paymentHash });
+    await paying;
+    expect(stdout).toContain('includes 25000 sat in outgoing HTLCs');
+  });
 });

@@ -1,5 +1,7 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
+import { FUNDED_UNSEEN } from '../../../../machines/channel/dual-funding/lost-attempts.ts';
+import { SPLICED_UNSEEN } from '../../../../machines/channel/resolution/found-splices.ts';
 import { encodeMessage } from '../../../../protocols/wire/messages.ts';
 import { decodedMessage, decodeEntry, decodeWire } from '../../../../src/lightning/channels/decoded.ts';
 import { entryWords, failureWords } from '../../../../src/lightning/channels/entry-words.ts';
@@ -38,6 +40,21 @@ describe('a journal entry in words', () => {
 
   it.each([
     ['data_lost', 'you', 'the channel was restored from a static backup, without its state'],
+    [
+      FUNDED_UNSEEN.code,
+      FUNDED_UNSEEN.reason,
+      'data loss: a funding transaction that this node has no record of is confirmed',
+    ],
+    [
+      SPLICED_UNSEEN.code,
+      SPLICED_UNSEEN.reason,
+      'data loss: a splice transaction that this node has no record of is confirmed',
+    ],
+    [
+      'peer_error',
+      SPLICED_UNSEEN.reason,
+      `the peer says: “${SPLICED_UNSEEN.reason}” (by “this node” the peer means itself)`,
+    ],
     ['bad_signature', 'why', 'why'],
     ['peer_error', '', 'the peer sent an error without a text'],
     ['peer_error', 'no', 'the peer says: “no”'],

@@ -7,6 +7,7 @@ import { makeInvoice, writeBolt12Invoice } from '../../../../protocols/offer/inv
 import { MAX_MSAT } from '../../../../protocols/units.ts';
 import { encodeFeatures } from '../../../../protocols/wire/features.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
+import { hintOf } from '../../../../src/api/errors.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { settled, VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { Budgets, costOf } from '../../../../src/lightning/payments/budgets/budgets.ts';
@@ -372,6 +373,12 @@ describe('a budget', () => {
       );
     const limits = [{ perDayMsat: 350n }, { perDayMsat: 349n }, { perHostDayMsat: 150n }, { perHostDayMsat: 149n }];
     expect(limits.map(check)).toEqual([undefined, 'budget_exceeded', undefined, 'budget_exceeded']);
+  });
+
+  it.each(['perDayMsat', 'perHostDayMsat'])('of a day has a hint that names the daily limit (%s)', (limit) => {
+    const purchase = { url: 'https://a.example/', [limit]: 1n };
+    const error = thrownBy(() => setUp([]).budgets.checkPurchase(inFlight(40n, { tokenId: 1 }), fake(purchase)));
+    expect(hintOf(error)).toMatch(/^raise the daily limit/);
   });
 
   it('of a day gives allowances what is left, and counts each for a day after its ten minutes', () => {

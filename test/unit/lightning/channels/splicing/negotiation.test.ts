@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { defaultPolicy } from '../../../../../machines/channel/policy.ts';
 import { displayTxid } from '../../../../../protocols/hex.ts';
 import { encodeFeatures } from '../../../../../protocols/wire/features.ts';
+import { hintOf, kindOf } from '../../../../../src/api/errors.ts';
 import { settled, VirtualClock } from '../../../../../src/devnet/testing/virtual-clock.ts';
 import { SpliceChecker } from '../../../../../src/lightning/channels/splicing/splice-checker.ts';
 import { Splicer } from '../../../../../src/lightning/channels/splicing/splicer.ts';
@@ -107,6 +108,12 @@ describe('a splice of our own', () => {
   ])('says why it cannot begin: %s (%#)', (reason, channel, world, order) => {
     const { splicer, list } = setUp(channel, world);
     expect(thrownBy(() => splicer.preview(list[0], order))?.message ?? 'it can').toContain(reason);
+  });
+
+  it('tells the caller to try again if the channel is quiescent', () => {
+    const { splicer, list } = setUp({ isPaused: true }, {});
+    const error = thrownBy(() => splicer.preview(list[0], out()));
+    expect([kindOf(error), hintOf(error)]).toEqual(['unavailable', expect.stringMatching(/^try again once/)]);
   });
 
   it.each<Fake[]>([
@@ -220,6 +227,7 @@ describe("the check of a peer's splice or dual funding", () => {
     [/^abortSplice .*channel.splice_peers/, { splicePeers: [] }],
     [/^abortSplice .*at least 1001/, { chain: { feeratePerKw: async () => 4_004 } }],
     [/^abortSplice too much risk$/, risky],
+    [/^abortSplice at most 5000 sat$/, { risk: { spliceFault: () => 'at most 5\u202f000 sat' } }],
     [/^spliceApproved $/, { ...input, ...risky }],
     [/^abortSplice .*unknown or spent/, { ...input, chain: spentBy(8), data: { splices: [attempt()] } }],
     [/^spliceApproved $/, { ...input, chain: spentBy(7), data: { splices: [attempt()] } }],
