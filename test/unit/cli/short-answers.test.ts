@@ -84,6 +84,21 @@ describe('a summary', () => {
     );
   });
 
+  it('of the overview shows alarms and losses', () => {
+    const overview = exampleOutput('overview');
+    const { alarms } = exampleOutput('pending');
+    expect(render('overview', { ...overview, alarms, fees: { ...overview.fees, lostMsat: 7_000n } })).toMatch(
+      /lost by forwarding +7 sat[^]*ALARMS/,
+    );
+  });
+
+  it('of a failed payment says why it failed', () => {
+    const failure = { code: 'no_route', message: 'bob is offline' };
+    expect(render('payment', { ...exampleOutput('payment'), status: 'failed', failure })).toMatch(
+      /^status +failed[^]*failure +bob is offline/,
+    );
+  });
+
   it.each(['overview', 'balance'] as const)('of %s warns about the fee reserve', (name) => {
     const output = exampleOutput(name);
     expect(render(name, { ...output, onchain: { ...output.onchain, warning: 'too few UTXOs' } })).toContain(

@@ -132,3 +132,14 @@ it('names the amount that a failed refund lacks, and refunds the whole sale once
   await pay(alice, shop, 4_000_000n);
   expect((await refund()).refundedMsat).toBeGreaterThanOrEqual(4_950_000n);
 }, 60_000);
+
+it('names no missing amount if a failed refund had enough liquidity', async () => {
+  const { alice, shop, unreachable } = await meshFor({
+    nodes: ['alice', 'shop', 'unreachable'],
+    channels: [['shop', 'alice']],
+  });
+  const { invoice, paymentHash } = await shop.invoice({ amountMsat: 5_000_000n });
+  await alice.pay({ invoice });
+  const { failure } = await shop.refund({ paymentHash, invoice: (await unreachable.invoice({})).invoice });
+  expect(failure).toMatchObject({ code: 'no_route', message: expect.not.stringContaining('To refund') });
+}, 60_000);
