@@ -30,7 +30,7 @@ export interface ClosingParameters extends ClosingFunds {
   /** The scripts from the two `shutdown` messages. */
   readonly localScriptpubkey: Uint8Array;
   readonly remoteScriptpubkey: Uint8Array;
-  /** An output below this limit is left out. */
+  /** An output below this limit is omitted from the closing transaction. */
   readonly dustLimitSatoshis: Sat;
   /**
    * The higher of the two nodes' dust limits. When we verify the peer's signature, we also accept a closing transaction
@@ -58,8 +58,8 @@ export interface BuiltClosing {
 
 const SEQUENCE_FINAL = 0xffffffff;
 /**
- * The size of a closing transaction in bytes, excluding outputs and witness. The terms are the version, input count,
- * input, output count and locktime.
+ * The size of a closing transaction in bytes, excluding outputs and witness. We add up the sizes of the version, input
+ * count, input, output count and locktime.
  */
 const BYTES_WITHOUT_OUTPUTS = 4 + 1 + 41 + 1 + 4;
 /** The size of an output in bytes, excluding the script: 8 for the amount, and 1 for the script length. */

@@ -15,7 +15,7 @@ const HALF = 2 ** 24;
 const SEQUENCE_MARK = 0x80;
 const LOCKTIME_MARK = 0x20;
 
-/** `open_channel` and `accept_channel` carry these payment basepoints. */
+/** The payment basepoints from `open_channel` and `accept_channel`. */
 export interface PaymentBasepoints {
   readonly openerPaymentBasepoint: Uint8Array;
   readonly accepterPaymentBasepoint: Uint8Array;

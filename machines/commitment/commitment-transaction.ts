@@ -36,7 +36,9 @@ export interface CommitmentParameters extends PaymentBasepoints {
   readonly localIsOpener: boolean;
   /** The dust limit of the commitment's owner. */
   readonly dustLimitSatoshis: Sat;
-  /** The delay that the other node imposed on the owner, in blocks. */
+  /**
+   * How many blocks the commitment's owner must wait before spending its own funds. The other node chose this delay.
+   */
   readonly toSelfDelay: number;
 }
 
@@ -56,8 +58,8 @@ export interface BalanceOutput extends Output {
 }
 
 /**
- * The output of an HTLC, with the unsigned transaction that spends it: HTLC-timeout for an offered HTLC, HTLC-success
- * for a received one.
+ * An HTLC output, together with its unsigned second-stage transaction. That transaction is HTLC-timeout for an offered
+ * HTLC, and HTLC-success for a received HTLC.
  */
 export interface HtlcOutput extends Output {
   readonly kind: 'htlc';
@@ -79,7 +81,7 @@ export interface BuiltCommitment {
   readonly transaction: Transaction;
   /** 32 bytes in internal order. */
   readonly txid: Txid;
-  /** The outputs are in the transaction's order. */
+  /** All outputs, in the order in which they appear in the transaction. */
   readonly outputs: readonly CommitmentOutput[];
   /** The HTLC outputs, sorted by output index. The `htlc_signature`s in `commitment_signed` use the same order. */
   readonly htlcs: readonly HtlcOutput[];
@@ -135,7 +137,7 @@ export function buildCommitment(
   const { anchors, version } = FORMATS[format];
   if (anchors === 'shared') unplaced.push(sharedAnchor(feeOf(parameters, unplaced)));
   if (anchors === 'each') {
-    // A node has an anchor only if it has something at stake in this transaction.
+    // A side gets an anchor only if it has something at stake: its own balance output, or any untrimmed HTLC.
     if (hasToLocal || untrimmed.length > 0) unplaced.push(anchor('local_anchor', parameters.localFundingPubkey));
     if (hasToRemote || untrimmed.length > 0) unplaced.push(anchor('remote_anchor', parameters.remoteFundingPubkey));
   }
@@ -253,7 +255,7 @@ function sharedAnchor(leftSat: Sat) {
 type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
 
 /**
- * Wraps `scriptOf` in a cache keyed by public key. We use it for scripts that stay the same in all commitments of a
+ * Wraps `scriptOf` in a cache keyed by public key. The cache is for scripts that stay the same in all commitments of a
  * channel.
  */
 function scriptsByKey(scriptOf: (pubkey: Uint8Array) => Uint8Array): (pubkey: Uint8Array) => Scripts {

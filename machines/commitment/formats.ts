@@ -5,14 +5,15 @@
 import type { CommitmentFormat } from './spec.ts';
 
 /**
- * The transaction version for TRUC (BIP 431). A TRUC transaction can be relayed with zero fee if it is packaged with a
- * CPFP child. While unconfirmed, it may have only one child, which must be small. Any unconfirmed parent must also be a
- * TRUC transaction.
+ * The transaction version for TRUC (BIP 431). These relay rules apply to a TRUC transaction:
+ * - It may pay zero fee if it is packaged with a CPFP child.
+ * - While unconfirmed, it may have only one child, and that child must be small.
+ * - If it has an unconfirmed parent, that parent must also be a TRUC transaction.
  */
 export const TRUC_VERSION = 3;
 
 export interface FormatRules {
-  /** The commitment and its HTLC transactions have this version. */
+  /** The transaction version of the commitment and its HTLC transactions. */
   readonly version: 2 | typeof TRUC_VERSION;
   /** Whether the commitment pays a fee, at a feerate that the opener sets. If false, the feerate is always 0. */
   readonly hasFeerate: boolean;
@@ -26,7 +27,7 @@ export interface FormatRules {
    * can be spent while the commitment is unconfirmed.
    */
   readonly outputDelay: 0 | 1;
-  /** `to_remote` pays to the same key in all commitments. */
+  /** True if `to_remote` pays to the same key in all commitments. */
   readonly hasStaticRemoteKey: boolean;
   /**
    * The upper limit for `max_accepted_htlcs`. The usual limit is 483, so that commitment_signed fits in one message and

@@ -8,7 +8,7 @@ export interface FundingOutput {
   readonly scriptPubkey: Uint8Array;
 }
 
-/** A 33-byte funding public key with its 64-byte signature over the transaction that spends the funding output. */
+/** A funding public key (33 bytes) and a signature by that key (64 bytes), for spending the funding output. */
 export interface FundingSignature {
   readonly fundingPubkey: Uint8Array;
   readonly signature: Uint8Array;

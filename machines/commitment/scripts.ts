@@ -50,8 +50,8 @@ export function toLocalScript(
 }
 
 /**
- * Returns the witness script of `to_remote` in an anchor channel, with its one-block delay. Other formats pay to the
- * P2WPKH of `remotePubkey`.
+ * Returns the witness script of `to_remote` in the `anchors` format. The script imposes a one-block delay. In other
+ * formats, `to_remote` pays to the P2WPKH of `remotePubkey`.
  */
 export function toRemoteAnchorsScript(remotePubkey: Uint8Array): Uint8Array {
   return script.compile([remotePubkey, opcodes.OP_CHECKSIGVERIFY, opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY]);

@@ -57,8 +57,8 @@ export function generateSecret(seed: Uint8Array, index: number): Uint8Array {
 }
 
 /**
- * Implements `derive_secret` of BOLT 3. `base` must be the secret whose index equals `index` with the lowest `bits`
- * bits cleared.
+ * Implements `derive_secret` of BOLT 3: derives the secret at `index` from the secret `base`. Clearing the lowest
+ * `bits` bits of `index` must give the index of `base`.
  */
 export function deriveSecret(base: Uint8Array, bits: number, index: number): Uint8Array {
   let secret = base;

@@ -23,7 +23,8 @@ export function commitmentSighash(built: BuiltCommitment): Uint8Array {
 /**
  * Returns the sighash of the HTLC transaction for `built.htlcs[index]`. The sighash depends on `signer`:
  * - `remote`: the hash for the `htlc_signature` in `commitment_signed`.
- * - `local`: the hash that the commitment's owner signs with SIGHASH_ALL, if no inputs or outputs are added.
+ * - `local`: the hash that the commitment's owner signs with SIGHASH_ALL. This hash is valid only if the owner adds no
+ *   inputs or outputs.
  */
 export function htlcSighash(built: BuiltCommitment, index: number, signer: 'local' | 'remote'): Uint8Array {
   const { transaction, witnessScript, amountSat } = htlcAt(built, index);

@@ -86,8 +86,8 @@ export function dustThreshold(script: Uint8Array): Sat {
 export const isDust = ({ amountSat, scriptPubkey }: Output): boolean => amountSat < dustThreshold(scriptPubkey);
 
 /**
- * Returns the minimum relay fee of the transaction. To replace an earlier transaction by RBF, this transaction must pay
- * at least that amount on top of the earlier fee.
+ * Returns the minimum relay fee of a closing transaction. This amount is also the minimum fee increase if the
+ * transaction replaces an earlier one by RBF.
  */
 export const relayFeeOf = ({ outputs }: BuiltClosing): Sat =>
   closingRelayFee(outputs.map(({ scriptPubkey }) => scriptPubkey));

@@ -11,7 +11,7 @@ export interface StateSums {
   readonly direction: HtlcDetails['direction'];
   count: number;
   amountMsat: Msat;
-  /** The total of the HTLCs whose preimage is known. */
+  /** The total amount of the HTLCs whose preimage is known. */
   fulfilledMsat: Msat;
   /** The number of HTLCs below the dust limit. */
   dustCount: number;

@@ -53,7 +53,9 @@ export interface Construction extends ConstructionTerms {
   readonly unsent: readonly Addition[];
   readonly inputs: readonly AddedInput[];
   readonly outputs: readonly AddedOutput[];
-  /** Counts the peer's tx_add_input and tx_add_output messages, and the total size of its `prevtx` fields. */
+  /**
+   * How many tx_add_input and tx_add_output messages the peer has sent, and the total size of their `prevtx` fields.
+   */
   readonly received: { readonly inputs: number; readonly outputs: number; readonly prevtxBytes: number };
   readonly failure: string | undefined;
 }
@@ -65,7 +67,8 @@ export interface OfferedInput {
 }
 
 /**
- * Returns the initial construction state. If we are the initiator, our additions include the shared input and output.
+ * Returns the initial state of the transaction construction. If we are the initiator, we also contribute the shared
+ * output and any shared input.
  */
 export function newConstruction(
   terms: ConstructionTerms,

@@ -8,7 +8,10 @@ export type InteractiveEvent = { readonly type: 'begin' } | Change | MessageOf<'
 /** Each effect is a message for the peer. */
 export type InteractiveEffect = Addition | MessageOf<'tx_complete'>;
 type Context = ActorContext<Construction, InteractiveEffect | Unexpected>;
-/** The states in which the statechart waits for an event, or has finished. It leaves all other states immediately. */
+/**
+ * The states in which the statechart can come to rest, either to wait for an event or because it has finished. All
+ * other states are transient.
+ */
 export type InteractiveState = 'agreed' | 'theirTurn' | 'theirLastTurn' | 'complete' | 'failed';
 
 const { step, always } = stepsOf<Construction, InteractiveEffect, InteractiveEvent>();
@@ -30,8 +33,8 @@ const addNext = { guard: 'hasMoreToAdd', target: 'theirTurn', actions: 'addNext'
 const refuse = { guard: 'isInvalid', target: 'failed', actions: 'noteInvalid' } as const;
 
 /**
- * The statechart of the interactive-tx protocol. Its state is stored in the channel's data, so it needs no journal
- * apart from the channel's.
+ * The statechart of the interactive-tx protocol. This statechart needs no journal of its own, because its state is
+ * stored as part of the channel's data.
  */
 export const interactiveMachine = setup({
   types: {

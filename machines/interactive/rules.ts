@@ -22,12 +22,12 @@ import { BARE_INPUT_WEIGHT, COMMON_WEIGHT, outputWeight, SHARED_INPUT_WEIGHT } f
 export type Fault = string | undefined;
 
 /**
- * The maximum number of inputs, and also of outputs, from BOLT 2, "The tx_complete Message". This limit keeps the
- * transaction far below the maximum weight.
+ * The maximum number of inputs in the transaction. The same limit applies to outputs
+ * (BOLT 2, "The tx_complete Message"). This limit keeps the transaction far below the maximum weight.
  */
 export const MAX_COUNT = 252;
 /**
- * The limit on the number of tx_add_input messages from the peer, and separately on tx_add_output messages
+ * Limits how many tx_add_input messages the peer may send. The same limit applies separately to tx_add_output messages
  * (BOLT 2, "The tx_add_input Message" and "The tx_add_output Message").
  */
 const MAX_MESSAGES = 4_096;
@@ -42,7 +42,7 @@ const MAX_PREVTX_BYTES = 1_000_000;
  */
 export const LEGACY_DUST_SAT = 546n;
 
-/** Returns whether a script is a version byte and one push of 2 to 40 bytes (BIP 141). */
+/** Returns whether `script` is a witness program: a version byte followed by one push of 2 to 40 bytes (BIP 141). */
 export function isWitnessProgram(script: Uint8Array): boolean {
   const [version = -1, length = 0] = script;
   const isVersion = version === 0 || (version >= 0x51 && version <= 0x60);
@@ -127,8 +127,10 @@ export function completionFault(construction: Construction): Fault {
 }
 
 /**
- * Checks that the peer's inputs are worth enough to pay for the peer's contribution, outputs and share of the fee. We
- * compute that share from the minimum weight of everything that the peer added.
+ * Checks that the peer's inputs cover the sum of:
+ * - the peer's contribution to the shared output
+ * - the peer's own outputs
+ * - the peer's share of the fee, computed from the minimum weight of everything that the peer added
  */
 function feeFault(construction: Construction): Fault {
   const { isInitiator, sharedInput, sharedOutput, remoteContributionSat, feeratePerKw } = construction;

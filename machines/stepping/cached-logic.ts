@@ -16,7 +16,7 @@ type Action =
 
 const logics = new WeakMap<AnyStateMachine, AnyStateMachine>();
 
-/** The transitions of one microstep, with the active states before and after it. */
+/** The transitions taken together in one XState microstep, and the active states before and after that microstep. */
 export interface TakenTogether {
   readonly transitions: readonly Transition[];
   readonly before: readonly AnyStateNode[];

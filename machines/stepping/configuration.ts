@@ -29,7 +29,7 @@ export interface Candidates {
   readonly own: readonly Transition[];
 }
 
-/** A trie of cached microsteps, keyed by their sequence of transitions. */
+/** A trie of cached microsteps. The key of a microstep is the sequence of transitions that it takes. */
 interface Known {
   microstep?: Microstep;
   readonly after: Map<Transition, Known>;
@@ -42,7 +42,10 @@ interface Known {
 export class Configuration {
   /** A snapshot with these states and an empty context. */
   readonly snapshot: AnyMachineSnapshot;
-  /** One list per active leaf state. Each list has the leaf's eventless transitions first, then its ancestors'. */
+  /**
+   * The eventless transitions, as one list per active leaf state. Each list starts with the transitions of the leaf
+   * itself, followed by the transitions of its ancestors.
+   */
   readonly eventless: readonly (readonly Transition[])[];
   readonly #all: Configurations;
   readonly #candidates = new Map<string, Candidates>();
@@ -89,8 +92,9 @@ export class Configurations {
   }
 
   /**
-   * Returns the configuration for the snapshot's active states. The same states in a different order count as a
-   * different configuration, because XState runs parallel regions in the order of this list.
+   * Returns the configuration for the snapshot's active states. The order of the states matters, because XState runs
+   * parallel regions in that order. If two snapshots list the same states in different orders, they get different
+   * configurations.
    */
   of(snapshot: AnyMachineSnapshot): Configuration {
     let found = this.#byNodes.get(snapshot._nodes);
@@ -121,8 +125,8 @@ export class Configurations {
   }
 
   /**
-   * Returns a dry-run copy of the machine that takes exactly these transitions. It lists actions without running them,
-   * and all its guards return false.
+   * Returns a copy of the machine for a dry run. The copy takes exactly the given `transitions`, and lists their
+   * actions without running them. All guards of the copy return false.
    */
   #dryMachine(transitions: readonly Transition[]): AnyStateMachine {
     const { machine } = this;
@@ -157,7 +161,7 @@ function candidatesOf(node: AnyStateNode, active: readonly AnyStateNode[], event
   };
 }
 
-/** Returns the done events of the newly completed states, innermost first. */
+/** Returns an `xstate.done.state` event for each state that has just completed, innermost state first. */
 function doneEvents(before: readonly AnyStateNode[], after: readonly AnyStateNode[]): AnyEventObject[] {
   return after
     .filter((node) => isComplete(node, after) && !isComplete(node, before))

@@ -13,7 +13,7 @@ export interface FeatureContract {
   readonly methods: Methods;
   /** Maps each of the feature's alarm codes to advice for the operator. */
   readonly alarms?: Readonly<Record<string, string>>;
-  /** Converts the feature's `settings` tables into its options. */
+  /** Converts the feature's section of the configuration (its `settings` tables) into the feature's options. */
   readonly optionsOf?: (tables: never) => object;
 }
 
@@ -23,7 +23,7 @@ export interface Own<Contract extends FeatureContract, Adapters = unknown> {
   readonly alarms: Pick<Alarms<keyof Contract['alarms'] & string>, 'raise' | 'clear' | 'list'>;
 }
 
-/** A running feature. The hooks below appear in the order in which they occur in the node's lifecycle. */
+/** A running feature. The hooks below are listed in the order of the node's lifecycle, from startup to shutdown. */
 export interface Running<Table extends Methods = Methods> {
   readonly api: Answers<Table>;
   /**
@@ -31,7 +31,7 @@ export interface Running<Table extends Methods = Methods> {
    * decision about money.
    */
   readonly slots?: Partial<Slots>;
-  /** Writes the feature's rows in the transaction of each turn. */
+  /** Hooks that let the feature save its state in the database transaction of each turn. */
   readonly turn?: Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>;
   /** Called once channels and payments are loaded. The chain backend may not be available yet. */
   loaded?(): void | Promise<void>;
@@ -50,7 +50,10 @@ export interface Running<Table extends Methods = Methods> {
 
 export interface Feature<Contract extends FeatureContract, Adapters, Made> {
   readonly contract: Contract;
-  /** The feature's migrations, keyed by component name. The names must never change. Migrations run before `create`. */
+  /**
+   * The feature's migrations, keyed by component name. Component names must never change. The migrations run before
+   * `create`.
+   */
   readonly migrations?: Readonly<Record<string, readonly Migration[]>>;
   terms?(options: Own<Contract, Adapters>['options']): FeatureTerms;
   /** Creates the feature's components. They must stay idle until a hook or an API method is called. */

@@ -1,6 +1,6 @@
 /**
- * Wires up a node's components. Each function here implements one component's callbacks. Through these callbacks, a
- * component can reach the components that were created after it.
+ * Wires up a node's components. Each function here implements the callbacks of one component. The callbacks let that
+ * component call other components, including those that are created later.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
@@ -108,7 +108,7 @@ export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
   };
 }
 
-/** Notifies the other components of a changed channel, once the turn is written. */
+/** Tells the node's components that a channel has changed. Called after the turn is written to the database. */
 function channelChanged(
   parts: NodeParts,
   channel: LiveChannel,
@@ -166,7 +166,10 @@ export function releasePeer({ channels, peerStreams, features, peers }: NodePart
   if (!Object.values(features).some((feature) => feature.needsPeer?.(nodeId))) peers.unwant(nodeId);
 }
 
-/** Notifies the other components of a changed stream channel, once the turn is written. */
+/**
+ * Returns a listener that tells the node's components when a stream channel has changed. The listener is called after
+ * the turn is written to the database.
+ */
 export function streamListener({ onchainResolver, backups, peerStreams, options }: NodeParts): StreamListener {
   const { clock, events } = options;
   return (stream, before) => {
@@ -180,14 +183,15 @@ export function streamListener({ onchainResolver, backups, peerStreams, options 
   };
 }
 
-/** Returns the components that take part in every turn, and the callbacks that handle a failed turn. */
+/** Returns the dispatcher's handlers: the components that take part in every turn, and the callbacks for failures. */
 export function turnHandlers(parts: NodeParts): TurnHandlers {
   const { channels, payments, feed, streams, backups, onchainResolver, opener, accepter, dispatcher } = parts;
   const { logger, onFatal } = parts.options;
   return {
     channels,
     payments,
-    // `moneyFeed`, the log of money events, comes last because it records the changes written by the others.
+    // `moneyFeed`, the log of money events, must come last in this list, because it records the changes that the other
+    // components have written.
     others: [
       parts.offers,
       feed,
@@ -204,11 +208,11 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
       onchainResolver.update();
       opener.abortLost('the turn was discarded');
       accepter.forgetLost();
-      // A storage failure stops the node, but never closes a channel.
+      // Stop the node if the storage has failed. We never close a channel because of a storage failure.
       if (error instanceof StorageError && error.endsTransaction) onFatal(error);
     },
-    // The turn is on disk, but some of its messages were not sent. Stop the node: after a restart, it retransmits those
-    // messages from the stored state.
+    // The turn is on disk, but some of its messages were not sent, so stop the node. After a restart, the node
+    // retransmits those messages from its stored state.
     onReleaseFailed(error) {
       logger.error({ err: error }, 'a turn was committed, but some of its effects failed: the node must stop');
       onFatal(error);
@@ -216,7 +220,10 @@ export function turnHandlers(parts: NodeParts): TurnHandlers {
   };
 }
 
-/** Notifies the components of a block, once the turn that processed the block is written. */
+/**
+ * Returns the callbacks that notify the node's components of chain events. A block is reported only after the turn that
+ * processed the block has been written to the database.
+ */
 export function blockHandlers(parts: NodeParts): BlockHandlers {
   const {
     funding,
@@ -295,8 +302,9 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     disconnectBackoff: parts.disconnectBackoff,
     allowance: new SpliceRateLimit(clock),
     // Handles gossip that arrives as a direct peer message. BOLT 8 peers send all their gossip this way. The
-    // `channel_update` of a private channel also arrives this way, whichever transport the peer uses. The gossip store
-    // rejects updates for private channels, so we keep them separately for our route hints (BOLT 7).
+    // `channel_update` of a private channel also arrives this way, whichever transport the peer uses. We need such
+    // updates for our route hints (BOLT 7), but the gossip store rejects them, so they are saved separately in
+    // `updates`.
     onGossip(nodeId, bytes) {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },
@@ -347,8 +355,8 @@ const both = (one: Promise<void> | undefined, other: Promise<void> | undefined):
   one === undefined || other === undefined ? (one ?? other) : one.then(() => other);
 
 /**
- * Handles a peer that sent forged gossip, and returns true if we stay connected. BOLT 7 allows us to disconnect such a
- * peer. We stay connected if we have a channel with the peer, because that channel's funds are at stake.
+ * Handles a peer that sent forged gossip, and returns true if we stay connected. Although BOLT 7 allows us to
+ * disconnect, we stay connected if we have a channel with the peer, because that channel's funds are at stake.
  */
 function keepsMisbehavingPeer({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
   gossip.peerDistrusted(nodeId);

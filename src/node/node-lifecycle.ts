@@ -24,15 +24,17 @@ export class NodeLifecycle {
     await this.join();
   }
 
-  /** Restores channels and payments from disk. The API can then show them, even if the chain backend is unavailable. */
+  /**
+   * Restores channels and payments from disk, so that the API can show them even if the chain backend is unavailable.
+   */
   async load(): Promise<void> {
     const { gossip, liquidityStore, liquidity, funding, channels, payments } = this.#parts;
     gossip.start();
     liquidityStore.attach(liquidity);
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
-    // Load the payments before the channels get their `restored` event, which makes each channel repeat its HTLC
-    // notifications. To handle such a notification, a payment must know what it last asked the channel to do.
+    // Load the payments before the channels get their `restored` event. That event makes each channel repeat its HTLC
+    // notifications, and a payment can handle those only if it knows its own last request to the channel.
     await payments.start();
     for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }
@@ -57,7 +59,8 @@ export class NodeLifecycle {
     this.#parts.peerStorage.restorer.start();
     for (const feature of Object.values(this.#parts.features)) feature.beforePeers?.();
     await network.start(networkHandlers(this.#parts));
-    // If the node was stopped during `network.start`, the network has started anyway, so stop it again.
+    // A shutdown may have begun while we awaited `network.start`. In that case the network has started anyway, so stop
+    // it here.
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));

@@ -2,6 +2,6 @@ import type { CoreParts } from '../api/core-parts.ts';
 import type { AnyFeature } from './feature.ts';
 
 export interface NodeParts extends CoreParts {
-  /** Filled in after all core components have been created. */
+  /** The running features, keyed by name. They are added after all core components have been created. */
   readonly features: Readonly<Record<string, ReturnType<AnyFeature['create']>>>;
 }

@@ -1,5 +1,6 @@
 /**
- * Reads every row of a large database, and checks that each row is in its table's indexes.
+ * Checks a large database for damage. The check reads every row, and verifies that the row appears in the indexes of
+ * its table.
  *
  * We avoid SQLite's built-in integrity checks for two reasons:
  * - They hold one read transaction open for minutes, during which the write-ahead log keeps growing.
@@ -12,7 +13,7 @@ import { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 
-/** How often we test whether a check is due. This is also the delay between startup and the first check. */
+/** The interval at which we poll to see if a database check is due. The first poll happens this long after startup. */
 const WAIT_MS = 60_000;
 const REST_MS = 24 * 60 * 60_000;
 const SLICE_MS = 2;
@@ -94,8 +95,10 @@ const namesOf = (database: Database, sql: string, ...parameters: string[]): stri
   database.all<{ name: string }>(sql, ...parameters).map(({ name }) => name);
 
 /**
- * Checks a batch of rows after the given key, and returns the key of the last row. Returns an empty key at the end of
- * the table, and undefined if it finds damage.
+ * Checks the next batch of rows, starting after the key `after`. Returns one of:
+ * - the key of the last row checked
+ * - an empty array, at the end of the table
+ * - undefined, if the batch is damaged
  */
 type Reader = (after: readonly SqlValue[]) => SqlValue[] | undefined;
 
@@ -111,8 +114,11 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
   ];
   return (after) => {
     const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
-    // The key columns get a `_sat` alias only so that `Database` returns integer keys as signed bigints. `is_sound`
-    // repeats the `follows` condition of the WHERE clause, because a damaged B-tree may return rows out of order.
+    // Each key column gets an alias that ends in `_sat`, even though it is not an amount. This suffix makes `Database`
+    // return integers as signed bigints.
+    //
+    // The `follows` condition appears both in the WHERE clause and in `is_sound`. We check it twice because a damaged
+    // B-tree may return rows out of order.
     const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
         ${[follows, ...conditions].join(' AND ')} AS is_sound
       FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;
@@ -127,8 +133,8 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
 }
 
 /**
- * Returns one SQL condition per index. A condition is false if the row aliased as `a` belongs in the index but is
- * missing from it. Indexes on expressions are skipped.
+ * Returns one SQL condition per index of `table`. Each condition tests the row aliased as `a`, and is false if that row
+ * should be in the index but is missing. Indexes on expressions are skipped.
  */
 function indexConditions(database: Database, table: string, key: readonly string[]): string[] {
   const indexes = database.all<{ name: string; sql: string | null }>(
@@ -157,6 +163,6 @@ function saveProgress(path: string, progress: Progress): void {
   try {
     writeFileSync(progressPathOf(path), serialize(progress), { mode: 0o600 });
   } catch {
-    // Losing the progress only means that some rows are checked again after a restart.
+    // Ignore the error. If the progress is not saved, we merely check some rows again after a restart.
   }
 }

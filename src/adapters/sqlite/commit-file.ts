@@ -1,6 +1,6 @@
 /**
- * Stores the number of the last commit outside SQLite's files. This lets us detect when those files have been replaced
- * by an older copy.
+ * Stores the number of the last database commit in a separate file, outside SQLite. This lets us detect that the
+ * database has been replaced by an older copy.
  */
 import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -11,17 +11,23 @@ import { identityOf, stampOf } from './file-stamp.ts';
 
 export interface NotedCommit {
   readonly databaseId: string;
-  /** The number of the last commit. The value 0 means that the database may not contain `databaseId` yet. */
+  /**
+   * The number of the last commit. The special value 0 means that `databaseId` may not have been written to the
+   * database yet.
+   */
   readonly number: number;
 }
 
 /**
- * Returns the path of the commit file. Its name deliberately does not match `runnel.db*`, so the commit file stays
- * behind when an operator moves or copies the database files.
+ * Returns the path of the file that stores the last commit number. The file's name deliberately does not match
+ * `runnel.db*`, so that the file stays behind when an operator moves or copies the database files.
  */
 export const commitPathOf = (databasePath: string): string => join(dirname(databasePath), 'last-commit');
 
-/** Formats the commit file's record. Its length is fixed and far below a disk sector, so overwriting it is atomic. */
+/**
+ * Formats the only line of the commit file. The line has a fixed length and is much smaller than a disk sector, so it
+ * can be overwritten atomically.
+ */
 function lineOf({ databaseId, number }: NotedCommit): string {
   const text = `${databaseId} ${String(number).padStart(16, '0')}`;
   return `${text} ${crc32(text).toString(16).padStart(8, '0')}\n`;
@@ -73,7 +79,8 @@ export class CommitFile {
   close(): void {
     try {
       fsyncSync(this.#file);
-      // Remove the stamp (see file-stamp.ts), which older versions of Runnel would treat as damage.
+      // Truncate the file to remove the copy-detection stamp at its end (see file-stamp.ts). Older versions of Runnel
+      // would consider a file with a stamp to be damaged.
       ftruncateSync(this.#file, lineOf({ databaseId: this.#databaseId, number: 0 }).length);
     } finally {
       closeSync(this.#file);

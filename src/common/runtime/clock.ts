@@ -31,5 +31,5 @@ export const foregroundClock: Clock = {
   },
 };
 
-/** Returns `size` random bytes: from a cryptographic source in a node, from a seeded generator in the simulation. */
+/** Returns `size` random bytes. A real node uses a cryptographic source, and the simulation uses a seeded generator. */
 export type RandomBytes = (size: number) => Uint8Array;

@@ -31,13 +31,13 @@ export interface TurnHandlers {
   readonly channels: TurnParticipant<ChannelTurnEvent>;
   readonly payments: TurnParticipant<PaymentsEvent>;
   /**
-   * Components that receive no events but are persisted as part of a turn. These are the wallet and the node's position
-   * in the chain.
+   * Components that receive no events, but are persisted as part of a turn. Examples are the wallet and the node's
+   * position in the chain.
    */
   readonly others?: readonly Pick<TurnParticipant<never>, 'persist' | 'committed' | 'reset'>[];
   /** Called after a turn is discarded. A discarded turn has written nothing and sent nothing. */
   readonly onDiscarded: (error: unknown) => void;
-  /** Called when an `afterCommit` action has thrown, which is a bug. The other actions still run. */
+  /** Called when an `afterCommit` action throws, which indicates a bug. The remaining actions still run. */
   readonly onReleaseFailed: (error: unknown) => void;
 }
 
@@ -60,8 +60,8 @@ interface Work {
   readonly mayWait?: boolean;
   readonly isUrgent?: boolean;
   /**
-   * If true, urgent work (such as processing a block) must not overtake this event. The event might warn a channel that
-   * its commitment is unsafe to broadcast, and the channel must learn that before it reacts to a block.
+   * If true, urgent work (such as processing a block) must not overtake this event. For example, the event might tell a
+   * channel that broadcasting our commitment is unsafe. The channel must get this warning before it reacts to a block.
    */
   readonly isBarrier?: boolean;
 }
@@ -102,8 +102,8 @@ export class Dispatcher {
   }
 
   /**
-   * Starts processing turns, including any events already queued. This is separate from the constructor because the
-   * handlers depend on the dispatcher.
+   * Starts processing turns, including any events already queued. `handlers` cannot be passed to the constructor,
+   * because the handlers themselves depend on the dispatcher.
    */
   start(handlers: TurnHandlers): void {
     this.#handlers = handlers;
@@ -114,7 +114,10 @@ export class Dispatcher {
     this.#enqueue({ run: (turn) => turn.dispatch(event), isBarrier: true });
   }
 
-  /** Queues `work` to run inside a turn. Unlike `submit`, this lets the caller choose the events once the turn runs. */
+  /**
+   * Queues `work` to run inside a turn. Whereas `submit` takes a fixed event, `work` can decide during the turn which
+   * events to dispatch.
+   */
   run(work: (turn: Turn) => void): void {
     this.#enqueue({ run: work });
   }

@@ -1,8 +1,8 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 
 /**
- * Thrown when the gate drops a message or response. The output is never sent, because it depends on database commits
- * that may have been lost.
+ * Thrown when the gate drops a message or response instead of sending it. Sending would be unsafe, because the message
+ * or response depends on database commits that may have been lost.
  */
 export class GateClosedError extends RunnelError {
   constructor(code = 'leadership_lost', cause = 'this daemon stopped leading') {
@@ -31,26 +31,31 @@ export class Gate {
   #held: Held[] = [];
   /** The index in `#held` of the next output to release. */
   #next = 0;
-  /** Says why the gate has closed. */
+  /** The reason why the gate closed. Undefined until `close` is called. */
   #closed: GateClosedError | undefined;
 
   constructor(patienceMs = 10) {
     this.patienceMs = patienceMs;
   }
 
-  /** True if an output would be released immediately. */
+  /** True if the gate would let a new message, broadcast or response through immediately. */
   get isOpen(): boolean {
     return this.#closed === undefined && this.#acknowledged >= this.#written && this.#next === this.#held.length;
   }
 
-  /** Runs `output` once all commits up to now are acknowledged. If the gate closes first, it runs `dropped` instead. */
+  /**
+   * Runs `output` once the database has acknowledged all commits made so far. If the gate closes first, `dropped` is
+   * called instead.
+   */
   after(output: () => void, dropped?: () => void): void {
     if (this.isOpen) output();
     else if (this.#closed !== undefined) dropped?.();
     else this.#held.push({ position: this.#written, output, dropped });
   }
 
-  /** Like `after`, for an output with a result. Rejects with `GateClosedError` if the gate closes first. */
+  /**
+   * Like `after`, but resolves with the result of `output`. Rejects with `GateClosedError` if the gate closes first.
+   */
   through<T>(output: () => Promise<T>): Promise<T> {
     if (this.isOpen) return output();
     return new Promise((resolve, reject) =>
@@ -61,19 +66,24 @@ export class Gate {
     );
   }
 
-  /** Resolves once all commits up to now are acknowledged. Rejects with `GateClosedError` if the gate closes first. */
+  /**
+   * Resolves once the database has acknowledged all commits made so far. Rejects with `GateClosedError` if the gate
+   * closes first.
+   */
   passed(): Promise<void> {
     return this.through(() => Promise.resolve());
   }
 
-  /** Records a commit that is not acknowledged yet. `position` must increase with each call. */
+  /**
+   * Tells the gate about a new database commit that awaits acknowledgement. `position` must increase with each call.
+   */
   wrote(position: number): void {
     this.#written = position;
   }
 
   /**
-   * Marks all commits up to `position` as acknowledged, and releases the outputs that were waiting for them. If an
-   * output throws, the error propagates to the caller.
+   * Marks all commits up to `position` as acknowledged, and runs the `output` callbacks that were waiting for those
+   * commits. If a callback throws, the error propagates to the caller.
    */
   acknowledge(position: number): void {
     this.#acknowledged = Math.max(this.#acknowledged, position);
@@ -86,7 +96,9 @@ export class Gate {
     this.#next = 0;
   }
 
-  /** Drops all pending and future outputs, as a crash would. */
+  /**
+   * Closes the gate. All pending and future outputs (messages, broadcasts and responses) are dropped, as in a crash.
+   */
   close(reason = new GateClosedError()): void {
     this.#closed = reason;
     const held = this.#held.slice(this.#next);

@@ -1,4 +1,4 @@
-/** The members of a started XState actor that `LiveActor` uses. */
+/** The subset of a running XState actor's interface that `LiveActor` needs. */
 interface Chart<Event, State, Data> {
   send(event: Event): void;
   getSnapshot(): { readonly value: State; readonly context: { readonly data: Data }; hasTag(tag: 'finished'): boolean };

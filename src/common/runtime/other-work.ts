@@ -1,6 +1,6 @@
 /**
- * Node's real `setImmediate`, which keeps working when a test fakes the global timers. We look it up at run time
- * because browsers also load this file, and they cannot import `node:timers`.
+ * The real `setImmediate` of Node.js, which keeps working when a test fakes the global timers. We look it up at run
+ * time because browsers also load this file, and they cannot import `node:timers`.
  */
 const realImmediate = globalThis.process?.getBuiltinModule?.('node:timers').setImmediate;
 

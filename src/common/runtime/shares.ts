@@ -20,7 +20,7 @@ export const SHARES = {
 } as const satisfies Record<string, Load>;
 
 interface Share extends Load {
-  /** The total load of the pool that this peer belongs to. */
+  /** The queued messages and bytes of the whole pool that this peer belongs to (see `SHARES`). */
   readonly sum: Load;
   readonly sumLimit: Load;
   emptied?: { readonly promise: Promise<void>; readonly resolve: () => void };
@@ -42,8 +42,8 @@ export class Shares<Peer> {
   readonly #strangers: Load = { messages: 0, bytes: 0 };
 
   /**
-   * `isKept` must return true if we have a channel with the peer. It selects the peer's pool whenever a message is
-   * added to an empty queue.
+   * `isKept` decides which pool of `SHARES` a peer belongs to, and must return true if we have a channel with the peer.
+   * We call `isKept` each time the peer's queue goes from empty to non-empty.
    */
   constructor(isKept: (peer: Peer) => boolean) {
     this.#isKept = isKept;
@@ -57,7 +57,7 @@ export class Shares<Peer> {
     count(this.#shares.get(peer) ?? this.#open(peer), 1, bytes);
   }
 
-  /** Undoes one call of `add`. */
+  /** Stops counting one of the peer's queued messages. This undoes one call of `add`. */
   remove(peer: Peer, bytes: number): void {
     const share = this.#shares.get(peer);
     if (share === undefined) return;
@@ -65,7 +65,7 @@ export class Shares<Peer> {
     if (share.messages === 0) this.#close(peer, share);
   }
 
-  /** Undoes all calls of `add`. */
+  /** Resets the counts of queued messages for all peers. */
   clear(): void {
     for (const [peer, share] of this.#shares) {
       count(share, -share.messages, -share.bytes);
@@ -74,8 +74,8 @@ export class Shares<Peer> {
   }
 
   /**
-   * Returns undefined if the peer is within its limits. Otherwise returns a promise that resolves when its queue is
-   * empty.
+   * Tells the caller whether to pause reading from `peer`. Returns undefined if no limit on queued messages is reached.
+   * Otherwise returns a promise that resolves when the peer's queue is empty.
    */
   waitFor(peer: Peer): Promise<void> | undefined {
     const share = this.#shares.get(peer);

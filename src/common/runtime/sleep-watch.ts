@@ -2,14 +2,14 @@ import type { Clock } from './clock.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /**
- * Clock jumps shorter than this are ignored, because a busy process runs its timers late, which looks like a short
- * jump. Pings detect a dead connection within this time anyway.
+ * Clock jumps shorter than this are ignored. A busy process runs its timers late, and such a delay looks like a short
+ * jump. Ignoring a short sleep does little harm, because pings detect a dead connection within the same time.
  */
 const JUMP_MS = 60_000;
 
 export interface SleepWatchOptions {
   readonly clock: Clock;
-  /** Detects a network change. If this machine has lost an address since the last call, returns that address. */
+  /** Detects a network change. Returns an IP address that this host has lost since the last call, if any. */
   readonly lostAddress?: (() => string | undefined) | undefined;
   readonly onWake: (reason: string) => void;
 }

@@ -3,8 +3,8 @@ import type { Clock } from './clock.ts';
 type Work = () => void;
 
 /**
- * `at` splits a long wait into steps of at most this length, because `setTimeout` fires immediately if its delay
- * exceeds 2^31 ms.
+ * The method `Tasks.at` splits a long wait into steps of at most this length. A single timer would not work, because
+ * `setTimeout` fires immediately if its delay exceeds 2^31 ms.
  */
 const LONGEST_WAIT_MS = 24 * 60 * 60_000;
 
@@ -40,8 +40,8 @@ export class Tasks {
   }
 
   /**
-   * Runs `work` once after `delayMs`, replacing any timer with the same `name`. The returned function cancels by name:
-   * if this timer has since been replaced, the function cancels the replacement.
+   * Schedules `work` to run after `delayMs`, replacing any timer with the same `name`. Returns a function that cancels
+   * the timer. That function looks the timer up by `name`, so it also cancels a later replacement.
    */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
     this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
@@ -49,8 +49,8 @@ export class Tasks {
   }
 
   /**
-   * Runs `work` once at `atMs`, or soon if that time has passed. Does nothing if a timer with the same name and time
-   * exists.
+   * Schedules `work` to run at `atMs`, or as soon as possible if that time has passed. Does nothing if a timer with the
+   * same `name` is already set for the same time.
    */
   at(name: string, atMs: number, work: Work): void {
     if (this.timeOf(name) === atMs) return;

@@ -20,19 +20,19 @@ export type TurnEvent =
 
 export type ChannelTurnEvent = Extract<TurnEvent, { readonly to: 'channel' }>;
 
-/** Events from the channels and the chain to the payment actors. Those actors send, receive and forward payments. */
+/** Events for the actors that send, receive and forward payments. The events come from the channels and the chain. */
 export type PaymentsEvent =
   | { readonly type: 'htlcNotice'; readonly channelIndex: number; readonly notice: HtlcNotice }
   | { readonly type: 'blockHeight'; readonly height: number }
   /**
-   * Retries queued payments, in case their channels are no longer full or quiescent. Sent after the turn's other
-   * events.
+   * Retries the payments that were queued because a channel was full or quiescent. This event is dispatched after the
+   * turn's other events.
    */
   | { readonly type: 'continueQueued' };
 
 /**
- * A turn begins when the dispatcher takes external events off the queue, and ends with the database commit. Messages
- * and transactions may leave the node only through `afterCommit`, so that everything is on disk before it is sent.
+ * A turn begins when the dispatcher takes external events off the queue, and ends with the database commit. Always use
+ * `afterCommit` to send a message or broadcast a transaction, so that the turn's changes are on disk first.
  */
 export interface Turn {
   /** Queues an event to be handled in the current turn, after the events that were dispatched earlier. */
@@ -47,11 +47,13 @@ export interface Turn {
 /** A component that takes part in turns. It keeps actors in memory and writes their state to the database. */
 export interface TurnParticipant<E> {
   handle(event: E, turn: Turn): void;
-  /** Called when the turn's queue is empty, before `persist`. It may dispatch more events. */
+  /**
+   * Called after all of the turn's events have been handled, and before `persist`. This hook may dispatch more events.
+   */
   endTurn?(turn: Turn): void;
-  /** Writes what changed in this turn. Called inside the turn's transaction. */
+  /** Writes the changes of this turn. Called inside the turn's database transaction. */
   persist(): void;
-  /** Called when the turn is written, before any output is sent. It must not throw. */
+  /** Called after the turn is written to the database, and before any output is sent. Must not throw. */
   committed?(): void;
   /**
    * Called after a turn is discarded. Drops the in-memory state and reloads it from disk. `isRepeated` is true if a

@@ -49,7 +49,7 @@ export interface Database {
   reading<T>(work: () => T): T;
   /** Runs a component's pending migrations. New migrations may only be appended to the list. */
   migrate(component: string, migrations: readonly Migration[]): void;
-  /** Closes the database for good. An open transaction is rolled back. Further calls do nothing. */
+  /** Closes the database permanently, and rolls back any open transaction. Calling `close` again does nothing. */
   close(): void;
 }
 
@@ -115,7 +115,7 @@ export function dryRun<T>(database: Pick<Database, 'transaction'>, work: () => T
  */
 export type SqlParameter = null | undefined | boolean | number | bigint | string | Uint8Array;
 
-/** Lists the types that a column may have when it is read. */
+/** The types that a query can return for a column. */
 export type SqlValue = null | number | bigint | string | Uint8Array;
 
 /**

@@ -62,7 +62,7 @@ const CODES: Readonly<Record<number, StorageErrorCode>> = {
   26: 'storage_damaged', // SQLITE_NOTADB
 };
 
-/** Maps the operating system's error names to our codes. All others mean `storage_io`. */
+/** Maps the operating system's error names to our error codes. Any name not listed here maps to `storage_io`. */
 const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
   EACCES: 'storage_readonly',
   EPERM: 'storage_readonly',
@@ -109,8 +109,8 @@ export function toStorageError(error: unknown, path: string, doing: string): Sto
 }
 
 /**
- * Maps an operating system error to our code, and returns undefined for other errors. We tell them apart by the `errno`
- * property, which node:fs sets and SQLite does not.
+ * Maps an operating system error to a `StorageErrorCode`, and returns undefined for any other error. We recognize an
+ * operating system error by its `errno` property, which node:fs sets and SQLite does not.
  */
 function errnoCode(error: unknown): StorageErrorCode | undefined {
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) return undefined;

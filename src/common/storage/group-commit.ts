@@ -1,4 +1,4 @@
-/** An item to be written in one transaction with all other pending items. */
+/** An item to write. All pending entries are written together, in one database transaction. */
 export interface Entry {
   /** Called once the entry is on disk. */
   written(): void;
@@ -16,7 +16,10 @@ export interface GroupCommitOptions<T extends Entry> {
   readonly sync?: () => Promise<void>;
   /** Calls back soon, but never synchronously. */
   readonly schedule: (run: () => void) => void;
-  /** Returns a promise if more entries are expected soon. The promise resolves just before those entries arrive. */
+  /**
+   * Tells whether more entries are expected soon. If so, returns a promise that resolves just before those entries
+   * arrive.
+   */
   readonly coming?: (() => Promise<unknown> | undefined) | undefined;
   /** Once this many entries are pending, they are written without waiting for more. */
   readonly enough?: number;
@@ -66,8 +69,8 @@ export class GroupCommit<T extends Entry> {
 
   async #run(): Promise<void> {
     const { schedule, sync, coming } = this.#options;
-    // Yield before the first write. Requests that arrived together add their entries in the same iteration of the event
-    // loop, so yielding lets them share that write.
+    // Yield to the event loop before the first write. Requests that arrived together add their entries in the same
+    // iteration of the loop, so yielding lets all those entries share the first write.
     await this.#gather(schedule);
     while (this.size > 0) {
       // If the batch is small and more entries are about to arrive, wait for them, but only once per batch. Waiting
@@ -75,7 +78,8 @@ export class GroupCommit<T extends Entry> {
       const near = this.#hasEnough ? undefined : coming?.();
       if (near !== undefined) await this.#gather((stop) => Promise.allSettled([near]).then(() => schedule(stop)));
       await this.#commit();
-      // Yield to the event loop between transactions. If `sync` is set, `#commit` has already yielded by awaiting it.
+      // Yield to the event loop between transactions. If `sync` is set, `#commit` has already yielded by awaiting
+      // `sync`.
       if (sync === undefined && this.size > 0) await this.#gather(schedule);
     }
     this.#running = undefined;
@@ -94,7 +98,10 @@ export class GroupCommit<T extends Entry> {
     for (const entry of entries) entry.written();
   }
 
-  /** Calls `begin` with a `stop` callback. Resolves when `stop` is called, or when `enough` entries are pending. */
+  /**
+   * Waits for more entries. `begin` is called immediately, and receives a `stop` callback that ends the wait. The wait
+   * also ends as soon as `enough` entries are pending.
+   */
   #gather(begin: (stop: () => void) => void): Promise<void> {
     return new Promise((resolve) => {
       this.#stopGathering = resolve;

@@ -58,8 +58,8 @@ function isUpToDate(database: Database, component: string, migrations: readonly 
 }
 
 /**
- * Returns true if the `stored` migration name equals `name`, or differs by a single bit. A flipped bit in a name is
- * harmless, whereas rejecting the database would force all channels to close.
+ * Returns true if the `stored` migration name equals `name`, or differs by a single bit. We tolerate one corrupted bit
+ * because it is harmless in a name. Rejecting the database would be far worse, since all channels would have to close.
  */
 function isNameOf(stored: Uint8Array, name: string): boolean {
   const bytes = new TextEncoder().encode(name);

@@ -65,7 +65,7 @@ export abstract class RecordingDatabase implements Database {
 
   abstract close(): void;
 
-  /** Returns the parameters in the form in which they are recorded. */
+  /** Converts a statement's parameters to the form in which they are recorded. */
   protected abstract kept(parameters: readonly SqlParameter[]): readonly SqlParameter[];
 
   /**

@@ -1,6 +1,6 @@
 /**
- * Encodes, decodes and replays the statements of a transaction. The encoding is a 4-byte length, a JSON text of that
- * length, and then the blobs that the JSON refers to.
+ * Encodes, decodes and replays the SQL statements of a database transaction. The encoding has three parts: a 4-byte
+ * length, a JSON text of that length, and the blobs that the JSON refers to.
  */
 import { concat } from 'uint8arrays/concat';
 import { StorageError, type Database, type SqlParameter } from './database.ts';
@@ -43,8 +43,8 @@ export function encodeStatements(statements: readonly Statement[]): Uint8Array {
 }
 
 /**
- * Decodes one log record. `texts` holds the SQL strings from earlier records, which this record may refer to by index.
- * Any new SQL strings in this record are appended to `texts`.
+ * Decodes one log record into its statements. A record can refer by index to SQL strings from earlier records, so the
+ * caller passes those strings in `texts`. Any new SQL strings in this record are appended to `texts`.
  */
 export function decodeStatements(bytes: Uint8Array, texts: string[] = []): Statement[] {
   let at = 4 + new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);

@@ -57,7 +57,7 @@ export class WriteBehind {
     else if (this.#cancelTimer === undefined) this.#flushIn(this.#options.delayMs);
   }
 
-  /** Returns the pending content of a key's row, or undefined if the key has no pending write. */
+  /** Returns the pending write for `key`, or undefined if there is none. `message` is the row's new content. */
   get(key: string): { readonly message: Uint8Array | undefined } | undefined {
     return this.#writes.get(key);
   }

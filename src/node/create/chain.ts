@@ -25,7 +25,10 @@ import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
 import { DEFAULT_MAX_UNBACKED_SAT, FeeReserve, type FeeReserveOptions } from '../../lightning/fees/fee-reserve.ts';
 import { FeeUpdater } from '../../lightning/fees/fee-updater.ts';
 
-/** Creates the on-chain components. Aborting `stopping` cancels all calls that are waiting for the chain backend. */
+/**
+ * Creates the on-chain components. When the `stopping` signal is aborted, all calls that are waiting for the chain
+ * backend are cancelled.
+ */
 export function createChain(
   options: NodeOptions,
   earlier: Pick<CoreParts, 'channels' | 'streams' | 'dispatcher' | 'moneyFeed' | 'slots'> &

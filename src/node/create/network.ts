@@ -54,8 +54,9 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
-    // We want to stay connected to this peer. If we have no Lightning channel with it, we have another financial
-    // reason: we are paying the peer through a stream channel, or buying a channel from it.
+    // The peer is wanted, which means that we keep reconnecting to it. A wanted peer qualifies even without a Lightning
+    // channel, because money is involved in another way: we are either paying the peer through a stream channel, or
+    // buying a channel from the peer.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
@@ -69,7 +70,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     clock,
     logger,
     store,
-    // This is a getter because our feature bits depend on the chain backend's version, which we do not know yet.
+    // Use a getter to compute our feature bits on demand. They depend on the chain backend's version, which is not
+    // known yet at this point.
     get features() {
       return asChosen(initFeatures, options);
     },
@@ -202,7 +204,10 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
 const hasStake = (data: ChannelData): boolean =>
   hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;
 
-/** Looks up one of our own channels by `scid`, and returns its funding output if that is confirmed and unspent. */
+/**
+ * Looks up one of our own channels by `scid`. Returns the channel's funding output if the output is confirmed and
+ * unspent.
+ */
 function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {
   for (const { data } of channels.all()) {
     const { shortChannelId, funding, confirmation, fundingSpend } = data;

@@ -38,13 +38,13 @@ export const booksMigrations: readonly Migration[] = [
   },
 ];
 
-/** The prefix of the network's invoices: BOLT 11, "Human-Readable Part". */
+/** Returns the currency prefix of invoices on the given chain (BOLT 11, "Human-Readable Part"). */
 const currencyOf = (chainName: string): Currency =>
   chainName === 'main' ? 'bc' : chainName === 'regtest' ? 'bcrt' : chainName === 'signet' ? 'tbs' : 'tb';
 
 /**
- * Returns true if the invoice is open and was requested by an app or a third party. If such an invoice cannot be paid,
- * only the requester sees the warning, so the node's owner must be told through an alarm.
+ * Returns true if the invoice is open, and was requested by an app or a third party. If we lack the inbound liquidity
+ * for such an invoice, only the requester sees the warning. The node's owner must therefore be told through an alarm.
  */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);

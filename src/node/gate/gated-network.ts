@@ -16,8 +16,9 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
   const links = new Map<NodeId, { heldBytes: number }>();
 
   /**
-   * Runs `output` when the gate releases it, but only if the same connection to the peer is still up. Leftover output
-   * must not be sent on a new connection, because a connection must begin with `init` and `channel_reestablish`.
+   * Runs `output` once the gate allows, but only if the same connection to the peer is still up. Messages left over
+   * from an old connection must not be sent on a new one, because a connection must begin with `init` and
+   * `channel_reestablish`.
    */
   const onLink = (nodeId: NodeId, bytes: number, output: () => void): void => {
     const link = links.get(nodeId);

@@ -1,4 +1,7 @@
-/** Routes all outputs of a node through the gate. `gatedApi` covers API responses, and `gatedOptions` the rest. */
+/**
+ * Routes everything that a node sends through the gate. `gatedApi` wraps the API responses, and `gatedOptions` wraps
+ * all other output.
+ */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { NodeApi } from '../../api/contract.ts';
 import type { NodeOptions } from '../../api/core-parts.ts';
@@ -10,7 +13,7 @@ import type { ConnectionTaker, TowerTransport } from '../../lightning/network/to
 import { gatedNetwork } from './gated-network.ts';
 import { overriding } from './overriding.ts';
 
-/** Tells whether a transaction must not be broadcast now. */
+/** Returns true if the transaction must be withheld from broadcast for now. */
 type Withheld = (transaction: Transaction) => boolean;
 
 export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withheld): NodeOptions {
@@ -62,8 +65,8 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
 }
 
 /**
- * Routes broadcasts through the gate. If `isWithheld` blocks a broadcast or the gate drops it, the error tells the
- * caller that the chain backend is unavailable. This makes the caller retry later.
+ * Routes broadcasts through the gate. A broadcast fails if `isWithheld` returns true for a transaction, or if the gate
+ * closes first. In both cases the caller gets a `ChainUnavailableError`, which makes the caller retry later.
  */
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {
@@ -86,8 +89,8 @@ function gatedTowers(transport: TowerTransport, gate: Gate): TowerTransport {
   const gated =
     (take: ConnectionTaker): ConnectionTaker =>
     (connection) => {
-      // Once the caller has called `close`, stop calling its handlers. The underlying connection may stay open a little
-      // longer, because the close waits at the gate behind earlier messages.
+      // Stop calling the connection's handlers as soon as `close` is called. The underlying connection may stay open a
+      // little longer, because the gate queues the `close` call behind earlier messages.
       let isClosed = false;
       const handlers = take({
         send: (messages) => gate.after(() => connection.send(messages)),
