@@ -42,9 +42,9 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // The next two guards match errors that lnd sends without closing the channel, so we keep the channel open too.
-      // Other implementations make similar exceptions. Core Lightning and eclair tolerate "internal error". LDK and
-      // eclair tolerate lnd's error about a shutdown with pending HTLCs.
+      // The next two guards match `error` messages after which lnd keeps the channel open, so we keep the channel open
+      // too. Other implementations make similar exceptions. Core Lightning and eclair tolerate "internal error". LDK
+      // and eclair tolerate lnd's error about a shutdown with pending HTLCs.
       { guard: 'saysInternalError', actions: ['disconnect', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
@@ -65,8 +65,9 @@ export const channelMachine = channelSetup.createMachine({
         // Handled in every state, since the funding transaction can still confirm after the channel has failed or begun
         // to close.
         fundingDepth: [wrongFunding, { actions: 'noteDepth' }],
-        // We abandon a channel if its funding transaction does not confirm in time. The exception is an open zero-conf
-        // channel that holds funds of ours, since the opener may still get the transaction confirmed.
+        // We abandon a channel if its funding transaction does not confirm in time. However, we keep a zero-conf
+        // channel if it is still open and we have funds in it, since the opener may yet get the funding transaction
+        // confirmed.
         fundingTimedOut: {
           guard: and(['isUnconfirmed', or([not('holdsTrustedMoney'), stateIn({ lifecycle: 'failed' }), 'isClosing'])]),
           target: '.abandoned',
@@ -76,8 +77,9 @@ export const channelMachine = channelSetup.createMachine({
         fundingUnavailable: { guard: and(['hasAttempt', 'isUnconfirmed']), actions: 'failUnfunded' },
         openingAborted: { target: '.abandoned', actions: 'abandonAborted' },
         fail: { target: '.failed', actions: ['noteFailure', 'sendError', 'broadcastCommitment'] },
-        // After data loss, we need the peer to force close. An `error` is not enough for lnd, so we must also send a
-        // special channel_reestablish (see `askToClose`). That message requires a new connection, so we disconnect now.
+        // After data loss, we need the peer to force close. An `error` does not make lnd force close, so we must also
+        // send a special channel_reestablish (see `askToClose`). We can send channel_reestablish only on a new
+        // connection, so we disconnect now.
         fallBehind: { target: '.fallenBehind', actions: ['noteFailure', 'sendError', 'disconnect'] },
         fundingSpent: [
           { guard: 'isOtherTransaction' },

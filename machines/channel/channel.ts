@@ -19,15 +19,19 @@ type LaterRegion = 'quiescence' | 'funding';
 export type ChannelStateValue = Omit<Regions, LaterRegion> & Partial<Pick<Regions, LaterRegion>>;
 
 /**
- * Returns the state in the form used by the database and by checkpoints. This form omits `quiescence: 'active'` and
- * `funding: 'single'`. Older journals lack both regions, so including these defaults would break their state hashes.
+ * Returns the statechart state in the form used by the database and by checkpoints. This form omits the default values
+ * `quiescence: 'active'` and `funding: 'single'`. Older journals were written without these two regions. If we included
+ * the defaults, replaying those journals would produce different state hashes.
  */
 export function storedValue(value: ChannelStateValue): ChannelStateValue {
   const { quiescence = 'active', funding = 'single', ...others } = value;
   return { ...others, ...(quiescence !== 'active' && { quiescence }), ...(funding !== 'single' && { funding }) };
 }
 
-/** Returns the state with any omitted regions filled in. The API shows this form. */
+/**
+ * Returns the statechart state with every region present, as the API shows it. If `value` omits a region, the result
+ * has that region's initial state.
+ */
 export const wholeValue = (value: ChannelStateValue): Regions => ({
   ...value,
   quiescence: value.quiescence ?? 'active',
@@ -45,7 +49,10 @@ export interface ChannelSnapshot {
   readonly htlcs: readonly HtlcRow[];
 }
 
-/** Creates and starts the actor of a new channel. It waits for `open`, or for the peer's open_channel. */
+/**
+ * Creates and starts the actor for a new channel. The actor waits for our `open` command or for the peer's
+ * open_channel.
+ */
 export function createChannel(data: ChannelData, environment: ChannelEnvironment): ChannelActor {
   return createActor(cachedLogic(channelMachine), { input: { data, htlcs: [], environment } }).start();
 }
@@ -61,7 +68,7 @@ export function restoreChannel({ value, data, htlcs }: ChannelSnapshot, environm
   return channelAt({ value: { ...value, connection }, data: whole, htlcs }, environment);
 }
 
-/** Starts a channel's actor in exactly this state. */
+/** Starts a channel's actor in exactly the state that the snapshot describes. */
 export function channelAt(
   { value, data, htlcs: rows }: ChannelSnapshot,
   environment: ChannelEnvironment,
@@ -76,8 +83,8 @@ export function channelAt(
 }
 
 /**
- * Sorts the regions of a stored state into the chart's order. The order matters because XState runs the regions in the
- * order of their keys.
+ * Sorts the regions of a stored state into the order in which the statechart defines them. The order matters because
+ * XState runs the regions in the order of the state object's keys.
  */
 function inChartOrder(node: AnyStateNode, value: StateValue): StateValue {
   if (typeof value === 'string') return value;
@@ -114,7 +121,7 @@ export interface NewChannel extends Pick<
   readonly fundingSatoshis: Sat;
   readonly features?: ChannelData['features'];
   readonly announce: boolean;
-  /** The feerate of the commitments. Ignored for zero-fee commitments. */
+  /** The feerate of the commitment transactions. It is ignored if the channel uses zero-fee commitments. */
   readonly feeratePerKw: number;
   /** The feerate of the funding transaction, which the opener builds. */
   readonly openingFeeratePerKw: number;
@@ -131,9 +138,10 @@ export interface NewChannel extends Pick<
 }
 
 /**
- * Returns our `max_htlc_value_in_flight_msat`, which the policy gives as a share of the capacity. The value cannot be
- * changed later, but splicing or dual funding can increase the capacity. For a channel with either feature, we
- * therefore treat a share of 100% as unlimited.
+ * Returns our `max_htlc_value_in_flight_msat`. The policy specifies this limit as a fraction of the capacity.
+ *
+ * If the channel supports splicing or is dual-funded, we treat 100% of the capacity as unlimited. The capacity of such
+ * a channel can grow, but we cannot change the limit once we have sent it.
  */
 function limitInFlight(
   channel: Pick<ChannelData, 'fundingSatoshis' | 'features' | 'dualFunding'>,

@@ -8,7 +8,8 @@ export const answerViolation = ['warnOfViolation', 'dropOrFail'] as const;
 export const refuse = { guard: 'breaksRule', actions: answerViolation } as const;
 
 /**
- * The opener bases the closing fee on the current fee estimate, not on the estimate from when the channel was opened
+ * Updates the closing feerate when our fee estimate changes. The opener bases the closing fee on a current estimate,
+ * rather than on the estimate at the time the channel was opened
  * (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  */
 export const closingEstimate = { closingFeerate: { guard: 'followsEstimate', actions: 'noteClosingFeerate' } } as const;

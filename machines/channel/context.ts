@@ -31,8 +31,8 @@ export interface Step {
 }
 
 /**
- * Narrows `data` to a `NegotiatedChannel`, or throws if the peer's parameters are unknown. The chart calls this only in
- * states that follow open_channel and accept_channel.
+ * Narrows `data` to a `NegotiatedChannel`, or throws if the peer's parameters are unknown. The statechart calls this
+ * function only after we have received the peer's open_channel or accept_channel.
  */
 export function negotiated(data: ChannelData): NegotiatedChannel {
   if (data.remote === undefined)

@@ -31,8 +31,8 @@ export interface SideParameters {
 }
 
 /**
- * A pending update_fee. It passes through the same states as an HTLC that is being added. If a commitment includes
- * several fee updates, the last update sets the feerate.
+ * A pending update_fee. A fee update passes through the same states as the addition of an HTLC. If a commitment
+ * includes several fee updates, the last update sets the feerate.
  */
 export interface FeeUpdate {
   readonly feeratePerKw: number;
@@ -42,8 +42,8 @@ export interface FeeUpdate {
 }
 
 /**
- * Records that we signed the peer's commitment twice, at different feerates, because the peer rejected our update_fee.
- * `feeratePerKw` is the rejected feerate, used in the first version.
+ * Records that we signed two versions of the peer's commitment, at different feerates, because the peer rejected our
+ * update_fee. `feeratePerKw` is the rejected feerate, which we used for the first version.
  */
 export interface ReplacedCommitment {
   readonly commitmentNumber: number;
@@ -76,7 +76,10 @@ export interface FundingSpend {
   readonly blockHeight: number;
 }
 
-/** A spend of the funding output that looks like a splice, but is unknown to us because of data loss. */
+/**
+ * A transaction that spends the funding output and looks like a splice. We have no record of this splice because we
+ * lost data.
+ */
 export interface FoundSplice extends FundingSpend {
   /** The outputs that could be the new funding output. */
   readonly outputIndexes: readonly number[];
@@ -88,7 +91,10 @@ export interface ConfirmedCommitment {
   readonly txid: Txid;
   readonly owner: Side;
   readonly commitmentNumber: number;
-  /** The owner's per-commitment point. Undefined if the commitment is the peer's and we cannot rebuild it. */
+  /**
+   * The per-commitment point of this commitment. Undefined if the peer owns the commitment and we cannot rebuild that
+   * transaction.
+   */
   readonly perCommitmentPoint: Uint8Array | undefined;
   /** The secret with which the peer revoked the commitment. Undefined if the commitment is not revoked. */
   readonly perCommitmentSecret: Uint8Array | undefined;
@@ -113,8 +119,8 @@ export interface DualFunding {
 }
 
 /**
- * Why a channel failed, as shown to users and in audits. Do not reword a `reason` produced by the chart. The text is
- * included in the journal's state hash, so existing journals would fail to replay.
+ * Why a channel failed, as shown to users and in audits. Do not reword any `reason` that the statechart produces. The
+ * text is part of the journal's state hash, so changing it would make existing journals fail to replay.
  */
 export interface ChannelFailure {
   readonly code: string;
@@ -209,20 +215,29 @@ export interface ChannelData extends SpliceData {
   /** The feerate of our latest update_fee, if the peer rejected that update. */
   readonly refusedFeeratePerKw?: number;
   /**
-   * The peer's commitments for which we signed a second version at a different feerate. The peer can broadcast either
-   * version until it revokes that commitment number.
+   * Lists each commitment of the peer that we signed in two versions, at different feerates. The peer can broadcast
+   * either version until it revokes that commitment number.
    */
   readonly replacedCommitments?: readonly ReplacedCommitment[];
   /** HTLC removals that are deferred until quiescence ends. Absent if there are none. */
   readonly heldRemovals?: readonly HeldRemoval[] | undefined;
   readonly nextLocalHtlcId: bigint;
   readonly nextRemoteHtlcId: bigint;
-  /** The commitment numbers of our latest valid commitment (local) and the last one we signed for the peer (remote). */
+  /**
+   * `localCommitmentNumber` is the number of our latest valid commitment. `remoteCommitmentNumber` is the number of the
+   * latest commitment that we signed for the peer.
+   */
   readonly localCommitmentNumber: number;
   readonly remoteCommitmentNumber: number;
-  /** How many commitments the peer has revoked. This equals the commitment number that the peer will revoke next. */
+  /**
+   * The number of commitments that the peer has revoked. Commitment numbers start at 0, so this count also identifies
+   * the commitment that the peer will revoke next.
+   */
   readonly remoteRevocations: number;
-  /** The per-commitment points of the peer's oldest unrevoked commitment (current) and of its successor (next). */
+  /**
+   * `remoteCurrentPoint` is the per-commitment point of the peer's oldest unrevoked commitment. `remoteNextPoint` is
+   * the point of the following commitment.
+   */
   readonly remoteCurrentPoint: Uint8Array | undefined;
   readonly remoteNextPoint: Uint8Array | undefined;
   readonly remoteSecrets: SecretStore;
@@ -247,7 +262,8 @@ export interface ChannelData extends SpliceData {
   readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
   /**
-   * The commitment that closed the channel. We keep this field after a reorg, since the commitment may confirm again.
+   * The confirmed commitment that closed the channel. This field stays set if a reorg removes the commitment from the
+   * chain, since the commitment may confirm again.
    */
   readonly ending: ConfirmedCommitment | undefined;
   /**
@@ -282,7 +298,10 @@ export interface SimpleClose {
   readonly signed?: readonly SignedClose[] | undefined;
   /** The peer's earlier shutdown scripts. A transaction that we signed may pay to one of them. */
   readonly formerScripts?: readonly Uint8Array[] | undefined;
-  /** Set once we have answered a duplicate closing_complete on the current connection by resending closing_sig. */
+  /**
+   * Set once we have resent closing_sig in response to a duplicate closing_complete. The flag applies only to the
+   * current connection.
+   */
   readonly hasRepeated?: true | undefined;
 }
 
@@ -295,7 +314,8 @@ export interface ClosingNegotiation {
   /** The user chose the feerate, so fee estimates do not change it. */
   readonly isChosen?: boolean;
   /**
-   * The feerate of a proposal that the peer rejected with a warning. We do not repeat the proposal while this is set.
+   * The feerate of our closing proposal, if the peer rejected that proposal with a warning. While this field is set, we
+   * do not propose the same feerate again.
    */
   readonly refusedFeeratePerKw?: number;
   readonly localFeeSatoshis: Sat | undefined;

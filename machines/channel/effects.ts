@@ -7,9 +7,9 @@ import type { AnnouncementSignatures, ChannelFailure, SignedClose } from './data
 import type { SpliceSigning } from './splice/transaction.ts';
 
 /**
- * The work that a channel asks the runtime to do, as plain data. The runtime first writes the turn to disk, and then
- * performs the effects in the order in which they were emitted. If a message requires one of our secrets, the effect
- * only describes what to sign or reveal, and the signer builds the message.
+ * The work that a channel asks the runtime to do, described as plain data. The runtime first writes the state changes
+ * of the current turn to disk, and then performs the effects in the order in which they were emitted. If a message
+ * requires one of our secrets, the effect only describes what to sign or reveal, and the signer builds the message.
  */
 export type ChannelEffect =
   | { readonly type: 'send'; readonly message: Message }
@@ -68,7 +68,7 @@ export type ReturnCode = 'temporary_channel_failure' | 'permanent_channel_failur
 export type HtlcNotice =
   /** A received HTLC is irrevocably committed. It may now be forwarded, fulfilled or failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcDetails }
-  /** The `addHtlc` command with this `reference` succeeded. We will sign `htlc` in this turn or the next. */
+  /** The `addHtlc` command with this `reference` succeeded. Our next commitment_signed will include `htlc`. */
   | { readonly type: 'htlcOffered'; readonly reference: string; readonly htlc: HtlcDetails }
   /** The channel rejected the `addHtlc` command with this `reference`, and sent nothing to the peer. */
   | { readonly type: 'htlcRefused'; readonly reference: string; readonly code: string; readonly reason: string }

@@ -35,8 +35,8 @@ export type ExternalChannelEvent =
   /** Assigns an SCID alias to a channel that was opened without one. */
   | { readonly type: 'giveAlias'; readonly alias: bigint }
   /**
-   * Asks a failed, unfunded channel to make room for a new channel. Sent when the peer wants to open another channel,
-   * but has reached our limit on pending channels.
+   * Asks us to abandon this failed, unfunded channel, in order to make room for a new channel. The event is sent when
+   * the peer wants to open another channel, but has reached our limit on pending channels.
    */
   | { readonly type: 'placeNeeded' }
   | OpenCommand
@@ -67,7 +67,7 @@ export type ExternalChannelEvent =
   | OutputRuledOut
   | BlockConnected
   | { readonly type: 'blockDisconnected'; readonly height: number }
-  /** A transaction in the mempool claims an HTLC that we offered, and reveals this preimage. */
+  /** We saw this preimage in the mempool, in a transaction that claims one of our offered HTLCs. */
   | { readonly type: 'preimageSeen'; readonly paymentPreimage: Uint8Array }
   | AddHtlcCommand
   | { readonly type: 'removeHtlc'; readonly id: bigint; readonly removal: HtlcRemoval }
@@ -95,7 +95,9 @@ export type ExternalChannelEvent =
   | CloseCommand
   /** Sets our shutdown script for a mutual close that the peer initiates. */
   | { readonly type: 'closeTo'; readonly script: Uint8Array }
-  /** The current fee estimate for the mutual close of a channel that we opened. */
+  /**
+   * Reports the current fee estimate for a mutual close. Sent only if we are the side that proposes the closing fee.
+   */
   | { readonly type: 'closingFeerate'; readonly feeratePerKw: number }
   /** The user force closes the channel. */
   | { readonly type: 'forceClose' }
@@ -180,7 +182,10 @@ export interface SpliceFound extends FoundSplice {
   readonly depth: number;
 }
 
-/** Rules out one output of a `FoundSplice` as the new funding output, because it was spent without our funding key. */
+/**
+ * Reports that this output of a `FoundSplice` was spent without our funding key. The output therefore cannot be the
+ * channel's new funding output.
+ */
 export interface OutputRuledOut extends Funding {
   readonly type: 'outputRuledOut';
 }
@@ -195,9 +200,10 @@ export interface BlockConnected {
    */
   readonly transactions: readonly Uint8Array[];
   /**
-   * Set if the node missed this block while offline, and is now catching up before it connects to peers. We do not
-   * force close over HTLC deadlines during catch-up, because our state may be stale and our commitment revoked. The
-   * peer must first get the chance to prove such data loss (BOLT 2, "Message Retransmission").
+   * Set if the node missed this block while offline, and is now catching up before it connects to peers. During
+   * catch-up, an HTLC deadline does not trigger a force close. Our stored state may be stale, in which case we would
+   * broadcast a revoked commitment. We first give the peer a chance to prove that we lost data
+   * (BOLT 2, "Message Retransmission").
    */
   readonly wasMissed?: true;
 }
@@ -218,14 +224,17 @@ export interface AddHtlcCommand {
   readonly extraFeeMsat?: Msat;
 }
 
-/** Events that one region of the chart raises for the other regions. They are handled within the same step. */
+/**
+ * Events that one region of the statechart raises for the other regions. They are handled immediately, before the next
+ * external event.
+ */
 export type InternalChannelEvent =
   | { readonly type: 'dropConnection' }
   | { readonly type: 'fail'; readonly failure: ChannelFailure }
   | { readonly type: 'fallBehind'; readonly failure: ChannelFailure }
   /** All retransmissions are done, so new messages may follow. */
   | { readonly type: 'reestablished' }
-  /** A splice is signed or aborted, which ends the quiescence. */
+  /** A splice attempt has been signed or aborted, so the channel is no longer quiescent. */
   | { readonly type: 'resumed' }
   /**
    * The funding output of a closing channel has changed, for example because a splice confirmed or was removed by a
@@ -244,8 +253,8 @@ export type ChannelEvent = ExternalChannelEvent | InternalChannelEvent | Message
  * The messages that we expect the peer to send promptly (see the `answerOverdue` event). `closing_signed` is not
  * included, since the peer's operator may need time to decide on the fee.
  *
- * `closing_complete` is a special case. If we are the opener and the peer does not send it in time, we propose our own
- * closing transaction and pay the fee.
+ * `closing_complete` is a special case. If we are the opener and the peer's `closing_complete` is overdue, we propose
+ * our own closing transaction and pay the fee.
  */
 export const promptAnswers = [
   'channel_reestablish',

@@ -19,9 +19,10 @@ const PLACE_NEEDED = 'place_needed';
 export const ABORTED = 'opening_aborted';
 
 /**
- * Returns whether to delete an abandoned channel from the database. Deletion stops a peer from filling our disk. For
- * example, the journal of a dual-funded channel stores the peer's `prevtx` transactions. The peer could open any number
- * of dual-funded channels with the same UTXO, and then cancel them all by double-spending that UTXO.
+ * Returns whether to delete an abandoned channel from the database. If we kept every abandoned channel, a peer could
+ * fill our disk. For example, the peer could open any number of dual-funded channels with the same UTXO, and then
+ * cancel them all by double-spending that UTXO. Each channel would leave behind a journal containing the peer's
+ * `prevtx` transactions.
  */
 export const isForgotten = (data: ChannelData): boolean =>
   data.failure?.code === PLACE_NEEDED ||

@@ -2,8 +2,8 @@
  * Checks a channel's invariants after each event in a running node. The invariants are listed in `channel.machine.ts`.
  * No peer can make a check fail, so a failure means a bug in Runnel.
  *
- * The checks ignore any violation that existed before the event. This lets a channel close even if its stored state is
- * already wrong.
+ * The checks ignore any violation that existed before the event. As a result, we can still close a channel whose stored
+ * state is already wrong.
  */
 import { toMsat, type Msat } from '../../protocols/units.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -34,8 +34,8 @@ export function brokenInvariant(
   const broken = valueViolation(before, after) ?? numberViolation(before.data, after.data);
   if (broken !== undefined) return broken;
   for (const { effect } of effects) {
-    // An HTLC that we report as failed must no longer be in the HTLC table. The exception is an on-chain timeout, which
-    // leaves the HTLC in the table. `forwardViolation` checks that case.
+    // Check that any HTLC reported as failed has been removed from the HTLC table. We skip HTLCs that timed out on
+    // chain, because they stay in the table. `forwardViolation` checks those HTLCs instead.
     const isGone =
       effect.type === 'htlcFailed' || (effect.type === 'htlcReturned' && effect.code === 'temporary_channel_failure');
     if (isGone && after.htlcs.get('offered', effect.htlc.id) !== undefined)
@@ -44,7 +44,10 @@ export function brokenInvariant(
   return undefined;
 }
 
-/** Returns the capacity minus both balances, which should be 0. The balances still include pending HTLCs. */
+/**
+ * Returns the capacity minus the sum of both balances. The result should always be 0, even with pending HTLCs, because
+ * their amounts are not deducted from these balances.
+ */
 export const unownedMsat = ({ fundingSatoshis, toLocalMsat, toRemoteMsat }: ChannelData): Msat =>
   toMsat(fundingSatoshis) - toLocalMsat - toRemoteMsat;
 

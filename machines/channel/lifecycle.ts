@@ -21,8 +21,8 @@ export const lifecycleOf = ({ lifecycle }: Pick<ChannelStateValue, 'lifecycle'>)
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
 
 /**
- * Lists the groups to which each lifecycle state belongs. The table is keyed by state, so the compiler demands an entry
- * for each new state. The predicates below explain the groups.
+ * Maps each lifecycle state to the groups that it belongs to. Each group is documented at its predicate below, such as
+ * `isPendingOpen`. The table is keyed by state so that the compiler requires an entry for any new state.
  */
 const GROUPS = {
   opening: ['pendingOpen', 'beforeClose'],
@@ -58,9 +58,12 @@ export const isOpen = group('open');
 export const takesUpdates = group('updates');
 /** A cooperative close has begun, and its transaction is not signed yet. */
 export const isClosingCooperatively = group('cooperative');
-/** The channel can still be closed either by force or cooperatively. */
+/** The channel is in a state that allows both a force close and a cooperative close. */
 export const isForceable = group('forceable');
-/** The transaction that closes the channel is unconfirmed, or its outputs are not resolved yet. */
+/**
+ * The channel is being resolved on chain: the closing transaction is either unconfirmed or still has unresolved
+ * outputs.
+ */
 export const isResolvingOnChain = group('onChain');
 /** The funding output is spent, or both sides have signed a cooperative close that spends it. */
 export const hasClosingTransaction = group('closingTransaction');
@@ -91,11 +94,12 @@ export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =
 /**
  * Returns whether we are trying to get our own commitment confirmed. We do so in these cases:
  * - We force closed the channel.
- * - A reorg removed the peer's commitment, which might not confirm again before its HTLCs expire.
- * - A reorg removed a revoked zero-fee commitment, which pays no fee and so will never confirm again by itself.
+ * - A reorg removed the peer's commitment. That commitment might not confirm again before its HTLCs expire.
+ * - A reorg removed a revoked zero-fee commitment. That commitment pays no fee, so it will never confirm again by
+ *   itself.
  *
  * The result is false while the funding transaction is unconfirmed. The funding transaction might not even exist, in
- * which case fee-bumping the commitment would be pointless.
+ * which case fee-bumping our commitment would be pointless.
  */
 export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
   const ending = closingStateOf(value);
@@ -108,7 +112,7 @@ export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' |
   return mayBeOurs && data.confirmation !== undefined && isUnspent && data.localSignatures !== undefined;
 }
 
-/** A channel that fails with one of these codes broadcasts no commitment. */
+/** If a channel fails with one of these codes, we do not broadcast our commitment. */
 const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);
 
 /** Returns whether we broadcast our commitment when the channel failed. A different commitment may have confirmed. */
@@ -116,14 +120,18 @@ export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boole
   failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
 
 /**
- * Returns whether the confirmed commitment is one of our own revoked commitments. The statechart treats every revoked
- * commitment as the peer's. If the commitment is actually ours, the statechart finds no output to claim, except perhaps
- * an anchor. So this function looks for a revoked commitment with no other claimable outputs.
+ * Returns whether the confirmed commitment is one of our own revoked commitments. We must infer this, because the
+ * statechart assumes that every revoked commitment is the peer's. If the commitment is actually ours, the statechart
+ * finds no output to claim, except perhaps an anchor. We therefore return true if the commitment is revoked and has no
+ * claimable outputs apart from anchors.
  */
 export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
   ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');
 
-/** Returns whether we decided to force close, but an unrevoked commitment of the peer confirmed instead of ours. */
+/**
+ * Returns whether we decided to force close, but one of the peer's unrevoked commitments confirmed instead of our
+ * commitment.
+ */
 export const hasLostRace = (data: ChannelData): boolean =>
   hasForceClosed(data) &&
   data.failure?.by === 'local' &&

@@ -12,8 +12,8 @@ const answerOnce = {
 } as const;
 
 /**
- * Handles signatures for a funding output other than the current one. If they belong to a pending splice, we store them
- * with that splice. Otherwise we ignore them.
+ * Handles an announcement_signatures message that is not for the current funding output. If the message is for a
+ * pending splice, we store the signatures with that splice. Otherwise we ignore the message.
  */
 const otherFunding = { guard: 'announcesOtherFunding', actions: 'deferAnnouncement' } as const;
 

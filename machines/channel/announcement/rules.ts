@@ -23,8 +23,8 @@ export function unsignedAnnouncement(channel: NegotiatedChannel, shortChannelId:
 }
 
 /**
- * Checks the peer's signatures for the announcement (BOLT 7, "The announcement_signatures Message"). Both must be
- * valid, and the short channel id must be that of the funding output.
+ * Checks the peer's announcement_signatures (BOLT 7, "The announcement_signatures Message"). The node signature and the
+ * bitcoin signature must both be valid, and the short channel id must match the funding output.
  */
 export function announcementViolation(channel: NegotiatedChannel, message: AnnouncementSignatures): Verdict {
   const { shortChannelId, remoteNodeId, remote } = channel;

@@ -1,7 +1,7 @@
 /**
- * A channel has up to three short channel ids: the real one, which locates the funding output in the chain, and an
- * alias from each side. Each side accepts its own alias in the onions that it forwards (BOLT 2, "The channel_ready
- * Message"). These functions choose the right id for each purpose.
+ * A channel has up to three short channel ids: the real id, our alias and the peer's alias. The real id locates the
+ * funding output in the chain. When a node forwards an HTLC, it recognizes its own alias as the outgoing channel in the
+ * onion (BOLT 2, "The channel_ready Message"). The functions in this file choose the right id for each purpose.
  */
 import type { ChannelData } from '../data.ts';
 import { hasVariation } from '../opening/channel-type.ts';
@@ -25,7 +25,10 @@ function openId(data: Ids): bigint | undefined {
 /** Returns the short channel id that our router uses for the channel. It is unique among our channels. */
 export const ownIdOf = (data: Ids): bigint | undefined => openId(data) ?? data.localAlias;
 
-/** Returns the real ids that the channel had before its splices. Payers and invoices may still use these ids. */
+/**
+ * Returns the real (non-alias) short channel ids that the channel had before it was spliced. Payers and invoices may
+ * still use these ids.
+ */
 export const formerIdsOf = ({ formerFundings = [] }: Pick<Ids, 'formerFundings'>): bigint[] =>
   formerFundings.flatMap(({ shortChannelId }) => shortChannelId ?? []);
 
@@ -50,8 +53,9 @@ export const inboundIdOf = (channel: {
   channel.value.announcement === 'announced' ? channel.data.shortChannelId : peersIdOf(channel.data);
 
 /**
- * Returns the ids that uniquely identify the channel: its real ids and our alias. The peer's alias is excluded, since
- * the peer could choose the id of another channel.
+ * Returns the short channel ids that uniquely identify the channel: our alias, the current real id, and any real ids
+ * from before a splice. The peer's alias is excluded, since the peer could choose an alias that collides with the id of
+ * another channel.
  */
 export const uniqueIdsOf = (data: Ids): bigint[] =>
   [data.shortChannelId, data.localAlias, ...formerIdsOf(data)].filter((id) => id !== undefined);

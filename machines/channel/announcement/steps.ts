@@ -15,11 +15,12 @@ export const announcementActions = {
       : {},
   ),
   /**
-   * Resets the announcement after a reorg, but keeps the peer's signatures. `forgetBadAnnouncement` drops them later if
-   * they are invalid.
+   * Resets the announcement after a reorg, but keeps the peer's signatures because they may still be valid:
+   * - The peer may have seen the reorg before we did, and already sent signatures for the new short channel id. The
+   *   peer will not resend those signatures.
+   * - The new short channel id may equal the old id.
    *
-   * A peer that saw the reorg before we did may already have sent signatures for the new short channel id, and will not
-   * resend them. Note that the new id can equal the old id.
+   * If the signatures turn out to be invalid, `forgetBadAnnouncement` drops them later.
    */
   forgetAnnouncement: always(({ environment: { policy } }) => ({
     data: { saidAnnouncement: false, ...(isBeforeEdition(4, policy) && { remoteAnnouncement: undefined }) },

@@ -13,10 +13,12 @@ export const repeatedShutdown = { shutdown: [refuse, { actions: 'receiveShutdown
 /**
  * Accepts a premature closing_signed if the only pending update is the peer's update_fee.
  *
- * Core Lightning 26.06 sends closing_signed as soon as our revoke_and_ack has acknowledged its last update_fee. It
- * should wait for our commitment_signed, but instead rejects that message
- * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). Negotiating anyway is safe: our commitment_signed would only
- * change the commitment's feerate, and the mutual close makes the commitment obsolete.
+ * Core Lightning 26.06 sends closing_signed as soon as we have acknowledged its last update_fee with revoke_and_ack.
+ * Core Lightning should first wait for our commitment_signed (BOLT 2, "Legacy Closing Negotiation: closing_signed"),
+ * but instead rejects our commitment_signed when it arrives.
+ *
+ * We can safely negotiate the close anyway. Our commitment_signed would only change the commitment's feerate, and the
+ * mutual close makes the commitment obsolete.
  */
 const earlyClosing = {
   closing_signed: [

@@ -58,9 +58,9 @@ export function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * As the opener, we pay at most this much above our preferred closing fee to reach an agreement. That is still cheaper
- * than any force close. We need a cap because the accepter pays no fee, and so may pick the top of our range, as LDK
- * does.
+ * The most that we, as the opener, will pay on top of our preferred closing fee in order to reach an agreement. Paying
+ * this extra amount is still cheaper than any force close. We need a cap because the accepter pays no fee, and so may
+ * pick the top of our `fee_range`, as LDK does.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
@@ -81,9 +81,9 @@ export function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's balance
- * is dust, we lower the maximum so that the transaction still has the opener's output. That output must be strictly
- * above the dust limit, since LDK omits an output that is exactly at the limit.
+ * Returns the range of possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's
+ * balance is dust, we lower the maximum fee so that the opener's output is not trimmed too. The opener's output must be
+ * strictly above the dust limit, since LDK omits an output that is exactly at the limit.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { openerSat, accepterSat } = balancesOf(channel);
@@ -93,8 +93,8 @@ function possibleFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the output scripts to assume when estimating the closing fee. A side is omitted if its balance before fees is
- * dust.
+ * Returns the output scripts to assume when estimating the closing fee. We omit a side's script if that side's balance
+ * is dust even before the fee is deducted.
  */
 function scriptsPaid(channel: NegotiatedChannel): Uint8Array[] {
   const limitMsat = toMsat(closingDustLimit(channel));
@@ -151,8 +151,8 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
 }
 
 /**
- * Returns how far our next proposal moves towards the peer's fee. The new fee must lie strictly between both sides'
- * last proposals (BOLT 2, "Legacy Closing Negotiation: closing_signed").
+ * Returns how far our next proposal moves towards the peer's fee. The new fee must lie strictly between our last
+ * proposal and the peer's last proposal (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  *
  * We move by only 5% of `distance`, to give the peer enough rounds to approach our fee. For example, lnd moves by 10%
  * per round, and accepts our fee once the two fees are within 30% of each other.

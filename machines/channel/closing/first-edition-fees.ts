@@ -10,8 +10,8 @@ import type { ClosingAnswer, ClosingRules } from './fees.ts';
 import { closingAtLimit, remoteScript } from './transaction.ts';
 
 /**
- * The mutual close fee rules of edition 1 (see `ChannelPolicy.edition`). We keep these rules only for replaying older
- * journals, because a replay must reproduce the signed messages exactly.
+ * The mutual close fee rules from edition 1, the first version of our channel rules (see `ChannelPolicy.edition`). We
+ * keep these rules only for replaying older journals, because a replay must reproduce the signed messages exactly.
  */
 export const firstClosingRules: ClosingRules = {
   idealFee: idealClosingFee,
@@ -26,9 +26,9 @@ function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * As the opener, we pay at most this much above our preferred closing fee to reach an agreement. That is still cheaper
- * than any force close. We need a cap because the accepter pays no fee, and so may pick the top of our range, as LDK
- * does.
+ * The most that we, as the opener, will pay on top of our preferred closing fee in order to reach an agreement. Paying
+ * this extra amount is still cheaper than any force close. We need a cap because the accepter pays no fee, and so may
+ * pick the top of our `fee_range`, as LDK does.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
@@ -46,8 +46,9 @@ function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's balance
- * is dust, we lower the maximum so that the opener keeps an output. The transaction would otherwise have no outputs.
+ * Returns the range of possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's
+ * balance is dust, we lower the maximum fee so that the opener's output is not trimmed too. The closing transaction
+ * would otherwise have no outputs.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { isOpener, toLocalMsat, toRemoteMsat, local, remote } = channel;

@@ -72,7 +72,10 @@ function closingViolation({ data, environment }: ChannelContext, message: Messag
   return answer.kind === 'refuse' ? answer.violation : undefined;
 }
 
-/** Returns whether we propose the closing fee, either as the opener or because we requested a simple close. */
+/**
+ * Returns whether we are the side that proposes the closing fee. We propose the fee if we opened the channel, or if we
+ * requested a close under `option_simple_close`.
+ */
 export const namesClosingFee = ({ isOpener, simpleClose }: ChannelData): boolean =>
   isOpener || simpleClose?.pays === true;
 
@@ -89,8 +92,9 @@ export function mayChangeClosingFeerate({ data }: Pick<ChannelContext, 'data'>, 
 }
 
 /**
- * Returns whether we adopt the estimate `feeratePerKw` as our closing feerate. If the estimate equals our current
- * closing feerate, we return true only if the peer rejected that feerate. This makes us retry the proposal.
+ * Returns whether we should adopt the estimate `feeratePerKw` as our closing feerate. An estimate equal to our current
+ * closing feerate is normally ignored. However, if the peer rejected that feerate, we return true so that we retry the
+ * proposal.
  */
 function followsEstimate(context: ChannelContext, feeratePerKw: number): boolean {
   const { feeratePerKw: present, refusedFeeratePerKw, isChosen = false } = context.data.closing;

@@ -26,8 +26,8 @@ function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'
 
 /**
  * If we are the opener, proposes our preferred fee and our `fee_range`
- * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We do not repeat a rejected proposal, because some peers
- * would disconnect each time, disrupting our other channels with them.
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We do not repeat a rejected proposal. Some peers disconnect
+ * every time they reject a proposal, which would disrupt our other channels with the same peer.
  */
 function openNegotiation({ data, environment }: ChannelContext): Step {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -76,8 +76,8 @@ function agreeOnFee({ data, environment }: ChannelContext, message: MessageOf<'c
 }
 
 /**
- * Resends our last closing_signed or rebroadcasts the closing transaction, depending on `to`. We do this after a
- * reconnection or a restart, since the earlier message or broadcast may have been lost.
+ * Resends our last closing_signed if `to` is 'peer', or rebroadcasts the closing transaction if `to` is 'chain'. We do
+ * this after a reconnection or a restart, since the earlier message or broadcast may have been lost.
  */
 function repeatClosing({ data, environment }: ChannelContext, to: 'peer' | 'chain'): Step {
   if (data.agreedClosing === undefined) return {};

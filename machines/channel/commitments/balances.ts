@@ -25,10 +25,11 @@ interface Totals {
 }
 
 /**
- * Returns where an update in `state` stands in the given `version` of `side`'s commitment:
- * - `before`: not added yet
- * - `in`: included
- * - `gone`: already removed
+ * Returns whether an update is part of `side`'s commitment. `state` is the update's state, and `version` selects the
+ * version of the commitment. The result is one of:
+ * - `before`: the update has not been added yet
+ * - `in`: the update is included
+ * - `gone`: the update has already been removed
  */
 export function stageIn(state: HtlcState, side: Side, version: Version): 'before' | 'in' | 'gone' {
   if (version === 'latest') return stageOf(state, side);
@@ -127,9 +128,9 @@ export function commitmentSpec(data: ChannelData, htlcs: HtlcRows, side: Side, v
 export interface Affordability {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
-  /** The commitment fee plus both anchors, which the opener pays. */
+  /** The total cost to the opener: the commitment fee plus the value of both anchor outputs. */
   readonly openerCostMsat: Msat;
-  /** The number of HTLCs from `offerer`, including the new one. */
+  /** The number of HTLCs offered by `offerer`, including the HTLC being added. */
   readonly offeredCount: number;
   readonly offeredMsat: Msat;
   /** The total of the trimmed (dust) HTLCs. */
@@ -141,7 +142,7 @@ export interface AffordabilityOptions {
   readonly feeratePerKw?: number;
   /** The number of additional HTLC outputs to include in the fee. */
   readonly spareHtlcs?: number;
-  /** Selects HTLCs whose outputs are left out of the fee calculation. */
+  /** Returns true for a group of HTLCs if their outputs should not count towards the commitment fee. */
   readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
 }
 

@@ -16,8 +16,8 @@ type CommitmentSigned = MessageOf<'commitment_signed'>;
 export const MAX_BATCH_SIZE = 20;
 
 /**
- * Returns the effects that send our commitment_signed for the peer's latest commitment, one per funding output. If
- * there are several, a start_batch precedes them.
+ * Returns the effects that send our signatures for the peer's latest commitment. We send one commitment_signed per
+ * funding output. If there are several funding outputs, we send start_batch first.
  */
 export function commitmentMessages(data: ChannelData, htlcs: HtlcRows): ChannelEffect[] {
   const signed = onEachFunding(negotiated(data)).map((channel): ChannelEffect => ({
@@ -38,7 +38,7 @@ export const batchViolation = ({ batchSize }: MessageOf<'start_batch'>): Verdict
 export const startsBatch = ({ batchSize, messageType }: MessageOf<'start_batch'>): boolean =>
   batchSize > 1 && messageType === MESSAGE_TYPE_NUMBERS.commitment_signed;
 
-/** Returns whether the batch is still incomplete after the next commitment_signed. */
+/** Returns whether the batch needs more commitment_signed messages after the message that we are now processing. */
 export const isBatchIncomplete = ({ commitmentBatch: batch }: ChannelData): boolean =>
   batch !== undefined && batch.received.length + 1 < batch.size;
 
@@ -50,9 +50,9 @@ export function collectCommitment(
 }
 
 /**
- * Returns the peer's signatures for our next commitment on the output `funding`. `last` is the final message of the
- * batch. The batch may also contain signatures for funding outputs made obsolete by splice_locked. We ignore those
- * signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
+ * Returns the peer's signatures for the version of our next commitment that spends `funding`. `last` is the final
+ * commitment_signed of the batch. The batch may also contain signatures for funding outputs made obsolete by
+ * splice_locked. We ignore those signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
  */
 export function signaturesFor(
   { commitmentBatch: batch, splices }: ChannelData,
@@ -67,8 +67,8 @@ export function signaturesFor(
 }
 
 /**
- * Returns the data update that stores the peer's signatures for each funding output. A guard has already checked that
- * the peer signed for every output.
+ * Returns the changes to `data` that store the peer's signatures for each funding output. A guard has already checked
+ * that the peer signed for every output.
  */
 export const withSignatures = (data: ChannelData, last: CommitmentSigned): Partial<ChannelData> => ({
   localSignatures: signaturesFor(data, last, data.funding),

@@ -47,11 +47,12 @@ export const remoteCommitment = channelSetup.createStateConfig({
 
 /**
  * True if the `localCommitment` region should handle the peer's commitment_signed. While a splice is being signed or
- * aborted, the `funding` region handles the message instead.
+ * aborted, the `funding` region normally handles the message instead.
  *
- * The exception is when we sent tx_abort because the peer's channel_reestablish named a splice unknown to us. The peer
- * may since have dropped that splice, on learning that we locked a different splice. The peer is then free to sign
- * ordinary updates before our tx_abort arrives, so `localCommitment` must accept those signatures.
+ * As an exception, `localCommitment` must accept signatures during an abort in this scenario:
+ * 1. The peer's channel_reestablish names a splice that we do not know, so we send tx_abort.
+ * 2. Meanwhile, the peer learns that we locked a different splice, and drops the splice that it named.
+ * 3. The peer is now free to sign ordinary updates, and does so before our tx_abort arrives.
  */
 const takesSignatures = and([
   'takesUpdates',

@@ -29,7 +29,7 @@ export interface ClosingRequest {
   readonly feeSatoshis: Sat;
 }
 
-/** Returns the peer's commitment that we signed last, or are about to sign. */
+/** Returns the peer's latest commitment. We have either signed this commitment already, or are about to sign it. */
 export function remoteCommitment(channel: NegotiatedChannel, htlcs: HtlcRows): CommitmentRequest {
   const awaiting = channel.remoteCommitmentNumber > channel.remoteRevocations;
   const point = awaiting ? channel.remoteNextPoint : channel.remoteCurrentPoint;
@@ -69,13 +69,16 @@ export function prepareKeys(channel: ChannelData, localPoint: PerCommitmentPoint
   if (channel.remoteNextPoint !== undefined) keysAt(channel, channel.remoteNextPoint, remote, local);
 }
 
-/** Caches the derived keys of a commitment until its per-commitment point is garbage collected. */
+/**
+ * Caches each commitment's derived keys by per-commitment point. An entry lasts until its point is garbage collected.
+ */
 const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basepoints; keys: CommitmentKeys }>();
 
 function keysAt(channel: ChannelData, point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
-  // Compare the basepoints, not the `owner` and `counterparty` objects. Each pending splice has its own copies of those
-  // objects, so comparing them would miss the cache.
+  // To validate the cache entry, compare the basepoints inside `owner` and `counterparty` rather than the objects
+  // themselves. Each pending splice has its own copies of the two objects, so comparing by object identity would cause
+  // a cache miss.
   if (
     known?.owner.htlcBasepoint === owner.htlcBasepoint &&
     known.counterparty.htlcBasepoint === counterparty.htlcBasepoint

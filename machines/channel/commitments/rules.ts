@@ -28,10 +28,10 @@ function commitmentViolation(
   if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  // Both sides have locked a splice, but we cannot switch to it while we wait for the peer to answer our tx_abort.
-  // Until we switch, we need signatures for every stored funding output, so we cannot accept a signature for the locked
-  // splice alone. We warn and disconnect instead. Disconnecting ends the wait for tx_abort, which lets us complete the
-  // splice.
+  // Both sides have locked a splice, but we cannot switch to the new funding output until the peer answers our
+  // tx_abort. In the meantime we need signatures for every stored funding output, so we cannot accept a signature for
+  // the locked splice alone. We warn and disconnect instead. After disconnecting, we no longer wait for the peer's
+  // tx_abort and can complete the splice.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   if (isFirst) {
@@ -51,9 +51,9 @@ function commitmentViolation(
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
-    // The peer has locked a splice, but a reorg has since undone the splice's confirmations. The peer correctly signs
-    // only for that splice, while we still need signatures for the other funding outputs. So we send a warning instead
-    // of failing the channel. The peer will retransmit its commitment_signed after reconnecting.
+    // The peer has sent splice_locked, but a reorg has since undone the splice's confirmations. The peer now signs only
+    // for that splice, while we still need signatures for the other funding outputs. The peer is not at fault, so we
+    // send a warning instead of failing the channel. The peer will retransmit its commitment_signed after reconnecting.
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',
@@ -123,11 +123,11 @@ function secretChainViolation(data: ChannelContext['data'], message: MessageOf<'
   );
 }
 
-/** Returns whether an update waits for our next commitment_signed. */
+/** Returns whether any update still needs a commitment_signed from us. */
 const hasUpdatesToSign = ({ data, htlcs }: ChannelContext): boolean =>
   htlcs.hasUnsigned || data.feeUpdates.some(({ state }) => isUnsigned(state));
 
-/** Returns whether an update waits for the peer's next commitment_signed. */
+/** Returns whether any update still needs a commitment_signed from the peer. */
 const hasUpdatesToReceive = ({ data, htlcs }: ChannelContext): boolean =>
   htlcs.hasUncommitted || data.feeUpdates.some(({ state }) => isUncommitted(state));
 

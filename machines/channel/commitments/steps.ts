@@ -20,8 +20,8 @@ function signCommitment({ data, htlcs }: ChannelContext): Step {
 }
 
 /**
- * Stores the peer's signatures for our next commitment, and revokes our previous commitment. A guard has already
- * verified the signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
+ * Stores the peer's signatures for our new commitment, and revokes our old commitment. A guard has already verified the
+ * signatures (BOLT 2, "Committing Updates So Far: commitment_signed").
  */
 function receiveCommitment({ data, htlcs }: ChannelContext, message: MessageOf<'commitment_signed'>): Step {
   htlcs.dance('commitReceived');
@@ -76,7 +76,10 @@ function advanceFeeUpdates(data: ChannelData, step: CommitmentStep): ChannelData
   return { ...data, feeratePerKw: moved[done]?.feeratePerKw ?? data.feeratePerKw, feeUpdates: moved.slice(done + 1) };
 }
 
-/** Applies irrevocably removed HTLCs to the balances, and emits the notices that report their outcome. */
+/**
+ * Updates the balances for the `ended` HTLCs, whose removal is now irrevocably committed. Also emits notices that
+ * report the outcome of those HTLCs.
+ */
 function settle(data: ChannelData, ended: readonly HtlcRow[]): { data: ChannelData; effects: ChannelEffect[] } {
   let { toLocalMsat, toRemoteMsat } = data;
   const effects: ChannelEffect[] = [];

@@ -3,8 +3,9 @@ import { refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * These events end normal operation. Afterwards we only repeat our `error`, and ignore the peer's updates. Our
- * commitment may already be on chain, and responding to an update could revoke it (BOLT 5).
+ * These events end normal operation and move the connection to the `refusing` state. In that state we only repeat our
+ * `error`, and ignore the peer's updates. Responding to an update could revoke our commitment, which may already be on
+ * chain (BOLT 5).
  */
 const refusals = {
   fail: { target: 'refusing', actions: 'rollBackUnsigned' },
@@ -13,15 +14,18 @@ const refusals = {
 } as const;
 
 /**
- * We disconnect if the peer's response is overdue, because the peer must retransmit the missing message when it
- * reconnects (BOLT 2, "Message Retransmission"). This lets stuck HTLCs resolve long before their deadlines, when we
- * would have to force close.
+ * Disconnects if a message from the peer is overdue. On reconnecting, the peer must retransmit the missing message
+ * (BOLT 2, "Message Retransmission"). Stuck HTLCs can then resolve long before their deadlines would make us force
+ * close.
  */
 const overdue = {
   answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] },
 } as const;
 
-/** Nothing may come between the messages of a batch (BOLT 2, "Batching channel messages"). */
+/**
+ * True if the peer sends an unrelated message in the middle of a batch of commitment_signed messages, which is
+ * forbidden (BOLT 2, "Batching channel messages").
+ */
 const interruptsBatch = and([stateIn({ localCommitment: 'collecting' }), 'isNoSignature']);
 
 export const connection = channelSetup.createStateConfig({
@@ -68,8 +72,9 @@ export const connection = channelSetup.createStateConfig({
         'channel_reestablish, which a peer may send if it has not seen the confirmation yet. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
-        // We send nothing unless the peer sends channel_reestablish first. Once Core Lightning has seen the close
-        // confirm, it would answer our channel_reestablish with an error, and disconnect on any other message.
+        // We send nothing unless the peer sends channel_reestablish first, because the peer may have seen the close
+        // confirm too. In that case, Core Lightning would answer our channel_reestablish with an error, and would
+        // disconnect if we sent any other message.
         message: [{ guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] }, {}],
         disconnected: 'offline',
         restored: { target: 'offline', actions: 'repeatNotices' },
@@ -108,8 +113,8 @@ export const connection = channelSetup.createStateConfig({
         '(BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          // Send nothing: the close is confirmed, so the peer does not need our error, and some nodes disconnect on any
-          // error. We still send the error if the peer sends channel_reestablish.
+          // Send nothing when the peer connects. The close is confirmed, so the peer does not need our error, and some
+          // nodes disconnect on any error. We send the error only if the peer later sends channel_reestablish.
           { guard: 'isClosing' },
           { guard: and(['isFirstEdition', 'hasChannelId']), actions: ['sendReestablish', 'repeatError'] },
           { guard: and(['hasChannelId', stateIn({ lifecycle: 'fallenBehind' })]), actions: 'askToClose' },
@@ -122,8 +127,8 @@ export const connection = channelSetup.createStateConfig({
         // We hold back our error until the peer's channel_reestablish arrives. Core Lightning might not read the error
         // if we sent it directly after our own channel_reestablish.
         //
-        // We reply with the error only. If we also replied with channel_reestablish, two nodes in this state would
-        // answer each other forever.
+        // We answer the peer's channel_reestablish with nothing but the error. If our answer included another
+        // channel_reestablish, two nodes in this state would answer each other forever.
         message: [{ guard: 'isReestablish', actions: 'repeatError' }, {}],
       },
     },

@@ -51,8 +51,9 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
-    // We store only the commitment format, not the full channel type. A restore needs nothing more, and earlier
-    // versions of Runnel would reject a backup with a field that they do not know.
+    // We back up only the commitment format (anchors or zero-fee), not the full channel type. The format is enough to
+    // restore the channel. This also lets us omit the `channelType` field for anchor channels, which matters because
+    // earlier versions of Runnel reject a backup that contains an unknown field.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
     ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),

@@ -56,8 +56,9 @@ export function provesDataLoss(data: ChannelData, message: Reestablish, localPoi
 }
 
 /**
- * Checks the commitment number, revocation number and secret in the peer's channel_reestablish. They must match our
- * state, allowing for the loss of our last commitment_signed or revoke_and_ack (BOLT 2, "Message Retransmission").
+ * Checks the commitment number, revocation number and secret in the peer's channel_reestablish. These values must match
+ * our state, except that the peer may have missed our last commitment_signed or revoke_and_ack
+ * (BOLT 2, "Message Retransmission").
  */
 export function reestablishViolation(data: ChannelData, message: Reestablish, localPoint: PerCommitmentPoint): Verdict {
   const { nextCommitmentNumber: next, nextRevocationNumber: revocation } = message;
@@ -104,8 +105,8 @@ const mayPrecedeReestablish = (type: Message['type'], policy: ChannelPolicy): bo
   (type === 'channel_ready' && !isFirstEdition(policy));
 
 /**
- * Returns whether the event is an `error` whose message is exactly `text`. We use this to recognize errors that lnd
- * sends without closing the channel. Always false until the channel has a signed commitment.
+ * Returns whether the event is an `error` whose message is exactly `text`. We use this check to recognize the errors
+ * after which lnd keeps the channel open. The result is always false until the channel has a signed commitment.
  */
 const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent, text: string): boolean =>
   event.type === 'error' &&

@@ -27,8 +27,8 @@ function sendReestablish({ data, environment }: ChannelContext): Step {
 
 /**
  * Asks the peer to force close, by sending a channel_reestablish with a `next_commitment_number` of 0. The peer must
- * then fail the channel and broadcast its commitment (BOLT 2, "Message Retransmission"). This is the only way to make
- * lnd force close. On receiving an `error`, lnd merely stops using the channel.
+ * then fail the channel and broadcast its commitment (BOLT 2, "Message Retransmission"). This message is the only way
+ * to make lnd force close. If we sent just an `error`, lnd would merely stop using the channel.
  */
 function askToClose({ data, environment }: ChannelContext): Step {
   const message = reestablishMessage(data, channelIdOf(data), environment.localPoint);
@@ -81,8 +81,9 @@ const startsFromZero = (data: ChannelData, message: Reestablish): boolean =>
  * Repeats the HTLC notices after a restart, since the forwarding, payment and invoice actors may have missed them.
  * Duplicate notices are normally harmless.
  *
- * However, we skip a received HTLC if its removal is waiting for quiescence to end. If we reported that HTLC again, the
- * node could forward it or accept it as a payment, even though the channel is about to fail it.
+ * However, we skip a received HTLC if we have already decided to remove it, and are only waiting for quiescence to end.
+ * If we reported that HTLC again, the node could forward it or accept it as a payment, even though the channel is about
+ * to fail it.
  */
 function repeatNotices({ data: { heldRemovals = [] }, htlcs }: ChannelContext): Step {
   const received = htlcs

@@ -1,6 +1,7 @@
 /**
- * Dual funding shares its transaction construction with splicing, but uses these checks instead of the splice balance
- * checks. A failed check returns a `Fault`, which is the reason to send in `tx_abort`.
+ * The checks for constructing a dual-funded channel's funding transaction. Dual funding uses the same construction code
+ * as splicing, but with these checks in place of the balance checks for a splice. A failed check returns a `Fault`: the
+ * text that we send in `tx_abort`.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { openerCost } from '../../commitment/fees.ts';
@@ -38,8 +39,9 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
  * tx_complete Message", in "Funding Composition").
  */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
-  // Refuse further RBF attempts once an earlier attempt has been double-spent on chain. The new attempt might reuse the
-  // spent input. We would never notice, because we check a new attempt for double spends only in future blocks.
+  // Refuse further RBF attempts once an input of an earlier attempt has been double-spent on chain. A new attempt might
+  // reuse the spent input without our noticing, because we search only future blocks for double spends of the new
+  // attempt's inputs.
   if (attemptsOf(data).some(({ rival }) => rival !== undefined))
     return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>

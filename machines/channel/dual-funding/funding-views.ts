@@ -1,7 +1,7 @@
 /**
- * Until a dual-funded channel is ready, any of its signed RBF attempts may confirm. So that other code can assume a
- * single funding transaction, the main fields of `ChannelData` describe just one attempt. If an attempt has confirmed,
- * they describe that attempt. Otherwise they describe the last attempt that we signed.
+ * Until a dual-funded channel is ready, any of its signed RBF attempts may confirm. The main fields of `ChannelData`
+ * nevertheless describe just one attempt, so that other code can assume a single funding transaction. If an attempt has
+ * confirmed, the fields describe that attempt. Otherwise they describe the last attempt that we signed.
  */
 import { maxOf, minOf, toMsat, type Sat } from '../../../protocols/units.ts';
 import { fundingOutput } from '../../commitment/funding.ts';
@@ -12,19 +12,22 @@ import { attemptsOf, hasSigned, isDualFundingPending } from '../splice/attempts.
 import { capacityAfter, feeOf, onSplice, reserveFor } from '../splice/funding-views.ts';
 import type { Splice } from '../splice/splice-data.ts';
 
-/** Returns a view of the channel in which `attempt` (a splice or a dual-funding attempt) is the funding transaction. */
+/**
+ * Returns the channel data as it would be if `attempt` were the funding transaction. `attempt` is either a splice or a
+ * dual-funding attempt.
+ */
 export const onAttempt = (data: ChannelData, attempt: Splice): NegotiatedChannel =>
   isDualFundingPending(data) ? { ...negotiated(data), ...fundedBy(data, attempt) } : onSplice(data, attempt);
 
-/** Returns the data update that makes this dual-funding attempt the channel's funding transaction. */
+/** Returns the changes to `data` that make the dual-funding `attempt` the channel's funding transaction. */
 export function fundedBy(data: ChannelData, attempt: Splice) {
   const channel = negotiated(data);
   const { local, remote } = channel;
   const { funding, contribution, remoteContributionSat, localSignatures } = attempt;
   const fundingSatoshis = capacityAfter(data, attempt);
   // The reserve is at least 1% of the capacity and at least "the dust limit" (BOLT 2, "The open_channel2 Message"). The
-  // specification does not say whose dust limit, so we use the lower limit for the peer's reserve and the higher limit
-  // for ours.
+  // specification does not say whose dust limit applies. We use the lower of the two dust limits for the peer's
+  // reserve, and the higher of the two for our own reserve.
   const demandedSat = maxOf(fundingSatoshis / 100n, minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
   return {
     funding,
@@ -56,7 +59,10 @@ export const signedOpenings = (data: ChannelData): Splice[] =>
 export const fundingScriptOf = ({ local, remote }: Pick<NegotiatedChannel, 'local' | 'remote'>): Uint8Array =>
   fundingOutput(local.fundingPubkey, remote.fundingPubkey).scriptPubkey;
 
-/** Returns one view of the channel for each dual-funding attempt, signed or not. */
+/**
+ * Returns one copy of the channel data for each dual-funding attempt, including unsigned attempts. Each copy describes
+ * the channel as if that attempt were the funding transaction.
+ */
 export const onEachOpening = (data: ChannelData): NegotiatedChannel[] =>
   (data.openingAttempts ?? []).map((attempt) => onAttempt(data, attempt));
 

@@ -1,7 +1,7 @@
 /**
- * A backup or a stale database may lack the RBF attempt that opened a dual-funded channel. We can still find the
- * funding output on chain, because all attempts pay to the same script. We have no commitment that spends that output,
- * so only the peer can close the channel.
+ * Finds the funding output of a dual-funded channel after data loss. A backup or a stale database may have no record of
+ * the RBF attempt that confirmed. We can still find the funding output on chain, because all attempts pay to the same
+ * script. We have no commitment that spends that output, so only the peer can close the channel.
  *
  * An attacker could pay to the same script to create a decoy output, but could never get that money back. Since we pick
  * the largest matching output, misleading us would cost the attacker more than the channel's capacity.
@@ -32,10 +32,11 @@ export function mayFindFunding(data: ChannelData): boolean {
 
 /**
  * Returns whether an output of `amountSat` is large enough to be the funding output.
- * - If we already know a confirmed output, the new output must be larger.
- * - Otherwise it must be at least half of our contribution, or half of the capacity if we contributed nothing. The
- *   threshold is low because a lost RBF attempt may have paid its fee out of our contribution, and may lack the peer's
- *   contribution.
+ * - If we have already found a confirmed output, `amountSat` must exceed that output's amount.
+ * - Otherwise `amountSat` must be at least half of our contribution, or half of the capacity if we contributed nothing.
+ *
+ * We require only half because the RBF attempt that we are searching for may be smaller than the attempt we have
+ * stored. The missing attempt may have paid its fee out of our contribution, and may lack the peer's contribution.
  */
 export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: ChannelData, amountSat: Sat): boolean {
   if (confirmation !== undefined) return amountSat > fundingSatoshis;
@@ -44,12 +45,13 @@ export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: Ch
 }
 
 /**
- * Given a `transaction` that pays to the funding script, returns whether it may be an RBF attempt missing from our
- * stored state. The first matching rule applies:
+ * Returns whether `transaction` may be an RBF attempt that is missing from our stored state. The caller must have
+ * checked that `transaction` pays to the funding script. The first matching rule applies:
  * - A splice never qualifies, although splices also pay to the funding script.
- * - If we already know that we lost data (`seeksFunding`), any other transaction qualifies.
- * - If we contributed inputs, the transaction must spend one of them, which proves that we signed it.
- * - Otherwise the transaction must double-spend a stored attempt.
+ * - If we already know that we lost data (`seeksFunding`), the transaction qualifies.
+ * - If we contributed inputs, the transaction qualifies only if it spends one of our inputs. Such a spend proves that
+ *   we signed the transaction.
+ * - Otherwise the transaction qualifies only if it double-spends a stored attempt.
  */
 export function isLostAttempt(data: ChannelData, transaction: Transaction): boolean {
   if (transaction.ins.some(({ witness }) => peerKeyIn(witness, data.local.fundingPubkey) !== undefined)) return false;
@@ -73,8 +75,10 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
 
 /**
  * Switches the channel to the funding output that we found on chain. From now on, we treat the channel as if it had
- * been restored from a backup. If we have only just learned of the data loss, we also disconnect. We ask the peer to
- * force close through channel_reestablish, and that requires a new connection.
+ * been restored from a backup.
+ *
+ * If we have only just learned of the data loss, we also disconnect. We need a new connection in order to send another
+ * channel_reestablish, which is how we ask the peer to force close.
  */
 export function switchToFoundFunding({ data }: ChannelContext, { funding, amountSat }: FundingFound): Step {
   const found = { funding, fundingSatoshis: amountSat };

@@ -1,8 +1,8 @@
 /**
- * After a dual-funded channel has locked in its funding transaction, a reorg of `minimum_depth` blocks can still
- * confirm a different RBF attempt. The channel cannot continue in that case, because only the channel's first
- * commitment was signed for the other attempt. If we have not revoked the first commitment, we force close with it. If
- * we have revoked it, only the peer can close the channel.
+ * Handles a deep reorg of a dual-funded channel. Even after the funding transaction is locked in, a reorg of
+ * `minimum_depth` blocks can confirm a different RBF attempt. The channel cannot continue in that case, because only
+ * the channel's first commitment was signed for that attempt. If our first commitment is still unrevoked, we force
+ * close by broadcasting it. Otherwise only the peer can close the channel.
  */
 import { equals } from 'uint8arrays/equals';
 import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -40,8 +40,8 @@ function asOtherOpening(data: ChannelData): OtherOpening {
 }
 
 /**
- * Locks in the current funding transaction. For each of the other signed RBF attempts, we keep just enough data to
- * force close if a reorg confirms that attempt.
+ * Locks in the current funding transaction. A reorg could still replace that transaction with another signed RBF
+ * attempt, so we keep just enough data about each of those attempts to force close.
  */
 export function settleOnFunding({ data, environment }: ChannelContext): Step {
   if (data.openingAttempts === undefined) return {};
@@ -65,8 +65,10 @@ export const otherOpeningNamed = (data: ChannelData, txid: Txid): OtherOpening |
 
 /**
  * Switches the channel to the RBF attempt that has confirmed. The previous funding transaction moves to
- * `otherOpenings`, since another reorg may bring it back. We adjust each side's balance by the difference between that
- * side's contributions to the two attempts. This preserves the effect of past payments.
+ * `otherOpenings`, since another reorg may bring it back.
+ *
+ * A side may have contributed different amounts to the two attempts. We add that difference to the side's current
+ * balance instead of resetting the balance, so that past payments still count.
  */
 export function switchToOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
   const other = otherOpeningNamed(data, txid);
@@ -83,8 +85,8 @@ export function switchToOtherOpening({ data }: ChannelContext, { txid }: { reado
       dualFunding: { localContributionSat, localFeeSat },
       toLocalMsat: first.toLocalMsat + toMsat(localContributionSat - left.localContributionSat),
       toRemoteMsat: first.toRemoteMsat + toMsat(remoteContributionSat - left.remoteContributionSat),
-      // Drop the attempt's signatures if we have since revoked that commitment number. All attempts use the same
-      // per-commitment secrets, so a revocation applies to every attempt.
+      // Keep the peer's signatures for this attempt only if they are for our current commitment number. All attempts
+      // use the same per-commitment secrets, so revoking a commitment number revokes that commitment for every attempt.
       localSignatures: other.localCommitmentNumber === data.localCommitmentNumber ? other.localSignatures : undefined,
       splices: undefined,
       otherOpenings: possibleOpenings(data).map((each) => (each === other ? left : each)),

@@ -28,9 +28,9 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * Rejects the peer's channel_ready if a reorg has undone the required confirmations since we sent our own
- * channel_ready. Accepting the message would lock in this funding transaction while another RBF attempt can still
- * confirm. Rejecting is safe, because the peer retransmits channel_ready on each reconnection
+ * Rejects the peer's channel_ready if we have already sent our own, but a reorg has since left the funding transaction
+ * with too few confirmations. Accepting the message would lock in this funding transaction while another RBF attempt
+ * can still confirm. Rejecting is safe, because the peer retransmits channel_ready on each reconnection
  * (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>

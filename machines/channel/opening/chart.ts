@@ -116,9 +116,11 @@ export const opening = channelSetup.createStateConfig({
         '(BOLT 2, "The funding_signed Message")',
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
-        // A zero-conf peer's channel_ready can get here before its funding_signed. This happens in a batch open, where
-        // our node holds back every funding_signed until all peers in the batch have signed. We ignore a repeated
-        // channel_ready, because each repeat would grow the journal, which is still kept in memory at this stage.
+        // In a batch open, our node delays processing each funding_signed until all peers in the batch have signed. A
+        // zero-conf peer's channel_ready can therefore reach the channel before that peer's funding_signed.
+        //
+        // We accept the first channel_ready and ignore any duplicates. Each duplicate would otherwise add an entry to
+        // the journal, which is still kept in memory at this stage.
         channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
@@ -131,7 +133,7 @@ export const opening = channelSetup.createStateConfig({
   },
 });
 
-/** Each side waits until the funding transaction has the confirmations that it requires. */
+/** In this state, each side waits for its own required number of confirmations of the funding transaction. */
 export const confirming = channelSetup.createStateConfig({
   description:
     'The funding transaction waits for confirmations. Each side sends channel_ready when it has seen enough. ' +
@@ -146,8 +148,9 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    // We do not start closing a dual-funded channel in this state. The peer can make RBF attempts until we send
-    // channel_ready, and once we had sent shutdown, we would never send channel_ready.
+    // We do not start to close a dual-funded channel before its funding transaction is locked in. After sending
+    // shutdown we would never send channel_ready, and until we send channel_ready the peer can keep making RBF
+    // attempts.
     close: {
       guard: not('isDualFundingPending'),
       target: 'shuttingDown.requested',

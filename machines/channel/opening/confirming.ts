@@ -11,8 +11,12 @@ import { always, step, type EventOf, type Guards } from '../stepping.ts';
 import { isImmature } from './maturity.ts';
 
 /**
- * Returns whether the peer opened the channel, the funding transaction never confirmed, and our balance is zero. Such a
- * channel may be forgotten if it has no HTLCs (BOLT 5, "Failing a Channel").
+ * Returns true if all of these conditions hold:
+ * - The peer opened the channel.
+ * - The funding transaction never confirmed.
+ * - Our balance is zero.
+ *
+ * We may forget such a channel if it has no HTLCs (BOLT 5, "Failing a Channel").
  */
 const isWorthless = ({ isOpener, shortChannelId, toLocalMsat }: ChannelData): boolean =>
   !isOpener && shortChannelId === undefined && toLocalMsat === 0n;

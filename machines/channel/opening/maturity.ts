@@ -6,8 +6,8 @@ export const COINBASE_MATURITY = 100;
 type Place = Pick<Confirmation, 'depth' | 'transactionIndex'>;
 
 /**
- * Returns whether the funding transaction is an immature coinbase. No commitment can spend it yet, so HTLCs cannot be
- * enforced on chain (BOLT 2, "The channel_ready Message").
+ * Returns whether the funding transaction is an immature coinbase. Until the coinbase matures, no commitment can spend
+ * the funding output, so HTLCs cannot be enforced on chain (BOLT 2, "The channel_ready Message").
  */
 export const isImmature = (place: Place | undefined): boolean =>
   place?.transactionIndex === 0 && place.depth < COINBASE_MATURITY;

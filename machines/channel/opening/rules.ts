@@ -28,7 +28,7 @@ const MIN_DUST_LIMIT_SATOSHIS = 354n;
  * Message").
  */
 function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
-  // BOLT 2 ensures that every commitment has an output by forbidding a reserve below the dust limit. Like LDK, eclair
+  // BOLT 2 forbids a reserve below the dust limit, so that every commitment has at least one output. Like LDK, eclair
   // and Core Lightning, we make an exception: the opener may grant us a zero reserve, as an LSP does for its client.
   // The opener must still keep a reserve itself, so every commitment still has an output.
   const asksNoReserve = message.channelReserveSatoshis === 0n;
@@ -111,7 +111,10 @@ function featureViolation(data: ChannelData): Verdict {
 
 type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
 
-/** Checks the funding and push amounts. The error message uses the text in `whose` to refer to our node. */
+/**
+ * Checks the funding and push amounts. `whose` is the name for our node in the error message, such as "this node" or
+ * "the accepter".
+ */
 function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
   const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
   return firstViolation(
@@ -323,8 +326,8 @@ function sideViolation(
 }
 
 /**
- * Returns the largest reserve that a peer may require of us: 20% of the capacity, or the highest allowed dust limit if
- * that is more. This stops a peer from locking up our whole balance.
+ * Returns the largest reserve that a peer may require of us. The cap is 20% of the capacity or the highest allowed dust
+ * limit, whichever is greater. Without a cap, a peer could lock up our whole balance.
  */
 function maxReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat {
   const fifth = fundingSatoshis / 5n;

@@ -129,8 +129,9 @@ function createFunding(
 }
 
 /**
- * Signs the peer's first commitment after a guard has checked the opener's signature. Our signature lets the opener
- * broadcast the funding transaction (BOLT 2, "The funding_signed Message").
+ * Answers funding_created by signing the peer's first commitment. A guard has already verified the peer's signature.
+ * Once the peer has our signature, it can safely broadcast the funding transaction
+ * (BOLT 2, "The funding_signed Message").
  */
 function signFunding({ data, htlcs }: ChannelContext, message: MessageOf<'funding_created'>): Step {
   const next = { ...withFunding(data, message), localSignatures: { signature: message.signature, htlcSignatures: [] } };
