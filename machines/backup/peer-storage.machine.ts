@@ -9,7 +9,7 @@ export type PeerStorageEvent =
    * contain, channels that are missing from our database.
    */
   | { readonly type: 'returned'; readonly isNeeded: boolean }
-  /** The node has restored all channels in the backup that the peer returned. */
+  /** The peer returned our backup, and the node has now restored all channels in that backup. */
   | { readonly type: 'restored' }
   | { readonly type: 'changed' }
   | { readonly type: 'timer' };
@@ -17,7 +17,7 @@ export type PeerStorageEvent =
 export type PeerStorageEffect =
   /** Sets the timer, replacing any running timer. */
   | { readonly type: 'wait'; readonly delayMs: number }
-  /** The peer returned no backup, so we assume that it stores none. */
+  /** Forgets which backup the peer stores for us. The peer did not return a backup, so we assume that it has none. */
   | { readonly type: 'forget' }
   /** Sends the current backup, unless the peer already has it. */
   | { readonly type: 'offer' };
@@ -30,8 +30,8 @@ type Context = ActorContext<undefined, PeerStorageEffect | Unexpected>;
  */
 export const RETURN_MS = 10_000;
 /**
- * How long we wait before uploading a backup, so that several changes share one upload. The delay also gives a Core
- * Lightning peer time to consider a new channel open. Until then, that peer would not store our backup.
+ * How long we wait before uploading a backup, so that several changes share one upload. The delay also helps with Core
+ * Lightning peers, which do not store our backup until they consider the new channel open.
  */
 export const SETTLE_MS = 2_000;
 

@@ -2,8 +2,8 @@ import { setup, transition, type StateValueFrom } from 'xstate';
 import type { Sat } from '../../protocols/units.ts';
 
 /**
- * Decides when we risk broadcasting a commitment that may be revoked: the HTLCs at stake must be worth at least a tenth
- * of the channel's capacity.
+ * We risk broadcasting a possibly revoked commitment only if the HTLCs at stake are worth at least
+ * `1 / WORTHWHILE_PART` of the channel's capacity.
  */
 export const WORTHWHILE_PART = 10n;
 /**
@@ -28,11 +28,12 @@ export type DoubtEvent =
   | { readonly type: 'processCrashed' }
   | { readonly type: 'uncleanStop' | 'evidence' }
   | { readonly type: 'peerAgrees' | 'towerAgrees' | 'ownerConfirms' | 'ownerCloses' | 'settled' }
-  /** `OBJECTION_BLOCKS` have passed. */
+  /** `OBJECTION_BLOCKS` blocks have passed since the node restarted after a process crash. */
   | { readonly type: 'nobodyObjects' }
   /**
-   * One of our own watchtowers does not have this channel state, and we are about to upload it. After the upload, the
-   * watchtower would only repeat what our database says, so we can no longer use it to detect a stale state.
+   * We are about to upload this channel state to one of our own watchtowers, because the watchtower lacks it. After the
+   * upload, the watchtower would only repeat what our database says, so it can no longer tell us whether the database
+   * is stale.
    */
   | { readonly type: 'towerLacks' }
   /** The peer has reported its own data loss or sent an error, without proving that our state is stale. */
@@ -50,9 +51,11 @@ const afterCrash = {
 } as const;
 
 /**
- * Tracks whether a channel's stored state may be stale. The answer depends on local events such as crashes, whereas a
- * channel's journal must replay to the same states on any computer. This statechart is therefore separate from the
- * channel's statechart.
+ * Tracks whether a channel's stored state may be stale.
+ *
+ * This statechart is separate from the channel's statechart because it depends on local events such as crashes. The
+ * channel's statechart must not depend on such events, since its journal has to replay to the same states on any
+ * computer.
  */
 export const doubtMachine = setup({
   types: { events: {} as DoubtEvent },
@@ -100,8 +103,8 @@ export type DoubtState = StateValueFrom<typeof doubtMachine>;
 export type Doubt = Exclude<DoubtState, 'trusted'>;
 
 /**
- * At startup, this statechart receives one of these events for each channel. The condition of the database selects the
- * event.
+ * If the whole database is marked as possibly stale at startup, we send an event to this statechart for each channel.
+ * This table maps the database's mark to that event.
  */
 export const START_EVENTS = {
   crashed: { type: 'processCrashed' },

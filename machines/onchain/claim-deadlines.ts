@@ -35,8 +35,8 @@ export function outputDeadline(
 }
 
 /**
- * Returns the confirmation deadline that an HTLC imposes on its commitment. The available blocks are split evenly
- * between the commitment and the HTLC claim.
+ * Returns the height by which the commitment must confirm for us to enforce `htlc`. We allow half of the available time
+ * for the commitment to confirm, and the other half for the HTLC claim.
  */
 export function commitmentDeadline(
   context: ChannelHtlcs,
@@ -51,8 +51,8 @@ export function commitmentDeadline(
 }
 
 /**
- * Returns the height by which an unconfirmed funding transaction must confirm for us to enforce `htlc`. This deadline
- * lies halfway between the height at which we would force close and the commitment's deadline.
+ * Returns the height by which an unconfirmed funding transaction must confirm for us to enforce `htlc`. This height
+ * lies halfway between the commitment's confirmation deadline and the height at which we would force close.
  */
 export function fundingDeadline(
   context: ChannelHtlcs,
@@ -68,10 +68,10 @@ export function fundingDeadline(
  * Returns the deadline for the timeout claim of a forwarded HTLC. The claim becomes valid at height `start`.
  *
  * The peer can reveal the preimage at any time until our claim confirms, and we would then need `FULFILMENT_BLOCKS`
- * blocks to enforce the upstream HTLC. The deadline is therefore normally `FULFILMENT_BLOCKS` before `upstreamExpiry`.
+ * blocks to enforce the upstream HTLC. The deadline is therefore normally `upstreamExpiry - FULFILMENT_BLOCKS`.
  *
- * If that leaves the claim fewer than `BLOCKS_TO_CONFIRM` blocks, we extend the deadline to
- * `start + BLOCKS_TO_CONFIRM`, but never past the height at which we fail the upstream HTLC.
+ * If the claim would have fewer than `BLOCKS_TO_CONFIRM` blocks to confirm, we extend the deadline to
+ * `start + BLOCKS_TO_CONFIRM`. However, we never extend it past the height at which we fail the upstream HTLC.
  */
 function timeoutDeadline(start: number, upstreamExpiry: number | undefined): number | undefined {
   if (upstreamExpiry === undefined) return undefined;

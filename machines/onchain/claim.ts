@@ -23,16 +23,16 @@ export type ClaimWitness =
   | { readonly kind: 'to_remote' }
   /** Our anchor on either commitment: `<sig>`. */
   | { readonly kind: 'anchor' }
-  /** The anchor that both sides share. Its witness is empty, without a script. */
+  /** The anchor that both sides share. It is spent with an empty witness, and has no witness script. */
   | { readonly kind: 'shared_anchor' }
-  /** An HTLC that we offered, on the peer's commitment, after its expiry: `<sig> <>`. */
+  /** An expired HTLC that we offered, on the peer's commitment: `<sig> <>`. */
   | { readonly kind: 'htlc_timeout'; readonly perCommitmentPoint: Uint8Array }
   /** An HTLC that we received, on the peer's commitment: `<sig> <preimage>`. */
   | { readonly kind: 'htlc_success'; readonly perCommitmentPoint: Uint8Array; readonly paymentPreimage: Uint8Array }
   /**
    * An HTLC on our own commitment: `<> <remote sig> <local sig> <preimage or empty>`. We spend it with an HTLC
-   * transaction, which the peer signed with SIGHASH_SINGLE|ANYONECANPAY. The witness includes the preimage only if we
-   * received the HTLC.
+   * transaction, which the peer signed with SIGHASH_SINGLE|ANYONECANPAY. The witness includes the preimage for a
+   * received HTLC, and an empty item for an offered HTLC.
    */
   | {
       readonly kind: 'htlc_transaction';
@@ -42,7 +42,7 @@ export type ClaimWitness =
       readonly remoteSignature: Uint8Array;
       readonly paymentPreimage: Uint8Array | undefined;
     }
-  /** `to_local` of a revoked commitment, or the output of one of that commitment's HTLC transactions: `<sig> 1`. */
+  /** `to_local` of a revoked commitment, or the output of a revoked HTLC transaction: `<sig> 1`. */
   | { readonly kind: 'revoked_delayed'; readonly perCommitmentSecret: Uint8Array }
   /** An offered or received HTLC on a revoked commitment: `<sig> <revocation pubkey>`. */
   | { readonly kind: 'revoked_htlc'; readonly perCommitmentSecret: Uint8Array; readonly revocationPubkey: Uint8Array }
@@ -66,8 +66,9 @@ export interface Claim {
   /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;
   /**
-   * The version that the spending transaction must have (default 2). This field is set if the peer signed the spend as
-   * a TRUC transaction, or if the output belongs to an unconfirmed TRUC transaction.
+   * The version that the spending transaction must have (default 2). This field is set in two cases:
+   * - The peer signed the spend as a TRUC transaction.
+   * - The output belongs to an unconfirmed TRUC transaction.
    */
   readonly version?: number;
   /**
@@ -83,44 +84,45 @@ export interface Claim {
   readonly witness: ClaimWitness;
   /**
    * An output that the spending transaction must contain, at the same index as the claim's input. In an HTLC
-   * transaction, this output carries the input's full value. In a stream channel's closing transaction, it is the
-   * payer's change.
+   * transaction, the paired output carries the input's full value. In a stream channel's closing transaction, the
+   * paired output is the payer's change.
    */
   readonly pairedOutput: { readonly script: Uint8Array; readonly amountSat: Sat } | undefined;
   /**
    * True if the peer could also spend the output, now or before the deadline. The peer's spend would invalidate our
-   * whole transaction, and every other claim in it would have to be retried. A contested claim is therefore batched
-   * only with claims of the same kind.
+   * whole sweep transaction, and we would have to retry every other claim in that sweep. A contested claim is therefore
+   * batched only with claims that have the same `witness.kind`.
    */
   readonly isContested: boolean;
   /**
-   * Our transaction should confirm before this height. Any later, we risk a loss, for example because the peer can then
-   * spend the output. Undefined if waiting costs nothing.
+   * Our transaction should confirm before this height. If it confirms later, we risk a loss, for example because the
+   * peer can also spend the output by that time. Undefined if waiting costs nothing.
    */
   readonly deadline: number | undefined;
   /**
-   * True if we lose the whole output to the peer unless our transaction confirms soon. In that case we may spend the
-   * claim's entire value on fees.
+   * True if the peer will take the whole output unless our transaction confirms soon. For such a claim, we may spend
+   * the entire value on fees.
    */
   readonly isLastChance?: boolean;
 }
 
 /**
- * Returns the amount that a claim leaves for fees and for our wallet: its value minus the value of its paired output.
+ * Returns the claim's value minus the value of its `pairedOutput`. This remainder is available for fees and for our
+ * wallet.
  */
 export const remainderSat = ({ amountSat, pairedOutput }: Claim): Sat => amountSat - (pairedOutput?.amountSat ?? 0n);
 
 /**
- * An unconfirmed commitment of either side, which we can fee-bump by CPFP through our anchor (BOLT 5, "Failing a
- * Channel").
+ * An unconfirmed commitment that we can fee-bump by CPFP through our anchor (BOLT 5, "Failing a Channel"). The
+ * commitment may be ours or the peer's.
  */
 export interface CommitmentBump {
   /** The fully signed commitment. */
   readonly commitment: Transaction;
   readonly isInMempool: boolean;
   /**
-   * The txid of our own commitment, by which the user identifies the close. It differs from the txid of `commitment`
-   * while we fee-bump the peer's commitment.
+   * The txid of our own commitment. The user refers to the close by this txid. While we fee-bump the peer's commitment,
+   * `ownTxid` differs from the txid of `commitment`.
    */
   readonly ownTxid: DisplayTxid;
   readonly feeSat: Sat;
@@ -141,17 +143,17 @@ export interface CommitmentBump {
   readonly displacedSat?: Sat;
   /**
    * The claim on our anchor. Undefined if the commitment has no anchor for us, which happens only if we have no funds
-   * in it.
+   * in the commitment.
    */
   readonly anchor: Claim | undefined;
   /**
-   * Our `to_remote` output, if it has no CSV delay. The CPFP transaction spends this output along with the anchor, so
-   * it can pay its fee without a wallet UTXO.
+   * The claim on our `to_remote` output, if that output has no CSV delay. The CPFP transaction spends `to_remote` along
+   * with the anchor, and can therefore pay its fee without a wallet UTXO.
    */
   readonly balance?: Claim | undefined;
   /**
-   * True if this is a zero-fee channel and the peer failed it with an `error`. We then expect the peer to broadcast its
-   * own commitment and pay the fee.
+   * True if the channel uses zero-fee commitments and the peer failed the channel by sending `error`. In that case, we
+   * expect the peer to broadcast its own commitment and pay the fee.
    */
   readonly isPeersTurn?: boolean;
   /** The user requested this force close. */
@@ -164,11 +166,11 @@ export interface CommitmentBump {
    */
   readonly unearnedSat?: Sat;
   /**
-   * The amount that we lose if the commitment confirms after the deadline. A fraction of it may be spent on faster
-   * confirmation.
+   * The amount that we lose if the commitment confirms after the deadline. We may spend a fraction of this amount on
+   * fees to speed up confirmation.
    */
   readonly valueAtStakeSat: Sat;
-  /** The largest single HTLC in `valueAtStakeSat`. */
+  /** The amount of the largest HTLC that counts towards `valueAtStakeSat`. */
   readonly largestAtStakeSat?: Sat;
   /**
    * The number of HTLC transactions that must confirm by a deadline once the commitment has confirmed. The wallet must

@@ -52,8 +52,8 @@ export function bumpOf(
   const built = ownCommitment(context);
   const { data } = context;
   const { version, hasFeerate } = formatRulesOf(data);
-  // A mutual close could pay to the shared anchor's script and thus look like a commitment. Checking the version tells
-  // the two apart.
+  // A cooperative close could pay to the shared anchor's script and thus look like a commitment. We check the
+  // transaction version to rule that out.
   const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
   const balance = balanceIn(commitment, data);
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
@@ -88,8 +88,8 @@ export function bumpOf(
 }
 
 /**
- * Returns the height by which the funding transaction must confirm, and the amount lost otherwise. Returns undefined if
- * nothing is at stake.
+ * Returns the deadline for the funding transaction to confirm, and the amount that we lose if the deadline is missed.
+ * Returns undefined if nothing is at stake.
  */
 export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamExpiryOf): Stake | undefined {
   const htlcs = [...context.htlcs.rows()].flatMap(({ details }) => {
@@ -226,8 +226,8 @@ function revokedHtlcWitness({ data }: ChannelContext, ending: ConfirmedCommitmen
 }
 
 /**
- * HTLCs on the peer's commitment are spent directly (BOLT 5, "Unilateral Close Handling: Remote Commitment
- * Transaction").
+ * We spend an HTLC on the peer's commitment directly, without a second-stage HTLC transaction
+ * (BOLT 5, "Unilateral Close Handling: Remote Commitment Transaction").
  */
 function htlcWitness(
   { perCommitmentPoint }: ConfirmedCommitment,
@@ -239,8 +239,8 @@ function htlcWitness(
 }
 
 /**
- * HTLCs on our commitment are spent by the transactions that the peer signed (BOLT 5, "Unilateral Close Handling: Local
- * Commitment Transaction").
+ * Returns the witness data for claiming an HTLC on our own commitment. We must spend the HTLC with the second-stage
+ * transaction that the peer signed (BOLT 5, "Unilateral Close Handling: Local Commitment Transaction").
  */
 function htlcTransactionWitness(
   { data }: ChannelContext,

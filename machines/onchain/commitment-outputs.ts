@@ -20,8 +20,7 @@ interface Place {
 
 /**
  * Lists the outputs to watch in an unrevoked commitment of either side (BOLT 5, "Unilateral Close Handling"): our
- * balance, our anchor and each HTLC. The list also has a `no_output` row for each HTLC that has no output in the
- * commitment.
+ * balance, our anchor and each HTLC. An HTLC without an output in the commitment is listed as a `no_output` row.
  */
 export function outputsOfCommitment(
   built: BuiltCommitment,
@@ -179,8 +178,8 @@ export function outputsOfLostOwn(
 }
 
 /**
- * Returns whether a commitment is ours, by looking for our `to_local` script among its outputs. If our commitment has
- * no `to_local` output, we cannot tell it from the peer's commitment, and the result is false.
+ * Returns whether a commitment is ours, by looking for our `to_local` script among its outputs. If a commitment of ours
+ * has no `to_local` output, it is indistinguishable from the peer's commitment, so this function returns false.
  */
 export function isLostOwn(channel: NegotiatedChannel, { outs }: Transaction, perCommitmentPoint: Uint8Array): boolean {
   const toLocal = p2wsh(ownToLocal(channel, perCommitmentPoint));
@@ -209,8 +208,8 @@ function outputsToRemote(
 }
 
 /**
- * Returns the output of an HTLC transaction. It is at the same index as the HTLC input, because the peer signed with
- * SIGHASH_SINGLE (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions").
+ * Returns the output of an HTLC transaction. The output has the same index as the HTLC input, because the peer signed
+ * with SIGHASH_SINGLE (BOLT 3, "HTLC-Timeout and HTLC-Success Transactions").
  */
 export function secondStage(
   parent: OutputRow,

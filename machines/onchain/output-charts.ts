@@ -12,7 +12,7 @@ const depthOf = (blockHeight: number, height: number): number => height - blockH
 const isDeep = ({ row }: OutputContext, event: OutputEvent, depth: number): boolean =>
   event.type === 'blockConnected' && depthOf(row.spend?.blockHeight ?? row.blockHeight, event.height) >= depth;
 
-/** Returns whether the HTLC expired at least this many blocks ago. */
+/** Returns whether the chain tip is at least `blocks` blocks past the HTLC's expiry. */
 const isExpiredBy = ({ row }: OutputContext, event: OutputEvent, blocks: number): boolean =>
   event.type === 'blockConnected' && row.htlc !== undefined && event.height >= row.htlc.cltvExpiry + blocks;
 
@@ -64,8 +64,9 @@ const outputSetup = setup({
 });
 
 /**
- * Transitions for a reorg. `orphaned` applies if the reorg removed the transaction that created the output. `unspent`
- * also covers a reorg that removed only the spending transaction.
+ * Transitions for a reorg:
+ * - `orphaned` applies if the reorg removed the transaction that created the output.
+ * - `unspent` includes `orphaned`, and also handles a reorg that removed only the spending transaction.
  */
 const orphaned = { guard: 'isOrphaned', target: 'unconfirmed', actions: 'forgetSpend' } as const;
 const unspent = [orphaned, { guard: 'isSpendGone', target: 'waiting', actions: 'forgetSpend' }] as const;
@@ -79,8 +80,8 @@ const spent = {
 } as const;
 
 /**
- * Like `spent`, but also reports any preimage that the peer's spend reveals. We use the preimage to fulfill the
- * upstream HTLC, no matter who gets this output in the end.
+ * The same transitions as `spent`, except that these also report any preimage revealed by the peer's spend. We use the
+ * preimage to fulfill the upstream HTLC, no matter who gets this output in the end.
  */
 const learning = {
   spent: [

@@ -38,8 +38,8 @@ export type OutputState =
   | 'resolved';
 
 /**
- * The HTLC that an output belongs to. This type has only the fields needed to identify the output, because we store no
- * other fields for the past HTLCs of revoked commitments.
+ * The HTLC that an output belongs to. This type has only the fields needed to identify the output, because those fields
+ * are all that we store about past HTLCs in revoked commitments.
  */
 export interface OutputHtlc extends Pick<HtlcDetails, 'direction' | 'amountMsat' | 'paymentHash' | 'cltvExpiry'> {
   readonly id: bigint;
@@ -54,16 +54,19 @@ export interface OutputSpend {
 }
 
 /**
- * The stored state of one watched output. The output is part of the commitment that closed the channel, or of one of
- * that commitment's HTLC transactions.
+ * The stored state of one watched output. The output belongs either to the commitment that closed the channel, or to an
+ * HTLC transaction that spends that commitment.
  */
 export interface OutputRow {
   readonly kind: OutputKind;
-  /** The current state in the chart for this `kind` of output. */
+  /** The output's current state. Each `kind` of output has its own statechart. */
   readonly state: OutputState;
-  /** Undefined for `no_output`. */
+  /** Undefined if `kind` is `no_output`. */
   readonly outpoint: Outpoint | undefined;
-  /** For `no_output`, the amount of a trimmed HTLC, or 0 if the HTLC was not in the commitment. */
+  /**
+   * The output's value. In a `no_output` row, this is the HTLC's amount if the HTLC was trimmed, or 0 if the HTLC was
+   * not in the commitment.
+   */
   readonly amountSat: Sat;
   /** The last witness item: the witness script, or the public key for P2WPKH, or empty for the shared anchor. */
   readonly witnessScript: Uint8Array;

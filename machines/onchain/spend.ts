@@ -26,7 +26,7 @@ export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' |
       // Only the wallet can tell whether the spend was our own CPFP transaction (see `withOwnCpfp`).
       return isSharedAnchor(row) || isEmpty(witness[0]) ? 'peer' : 'us';
     case 'revoked_htlc':
-      // The witness is `<sig> <revocation pubkey>`. Only the revocation path takes a public key.
+      // Our penalty spend has the witness `<sig> <revocation pubkey>`. No other spending path takes a public key.
       return witness.length === 3 && witness[1]?.length === 33 ? 'us' : 'peer';
     case 'htlc': {
       // A witness of five items has both sides' signatures, so the spend is an HTLC transaction. Only the commitment's
@@ -39,7 +39,10 @@ export function spenderOf(row: OutputRow, owner: Side, witness: Witness): 'us' |
   }
 }
 
-/** The witness of a `to_local` script is `<sig> <>` after the delay, and `<sig> 1` with the revocation key. */
+/**
+ * Returns whether a `to_local` script was spent with the revocation key. The witness is `<sig> 1` for a revocation
+ * spend, and `<sig> <>` for a normal spend after the delay.
+ */
 export const usesRevocationKey = (witness: Witness): boolean => !isFalse(witness[1]);
 
 /** Returns the preimage of the HTLC, if the witness shows it. */
@@ -48,7 +51,7 @@ export function preimageIn({ htlc }: OutputRow, witness: Witness): Uint8Array | 
   return witness.find((item) => item.length === 32 && equals(sha256(item), htlc.paymentHash));
 }
 
-/** Returns whether the output is an HTLC that we offered and that has no confirmed spend yet. */
+/** Returns whether the output is an offered HTLC without a confirmed spend. */
 export const isOpenOffer = ({ kind, state, htlc }: OutputRow): boolean =>
   kind === 'htlc' && htlc?.direction === 'offered' && (state === 'waiting' || state === 'claimable');
 

@@ -61,13 +61,13 @@ export const answers = {
   }),
   blockTxids: z.object({ tx: z.array(hashSchema).min(1) }),
   txOut: txOut.nullable(),
-  /** `gettxout` with `include_mempool`. */
+  /** The response to `gettxout` when `include_mempool` is set. */
   anyTxOut: txOut.extend({ bestblock: hashSchema }).nullable(),
   smartFee: z.object({ feerate: z.number().optional() }),
   mempoolInfo: z.object({ mempoolminfee: z.number() }),
-  /** `getmempoolinfo` of Bitcoin Knots. */
+  /** The response of Bitcoin Knots to `getmempoolinfo`. */
   trucPolicy: z.object({ truc_policy: z.string().optional() }),
-  /** `testmempoolaccept` */
+  /** The response to `testmempoolaccept`. */
   verdicts: z.array(z.object({ 'reject-reason': z.string().optional() })),
   spenders: z.array(z.object({ spendingtxid: hashSchema.optional() })),
   package: z.object({

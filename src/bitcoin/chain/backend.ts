@@ -16,7 +16,7 @@ import { takesZeroFee } from './zero-fee-policy.ts';
 /** The node needs Bitcoin Core 28, the first version that relays packages of a parent and a child. */
 const MIN_VERSION = 280_000;
 const RETRY_MS = 1_000;
-/** While the reason for waiting stays the same, we report it again at this interval. */
+/** How often we report the reason for waiting, as long as that reason stays the same. */
 const REPEAT_MS = 60_000;
 
 export interface BackendCheck extends WantedChain {
@@ -24,9 +24,9 @@ export interface BackendCheck extends WantedChain {
   readonly clock: Clock;
   /** Called periodically with the reason why the node is waiting. */
   readonly onWaiting: (what: string) => void;
-  /** Called after each failed check with the backend's status, such as `block 7 of 216`. */
+  /** Called after each failed check. `lack` describes the backend's status, such as `block 7 of 216`. */
   readonly onLack?: (lack: string) => void;
-  /** Ends the waiting. `requireBackend` then rejects with the signal's reason. */
+  /** Aborts the wait for the backend. `requireBackend` then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -69,8 +69,8 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
 }
 
 /**
- * Checks the backend before the node creates its seed. A wrong login or network thus stops the node while it has no
- * seed yet, and the operator can still choose a passphrase for the seed on the next attempt.
+ * Checks the backend before the node creates its seed. If the login or network is wrong, the node stops without
+ * creating a seed, so the operator can still choose a seed passphrase on the next attempt.
  *
  * Rejects with `ChainLoginError` or with the same errors as `requireBackend`. An unreachable backend is not an error,
  * since it may still be starting.
@@ -99,8 +99,8 @@ export async function checkBackend(
 }
 
 /**
- * Wraps `tip` and `blockAt` for use during startup, so that they retry while the backend is unavailable. Once `signal`
- * is aborted, they reject with its reason.
+ * Wraps `tip` and `blockAt` for use during startup. The wrapped methods retry while the backend is unavailable, and
+ * reject with `signal.reason` once `signal` is aborted.
  */
 export function persistentChain(
   chain: Chain,

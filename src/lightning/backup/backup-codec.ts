@@ -125,8 +125,8 @@ const HEADER_WORDS = 4;
 
 /**
  * Turns a backup back into a single line. An editor or email client may have added line breaks and quoting, and
- * `backup export --json` wraps the backup in JSON. We accept all of these forms because this may be the owner's only
- * copy. Stripping whitespace, quotes and `>` is safe, since they never occur in base64.
+ * `backup export --json` wraps the backup in JSON. We accept all of these forms because `text` may be the owner's only
+ * copy of the backup. Stripping whitespace, quotes and `>` is safe, since these characters never occur in base64.
  */
 function backupLine(text: string): string {
   const words = pastedWord(textInJson(text) ?? text)

@@ -30,7 +30,7 @@ export interface BackupContent {
   readonly streams?: readonly BackupStream[];
 }
 
-/** A backup keeps at most this many addresses of one peer. */
+/** A backup keeps at most this many addresses per peer. */
 export const MAX_ADDRESSES = 8;
 const MAX_CHANNELS = 100_000;
 const MAX_SAT = 2_100_000_000_000_000n;

@@ -50,7 +50,10 @@ export interface BackupWriterOptions {
  */
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
-  /** The channel fields and peer addresses in the last backup. We compare against them to detect changes. */
+  /**
+   * These two maps hold the channel fields and peer addresses from the last backup. We compare the current values with
+   * them to detect changes.
+   */
   readonly #listed = new Map<number, Listed>();
   readonly #addresses = new Map<NodeId, string>();
   #isDue = false;
@@ -88,7 +91,7 @@ export class BackupWriter {
     return aside;
   }
 
-  /** Call this after the commit of each turn that touched the channel. */
+  /** Call this for each turn that touched the channel, once the turn is committed. */
   note({ index, lifecycle, data }: LiveChannel): void {
     if (!hasCommitments(lifecycle) || !isStatic(data)) {
       if (this.#listed.delete(index)) this.#demand();
@@ -101,7 +104,7 @@ export class BackupWriter {
     this.#demand();
   }
 
-  /** Call this after the commit of each turn that opened or ended a stream channel. */
+  /** Call this for each turn that opened or ended a stream channel, once the turn is committed. */
   noteStreams(): void {
     this.#demand();
   }
@@ -202,7 +205,7 @@ const isListedAs = (data: ChannelData, { funding, shortChannelId, isOpening }: L
   funding !== undefined &&
   isSameOutpoint(funding, data.funding);
 
-/** Returns the id of a channel in a backup, in hex. */
+/** Returns the id of a backed-up channel as a hex string. */
 export const channelIdIn = (channel: BackupChannel | BackupStream): string =>
   hexOf(
     'local' in channel
@@ -233,6 +236,8 @@ export interface BackupFile {
    * write leaves the old backup intact. Throws `StorageError`, or any error from `encode`.
    */
   write(encode: () => string): void;
-  /** Renames the existing backup file and returns its new name. Used to preserve a backup of another node. */
+  /**
+   * Renames the existing backup file and returns its new name. We use this to avoid overwriting another node's backup.
+   */
   setAside(): string;
 }

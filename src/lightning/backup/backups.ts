@@ -33,20 +33,23 @@ export interface Recovery {
   readonly backup?: string;
   /** The first block to scan for wallet UTXOs. If the backup specifies an earlier height, that height is used. */
   readonly scanFromHeight?: number;
-  /** The wallet's birth height, as recorded with the seed phrase. Ignored if `backup` or `scanFromHeight` is set. */
+  /**
+   * The wallet's birth height, which was recorded along with the seed phrase. Ignored if `backup` or `scanFromHeight`
+   * is set.
+   */
   readonly birthHeight?: number;
   /** The gap limit for the rescan: the number of addresses to check after the last used one. */
   readonly addressGap?: number;
   /**
-   * Says where an existing seed came from: it was `found` in the data folder, or `restored` from its phrase. Unset for
-   * a new seed. On the node's first start, an existing seed may have funds and channels that are missing from the
-   * database.
+   * Says where an existing seed came from: it was `found` in the data folder, or `restored` from the seed phrase. Unset
+   * for a new seed. This matters on the node's first start, because an existing seed may have funds and channels that
+   * are missing from the database.
    */
   readonly seed?: 'found' | 'restored';
 }
 
 export interface BackupsOptions {
-  /** Undefined if no file is kept, as in a simulation. */
+  /** Undefined if the node has no backup file, for example in a simulation. */
   readonly file: BackupFile | undefined;
   readonly signer: Signer;
   readonly chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>;
@@ -70,8 +73,8 @@ export interface BackupsOptions {
 }
 
 /**
- * When we start from an existing seed without a backup, we pick the first channel index at random from this range. We
- * cannot know which low indexes the seed's earlier channels used, and an index must never be reused. The range
+ * When we start from an existing seed without a backup, we pick the first channel index at random from this range. An
+ * index must never be reused, but we cannot know which low indexes were already used with this seed. The range
  * therefore lies in the upper half of the index space.
  */
 const UNKNOWN_PAST_BASE = 2 ** 30;
@@ -121,9 +124,9 @@ export class Backups {
   }
 
   /**
-   * Performs the restore that the `Recovery` options request, and brings the backup file up to date. Must be called
-   * before the node starts following the chain and joins the mesh. If the restore is refused, throws `BackupError`
-   * without changing anything.
+   * Restores whatever the `Recovery` options specify, and brings the backup file up to date. Must be called before the
+   * node starts following the chain and joins the mesh. If the restore is refused, throws `BackupError` without
+   * changing anything.
    */
   async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
     const { chain, chainName, logger, feed, wallet } = this.#options;
@@ -185,8 +188,8 @@ export class Backups {
   }
 
   /**
-   * Plans a restore from a peer storage backup. This runs on every connection, so it must be cheap. We therefore skip
-   * the backup's entries for live channels, and do not verify the keys in those entries.
+   * Plans a restore from a peer storage backup. This method runs every time a peer connects, so it must be cheap. If an
+   * entry in the backup belongs to a live channel, we therefore skip the entry without verifying its keys.
    */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
     const { channels, streams, signer } = this.#options;
@@ -293,8 +296,8 @@ export class Backups {
   }
 
   /**
-   * Throws if the node has any live channel that did not come from a backup. A restore replays old blocks, and such a
-   * channel must not process those blocks a second time.
+   * Throws unless all of the node's live channels came from a backup. A restore replays old blocks, and a normally
+   * opened channel must not process those blocks a second time.
    */
   #requireUnused(): void {
     const own = [...this.#options.channels.all()].filter(({ data }) => !data.isRecovered);

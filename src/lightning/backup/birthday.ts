@@ -18,17 +18,20 @@ const BIRTHDAYS: Readonly<Record<string, number>> = { main: 910_000, test: 4_550
 export const birthHeightOn = (chainName: string): number | undefined => KNOWN_BLOCKS[chainName]?.height;
 
 /**
- * Returns the earliest height at which any Runnel wallet on this network can have received funds. `isLight` is true for
- * a light node, and only matters on the default signet. There, we start just after the light node's checkpoint, which
- * predates Runnel.
+ * Returns the earliest height at which any Runnel wallet on this network can have received funds.
+ *
+ * `isLight` is true for a light node, and only matters on the default signet. For a light node on that network, we
+ * return the height just after the light node's checkpoint, since the checkpoint predates Runnel.
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
 
 /**
- * Returns the height at which a restore starts scanning. We first check that we are on the expected chain, by looking
- * for this network's block from `KNOWN_BLOCKS`. If the block is missing, `birthHeight` is ignored. Otherwise
- * `birthHeight` is capped at that block's height, since a higher value may have been copied incorrectly.
+ * Returns the height at which a restore starts scanning. We use `birthHeight` only on the expected chain, which we
+ * recognize by this network's block in `KNOWN_BLOCKS`:
+ * - If the chain lacks that block, we ignore `birthHeight`.
+ * - If the chain has that block, we cap `birthHeight` at the block's height, since a higher value may have been copied
+ *   incorrectly.
  */
 export async function firstHeightOfSeed(
   chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,

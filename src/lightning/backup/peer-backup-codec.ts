@@ -21,8 +21,8 @@ const HEAD_BYTES = 3;
 const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 
 /**
- * Returns the associated data for encrypting a backup. It includes the node id of `holder`, the peer that stores the
- * backup, so that no other peer can replay the backup to us.
+ * Returns the associated data for encrypting a backup. `holder` is the peer that stores the backup. We include its node
+ * id so that no other peer can replay the backup to us.
  */
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
@@ -37,9 +37,9 @@ export const digestOf = ({ channels, streams }: BackupContent): string =>
   hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
- * Removes each channel that is unconfirmed and has none of our funds. Anybody can open such a channel for free, and we
- * may later delete it from our database. If a peer then returned an old backup that still listed the channel, we would
- * wrongly conclude that we had lost it.
+ * Returns the backup without the unconfirmed channels in which we have no funds. Anybody can open such a channel for
+ * free, and we may later delete the channel from our database. If a peer then returned an old backup that still listed
+ * the channel, we would wrongly conclude that we had lost data.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,
@@ -47,10 +47,13 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
 });
 
 /**
- * Returns as much of the backup as fits into peer storage at the peer `holder`. Our channels with `holder` have
- * priority. The other channels follow in order of their peers' node ids, starting after `holder` and wrapping around. A
- * restore can therefore go from peer to peer: each partial backup names further peers, and their backups contain the
- * next channels.
+ * Returns the part of the backup that we store with the peer `holder`. If the whole backup is too large for peer
+ * storage, we include as many channels as possible, in this order:
+ * 1. Our channels with `holder`.
+ * 2. The other channels, sorted by their peer's node id, starting after `holder` and wrapping around.
+ *
+ * This order lets a restore proceed from peer to peer. Each partial backup lists channels with other peers, and those
+ * peers store the next channels in the order.
  */
 export function peerBackupFor(content: BackupContent, holder: NodeId): BackupContent {
   const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;

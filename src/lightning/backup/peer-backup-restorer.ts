@@ -82,7 +82,9 @@ export class PeerBackupRestorer {
     this.#options = options;
   }
 
-  /** Resumes restores that a restart interrupted. Call this once the node follows the chain. */
+  /**
+   * Resumes any restores that were interrupted by a restart. Call this once the node has started following the chain.
+   */
   start(): void {
     const { store, backups } = this.#options;
     for (const found of store.found()) {
@@ -200,8 +202,8 @@ export class PeerBackupRestorer {
   }
 
   /**
-   * Rescans the chain until the rescan catches up with the node's own chain tip. The tips are compared inside a turn,
-   * and `finish` runs in that same turn once they match.
+   * Rescans the chain up to the node's own chain tip, and then calls `finish`. The check that the rescan has reached
+   * the node's tip runs in the same turn as `finish`.
    */
   #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
     const { chain, dispatcher, feed } = this.#options;

@@ -31,8 +31,8 @@ export interface PeerBackupSenderOptions
   /** Called with each backup that a peer returns. Returns whether the backup has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
   /**
-   * Called when a peer returns a backup that is newer than the last one we have a record of sending. Such a backup
-   * proves that our database is stale.
+   * Called when a peer returns a backup that is newer than the last backup we sent, according to our database. Such a
+   * backup proves that the database is stale.
    */
   readonly onDatabaseOld: () => void;
   /**
@@ -47,7 +47,7 @@ export interface PeerBackupStatus {
   readonly nodeId: NodeId;
   readonly state: 'current' | 'outdated' | 'none' | 'unsupported';
   readonly record: PeerBackupRecord | undefined;
-  /** The number of channels that do not fit into this peer's backup. */
+  /** The number of channels that do not fit into the backup that we send to this peer. */
   readonly numLeftOut: number;
 }
 
@@ -59,7 +59,7 @@ interface Connection {
    * without decrypting them.
    */
   hasReturned: boolean;
-  /** The digest of the full backup at the time when we last brought this peer up to date. */
+  /** The digest of the full backup when we last updated this peer's copy. */
   servedDigest?: string | undefined;
 }
 
@@ -76,9 +76,9 @@ export class PeerBackupSender {
   readonly #connections = new Map<NodeId, Connection>();
   readonly #sends: RateLimiter;
   /**
-   * The cached full backup, from which we build the backup for each peer. A change of `digest` makes us recompress the
-   * backup for every peer. To keep an attacker from triggering that work for free, we leave out unconfirmed channels
-   * that have none of our funds.
+   * The cached full backup, from which we build the backup for each peer. Whenever `digest` changes, we must recompress
+   * the backup for every peer. An attacker could trigger that work for free by opening channels, so `content` leaves
+   * out unconfirmed channels in which we have no funds.
    */
   #source: { readonly content: BackupContent; readonly digest: string } | undefined;
 
@@ -109,7 +109,8 @@ export class PeerBackupSender {
     connection.servedDigest = undefined;
     const content = decodePeerBackup(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
-    // Assume that we need this backup for a restore, unless we can verify that we already have all its channels.
+    // Assume that we need this backup for a restore, unless we can verify that every channel in it is already in our
+    // database.
     let needed = true;
     if (content === 'unreadable')
       logger.warn(
@@ -140,7 +141,10 @@ export class PeerBackupSender {
     for (const nodeId of this.#connections.keys()) this.#step(nodeId, { type: 'changed' });
   }
 
-  /** Sends the backup again, since some peers discard a backup that arrives before they consider the channel open. */
+  /**
+   * Sends the backup again when a channel opens. Some peers discard our backup if it arrives before they consider the
+   * channel open.
+   */
   channelOpened(nodeId: NodeId): void {
     const { store, tried } = this.#options;
     const connection = this.#connections.get(nodeId);

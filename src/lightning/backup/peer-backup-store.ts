@@ -18,7 +18,7 @@ export const peerBackupMigrations: readonly Migration[] = [
   },
 ];
 
-/** Describes the backup that we believe a peer stores for us. */
+/** Our record of which backup a peer stores for us, as far as we know. */
 export interface PeerBackupRecord {
   readonly nodeId: NodeId;
   readonly digest: string;
@@ -31,12 +31,14 @@ export interface PeerBackupRecord {
   readonly returnedAtMs: number | undefined;
 }
 
-/** A backup that a peer returned, in which we found channels that were missing from our database. */
+/** A backup that a peer returned to us. It lists channels that were missing from our database. */
 export interface FoundBackup {
   readonly nodeId: NodeId;
   readonly numChannels: number;
   readonly foundAtMs: number;
-  /** We keep the backup here until its channels are restored, since the peer might not return it a second time. */
+  /**
+   * The encrypted backup. We keep it until its channels are restored, since the peer might not return it a second time.
+   */
   readonly blob: Uint8Array | undefined;
 }
 
@@ -85,7 +87,9 @@ export class PeerBackupStore {
     if (this.digestAt(nodeId) !== undefined) this.#database.run('DELETE FROM backup_copies WHERE node_id = ?', nodeId);
   }
 
-  /** Returns the backups that contained missing channels, oldest first. */
+  /**
+   * Returns the backups in which we found channels that were missing from our database. The oldest entry comes first.
+   */
   found(): FoundBackup[] {
     return this.#database
       .all<FoundBackup>(

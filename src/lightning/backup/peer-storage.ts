@@ -48,8 +48,8 @@ export class PeerStorage {
   }
 
   /**
-   * Call this before notifying the peer's channels of the connection. The channels then send `channel_reestablish`, and
-   * we must return the peer's blob before that message.
+   * Call this before notifying the peer's channels of the connection. A channel sends `channel_reestablish` when it is
+   * notified, and `peer_storage_retrieval` must be sent before that message.
    */
   peerChanged(nodeId: NodeId, isUp: boolean): void {
     const blob = isUp ? this.held.get(nodeId) : undefined;

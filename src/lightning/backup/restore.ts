@@ -8,9 +8,9 @@ import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 
 /**
- * The number of channel indexes that a restore skips. Channels opened after the backup was made may have used these
- * indexes, and reusing an index would reuse its keys. A peer that knows the old channel's revocation secrets could then
- * steal the new channel's funds.
+ * The number of channel indexes that a restore skips. The node may have opened more channels after it made the backup,
+ * and reusing the index of such a channel would reuse its keys. A peer that knows the old channel's revocation secrets
+ * could then steal the new channel's funds.
  */
 const PASSED_OVER_INDEXES = 100_000;
 /** BIP 32: a hardened child index has 31 bits. */
@@ -23,7 +23,7 @@ export const pastUnknownIndexes = (nextIndex: number): number =>
 /** Describes what restoring a backup would do on this node. */
 export interface RestorePlan {
   readonly restored: readonly BackupChannel[];
-  /** The channels in the backup that this node already has. The restore leaves them unchanged. */
+  /** The backed-up channels that are already in our database. The restore leaves them unchanged. */
   readonly refused: readonly BackupChannel[];
   readonly streams: readonly BackupStream[];
   readonly scanFromHeight: number;
@@ -79,5 +79,8 @@ function requireOwnKeys(channel: BackupChannel, signer: PublicKeys): void {
   );
 }
 
-/** Strips the peer's addresses from a backed-up channel, to keep them out of the channel's row and journal. */
+/**
+ * Returns a backed-up channel without the peer's addresses. This keeps the addresses out of the channel's row and
+ * journal.
+ */
 export const withoutAddresses = ({ addresses: _addresses, ...channel }: BackupChannel): StaticChannel => channel;

@@ -26,9 +26,9 @@ export interface ResumptionWatchOptions {
 type Stage = 'replying' | 'paused' | 'resumed' | 'away';
 
 /**
- * Guesses from a peer's feature bits whether it runs Core Lightning. We only need to tell it apart from other
- * implementations that support splicing. LDK differs by lacking `gossip_queries_ex`, and the others differ by
- * supporting `option_attribution_data`.
+ * Guesses from a peer's feature bits whether the peer runs Core Lightning. We only need to rule out the other
+ * implementations that support splicing. Unlike Core Lightning, LDK lacks `gossip_queries_ex`, and the remaining
+ * implementations support `option_attribution_data`.
  */
 const seemsCoreLightning = (features: Uint8Array): boolean =>
   hasFeature(features, 'gossip_queries_ex') && !hasFeature(features, 'option_attribution_data');
@@ -37,14 +37,15 @@ const seemsCoreLightning = (features: Uint8Array): boolean =>
  * Makes sure that payments resume after a channel was quiescent for a splice. If the peer disconnects, payments wait
  * briefly for the peer to reconnect.
  *
- * This class also reconnects to work around two bugs in Core Lightning 26.06 (`channeld/channeld.c`). Only a reconnect
- * clears them:
+ * This class also works around two bugs in Core Lightning 26.06 (`channeld/channeld.c`). The only way to recover from
+ * either bug is to reconnect:
  *
  * 1. The peer signs nothing after sending `stfu`. If one of our updates crosses that `stfu` on the wire, the update
  *    stays pending.
  * 2. The peer never sends the updates that it queued during quiescence. It later mistakes its next HTLC for one of the
- *    queued HTLCs, and from then on cannot sign a valid commitment after a reconnect. We cannot tell whether the peer
- *    queued anything, so we always reconnect as soon as quiescence ends.
+ *    queued HTLCs. After that mistake, the peer can no longer sign a valid commitment when it reconnects. We must
+ *    therefore reconnect before the peer adds another HTLC. Since we cannot tell whether the peer queued anything, we
+ *    always reconnect as soon as quiescence ends.
  */
 export class ResumptionWatch {
   readonly #options: ResumptionWatchOptions;

@@ -23,7 +23,7 @@ import { sumOf, toMsat, type Msat, type Sat } from '../../../protocols/units.ts'
 export interface Settlement {
   readonly localMsat: Msat;
   readonly remoteMsat: Msat;
-  /** The HTLCs that belong to neither side yet. */
+  /** The HTLCs whose funds have not gone to either side yet. */
   readonly pending: readonly HtlcRow[];
 }
 
@@ -88,23 +88,23 @@ function byCommitment(data: ChannelData, htlcs: HtlcRows, side: Side, version: V
 }
 
 /**
- * Returns which side ended up with an HTLC in the confirmed commitment. Returns undefined while either side can still
- * claim the HTLC.
+ * Returns which side got the funds of an HTLC in the confirmed commitment. Returns undefined while either side can
+ * still claim the HTLC.
  */
 function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
   if (output?.htlc === undefined) return undefined;
   const { kind, state, spend, htlc } = output;
-  // A trimmed HTLC has no output, and its amount goes to the miners. Shares are counted before fees, so assign the
-  // amount to the side that offered the HTLC and bears that cost.
+  // A trimmed HTLC has no output, so its amount goes to the miners as a fee. The side that offered the HTLC bears this
+  // fee. We compute each side's share before deducting fees, so the amount counts towards the offering side's share.
   if (kind === 'no_output') return htlc.direction === 'offered' ? 'us' : 'peer';
   // If the peer offered the HTLC and its output is still unspent long after the expiry, assign the amount to the peer.
   return spend?.by ?? (state === 'resolved' ? 'peer' : undefined);
 }
 
 /**
- * Computes the shares from the on-chain outputs, for use when we cannot rebuild the confirmed commitment from the
- * channel's data. The commitment fee counts towards the opener's share, since the opener paid it
- * (BOLT 3, "Fee Calculation"). No HTLC is reported as pending.
+ * Computes each side's share of the funds from the on-chain outputs. We use this function when we cannot rebuild the
+ * confirmed commitment from the channel's data. The commitment fee counts towards the opener's share, since the opener
+ * paid it (BOLT 3, "Fee Calculation"). No HTLC is reported as pending.
  */
 function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { outputs, isOpener, fundingSatoshis } = data;
@@ -126,8 +126,8 @@ function byOutputs(data: ChannelData, { transaction }: FundingSpend): Settlement
 }
 
 /**
- * Computes the shares after a mutual close. If we do not recognize the spending transaction as a mutual close, our
- * share is 0.
+ * Computes each side's share of the funds after a cooperative close. If we do not recognize the spending transaction as
+ * a cooperative close, our share is 0.
  */
 function withoutCommitment(data: ChannelData, { transaction }: FundingSpend): Settlement {
   const { isRecovered, fundingSatoshis, toLocalMsat, toRemoteMsat, localShutdownScript } = data;

@@ -88,9 +88,9 @@ export class SigningDelay {
 }
 
 /**
- * Returns true if our next `commitment_signed` would only acknowledge fulfilled HTLCs, so that nothing is waiting on
- * it. The signature must not be delayed if, for example, it commits an HTLC failure or frees an HTLC slot in a full
- * channel.
+ * Returns true if our next `commitment_signed` would only acknowledge fulfilled HTLCs. Nothing is waiting on such a
+ * signature, so it can be delayed. By contrast, a signature must not be delayed if, for example, it commits an HTLC
+ * failure or frees an HTLC slot in a full channel.
  */
 function onlyAcknowledges({ data, htlcs, isUsable }: LiveChannel): boolean {
   const isNeeded = (['SENT_ADD_HTLC', 'SENT_REMOVE_HTLC', 'SENT_ADD_REVOCATION'] as const).some(

@@ -39,8 +39,8 @@ import { UnverifiedStore, EVERY_CHANNEL } from './unverified-store.ts';
 const COMMITMENT_LOCKTIME = 0x20;
 
 /**
- * The minimum number of channel indexes to skip after an unclean shutdown. If the database is stale, channels that are
- * missing from it may already have used the next indexes.
+ * The minimum number of channel indexes to skip after an unclean shutdown. A stale database may be missing some
+ * channels, and those channels may already have used the next indexes.
  */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
@@ -136,20 +136,20 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Returns whether a channel is unverified and is still waiting for its peer to verify the state. Until the peer does,
-   * we cannot safely enforce the channel's HTLCs on chain.
+   * Returns whether a channel is unverified and is still waiting for the peer to verify its state. We cannot safely
+   * enforce the HTLCs of such a channel on chain.
    */
   isWaiting(index: number): boolean {
     const channel = this.#states.has(index) ? this.#parts.channels.get(index) : undefined;
     if (channel === undefined || isSpent(channel)) return false;
-    // An online channel is no longer waiting, because `channel_reestablish` has verified its state. The channel may
-    // still be in `#states`, which is only updated after the turn is committed.
+    // Check the connection too, because `#states` is only updated after the turn is committed. If the channel is
+    // online, `channel_reestablish` has already verified its state, even though `#states` may still list the channel.
     return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
   }
 
   /**
-   * Returns the verification state to show to the owner. Also considers the `EVERY_CHANNEL` mark, which applies to all
-   * channels until `start` replaces it with a mark per channel.
+   * Returns the verification state to show to the node's owner. We also check the `EVERY_CHANNEL` entry, which marks
+   * all channels as unverified until `start` replaces it with one entry per channel.
    */
   stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
     const both = [this.#states.get(index), this.#states.get(EVERY_CHANNEL)];
@@ -163,8 +163,9 @@ export class UnverifiedChannels {
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
     const isInput = ({ funding }: Pick<ChannelData, 'funding'>): boolean =>
       funding?.outputIndex === input.index && equals(funding.txid, input.hash);
-    // Match against each channel's current, pending and former funding outputs. We rebroadcast a commitment at every
-    // block, even after a splice or a reorg has changed the funding output.
+    // Find the channel by any of its funding outputs: current, pending or former. Checking only the current output is
+    // not enough, because we rebroadcast a commitment at every block, even after a splice or a reorg has changed the
+    // funding output.
     const channel = this.#channels().find(({ data }) =>
       [data, ...attemptsOf(data), ...(data.formerFundings ?? [])].some(isInput),
     );
@@ -204,8 +205,8 @@ export class UnverifiedChannels {
     if (!this.has(channel)) return;
     if (isSettled(channel)) this.#send(channel.index, { type: 'settled' });
     else if (isSpent(channel)) {
-      // The funding output is spent, but keep the channel marked as unverified. If a reorg undoes the spend, we must
-      // withhold our commitment again.
+      // Keep the channel marked as unverified, even though the funding output is spent. If a reorg undoes the spend, we
+      // must again refuse to broadcast our commitment.
       this.#withheld.delete(channel.index);
       this.#parts.alarms.clear('state_unconfirmed', String(channel.index));
     }
@@ -240,20 +241,24 @@ export class UnverifiedChannels {
     return ended;
   }
 
-  /** Removes the `EVERY_CHANNEL` mark, and instead marks each individual channel whose stored state could be stale. */
+  /**
+   * Replaces the `EVERY_CHANNEL` entry, which marks all channels as unverified, with one entry per channel. Skips the
+   * channels whose stored state cannot be stale.
+   */
   async #markEachUnverified(doubt: Doubt): Promise<void> {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
-    // Skip a range of channel indexes. A stale database may be missing channels that used those indexes, and their keys
-    // must not be reused. The size of the range is random, so that restoring the same stale database twice does not
-    // lead to the same indexes. We skip fewer indexes after a mere crash, since crashes may be frequent.
+    // Skip a range of channel indexes. A stale database may be missing channels that used those indexes, and we must
+    // not reuse the keys of such channels. The size of the range is random, so that restoring the same stale database
+    // twice does not lead to the same indexes. We skip fewer indexes if the node merely crashed, since crashes may be
+    // frequent.
     const [high = 0, low = 0] = randomBytes(2);
     const nextIndex =
       doubt === 'suspect'
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
-    // Do not mark a channel that is stored as failed or closing. Such a channel accepts no more updates, so its stored
-    // commitment is the latest even if the database is stale.
+    // Do not mark a channel as unverified if its stored state is failed or closing. Such a channel accepts no more
+    // updates, so its stored commitment is the latest even if the database is stale.
     const open = [...channels.all()].filter(({ lifecycle }) => !isResolvingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     database.transaction(() => {
@@ -293,8 +298,8 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Raises an alarm for each unverified channel that has HTLCs at stake but that we would not force close. Raising the
-   * alarm early gives the owner time to act.
+   * Raises an alarm for each unverified channel that has HTLCs at stake, unless we would risk a force close to enforce
+   * those HTLCs. Raising the alarm early gives the node's owner time to act.
    */
   #alarmWaiting(): void {
     for (const channel of this.#channels()) {

@@ -8,8 +8,8 @@ export const unverifiedMigrations: readonly Migration[] = [
 ];
 
 /**
- * A special channel index whose row marks all channels as unverified. At the next startup, that row is replaced with
- * one row per channel.
+ * A special channel index. A database row with this index marks all channels as unverified. At the next startup, that
+ * row is replaced with one row per channel.
  */
 export const EVERY_CHANNEL = -1;
 
@@ -23,8 +23,8 @@ export class UnverifiedStore {
   }
 
   /**
-   * Arranges for all channels to be marked as unverified at the next startup. If a more severe mark is already stored,
-   * that mark is kept.
+   * Arranges for all channels to be marked as unverified at the next startup. `doubt` gives the severity. If a higher
+   * severity is already stored, we keep the stored value.
    */
   markAllUnverified(doubt: Doubt = 'suspect'): void {
     this.save(EVERY_CHANNEL, nextDoubt(this.all().get(EVERY_CHANNEL) ?? 'trusted', START_EVENTS[doubt]));
@@ -41,8 +41,8 @@ export class UnverifiedStore {
   }
 
   /**
-   * Returns the channels that have been in the `crashed` state for at least `blocks` blocks. Blocks are counted from
-   * the `height` of the first call after the crash. Further crashes do not restart the count.
+   * Returns the channels that have been in the `crashed` state for at least `blocks` blocks. The first call to this
+   * method after a crash stores `height` as the start of the count. Further crashes do not restart the count.
    */
   crashedFor(blocks: number, height: number): number[] {
     this.#database.run(

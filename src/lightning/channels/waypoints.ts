@@ -5,14 +5,14 @@ export interface Waypoint {
   readonly channelIndex: number;
   /** The sequence number of the next journal entry to replay. */
   readonly next: number;
-  /** The last block height mentioned by an entry since the checkpoint. */
+  /** The most recent block height that appears in a journal entry since the last checkpoint. */
   readonly blockHeight: number | undefined;
   readonly resume: () => ChannelReplay;
 }
 
 /**
- * The maximum number of cached waypoints. A replay adds a waypoint every 20 entries, so the cache spans 2,000 entries,
- * or two default checkpoint intervals.
+ * The maximum number of waypoints, or saved replay states, in the cache. A replay adds a waypoint every 20 journal
+ * entries. The cache therefore spans 2,000 entries, which is twice the default checkpoint interval.
  */
 const MAX_KEPT = 100;
 
@@ -27,7 +27,7 @@ export class Waypoints {
     if (this.#kept.push(waypoint) > MAX_KEPT) this.#kept.shift();
   }
 
-  /** Returns the last waypoint between the entries `start` and `sequence`. */
+  /** Returns the latest cached replay state between the journal entries numbered `start` and `sequence`. */
   nearest(channelIndex: number, start: number, sequence: number): Waypoint | undefined {
     return this.#kept
       .filter((each) => each.channelIndex === channelIndex && each.next > start && each.next <= sequence)

@@ -15,7 +15,7 @@ export interface OwnSplice {
   readonly blockHeight: number | undefined;
 }
 
-/** Returns the locked and pending splices to which we contributed. Other splices do not change our balance. */
+/** Returns the splices that we contributed to, both locked and pending. Other splices do not change our balance. */
 export function ownSplicesOf(data: ChannelData): OwnSplice[] {
   const { formerFundings = [] } = data;
   const locked = formerFundings.flatMap(({ localContributionSat, localFeeSat }, place) => {
@@ -55,6 +55,9 @@ function ownSplice(
 export const heightOf = (shortChannelId: bigint | undefined): number | undefined =>
   shortChannelId === undefined ? undefined : scidToParts(shortChannelId).blockHeight;
 
-/** Returns the net amount that locked splices added to our balance. It is negative if we spliced out more than in. */
+/**
+ * Returns the net amount that locked splices added to our balance. The amount is negative if we spliced out more than
+ * we spliced in.
+ */
 export const splicedMsat = ({ formerFundings = [] }: ChannelData): Msat =>
   toMsat(sumOf(formerFundings.map(({ localContributionSat }) => localContributionSat)));

@@ -89,7 +89,7 @@ export class SpliceChecker {
       turn.dispatch({
         to: 'channel',
         channelIndex,
-        // Remove the non-ASCII thousands separators from amounts, because the reason is sent to the peer.
+        // The abort reason is sent to the peer, so remove the non-ASCII thousands separators from any amounts in it.
         event: typeof result === 'string' ? { type, reason: ungrouped(result) } : result,
       });
     });
@@ -149,8 +149,8 @@ export class SpliceChecker {
     const { outputIndex } = coin;
     const txid = displayTxid(coin.txid);
     const output = await chain.unspentOutput(txid, outputIndex);
-    // During an RBF attempt, the backend reports the UTXO as spent if an earlier attempt is in the mempool. Accept the
-    // input in that case.
+    // If the peer reuses an input in an RBF attempt, an earlier attempt in the mempool may already spend that UTXO. The
+    // chain backend then reports the UTXO as spent, but we still accept the input.
     const [spender] = output === undefined ? await chain.mempoolSpends([{ txid, outputIndex }]) : [];
     if (spender !== undefined && attemptWithTxid(channel.data, spender.getHash()) !== undefined) return undefined;
     return peerInputFault(`${txid}:${outputIndex}`, output);

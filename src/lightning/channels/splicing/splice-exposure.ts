@@ -43,9 +43,9 @@ export function exposureFault(channel: Channel, limitSat: Sat): string | undefin
 }
 
 /**
- * Returns whether the incoming `htlc` takes the channel over the splice exposure limit. Unresolved HTLCs that arrived
- * after `htlc` are not counted. This way, the first HTLCs of a batch can be accepted even if the whole batch exceeds
- * the limit.
+ * Returns whether the incoming `htlc` exceeds the limit on the channel's total HTLC value during a splice. Unresolved
+ * HTLCs that arrived after `htlc` are not counted. This way, the first HTLCs of a batch can be accepted even if the
+ * whole batch exceeds the limit.
  */
 export function exceedsSpliceExposure(channel: Channel, htlc: HtlcDetails, limitSat: Sat): boolean {
   if (!awaitsSplice(channel.data) || exposedMsat(channel, htlc.amountMsat) === 0n) return false;

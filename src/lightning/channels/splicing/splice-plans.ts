@@ -1,4 +1,4 @@
-/** Computes our contribution to a splice: the change in our balance, and how the fee is paid. */
+/** Computes our contribution to a splice: how much our balance changes, and how the fee is paid. */
 import { equals } from 'uint8arrays/equals';
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { feeOf } from '../../../../machines/channel/splice/funding-views.ts';
@@ -80,8 +80,10 @@ export const mayLackRbf = (data: ChannelData, pending: Splice, peerFeatures: Uin
 
 /**
  * Fee-bumps a splice-out of our whole balance. No channel balance is left to pay the additional fee, so the fee is
- * deducted from the amount paid out. That amount shrinks further if `maxSat`, the most that we may withdraw, has fallen
- * since the last attempt.
+ * deducted from the withdrawn amount.
+ *
+ * `maxSat` is the most that we may withdraw. If this limit has fallen since the last attempt, we reduce the withdrawn
+ * amount further.
  */
 export function replacementOfAll(before: Contribution, feeratePerKw: number, maxSat: Sat): Contribution {
   const amountSat = maxOf(before.amountSat, -maxSat);
@@ -100,8 +102,8 @@ export function replacementOf(
   commonWeight = SPLICE_WEIGHT,
 ): Contribution {
   const weight = weightOf(before, commonWeight);
-  // Only the initiator must pay the incremental relay fee of BIP 125. We are the initiator if `commonWeight` includes
-  // `FUNDING_WEIGHT`.
+  // Only the initiator has to pay the incremental relay fee of BIP 125. The initiator also pays for the transaction's
+  // common fields, so we are the initiator if `commonWeight` is at least `FUNDING_WEIGHT`.
   const minSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
   const moreSat = dueSat > minSat ? dueSat : minSat;

@@ -25,8 +25,10 @@ export interface SpliceProgress {
 type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 
 /**
- * Returns the splice attempt that has confirmed, or the latest attempt if none has. Returns undefined once a close has
- * spent the funding output, even though we keep the attempts in case of a reorg.
+ * Returns the splice attempt that has confirmed. If no attempt has confirmed, returns the latest one.
+ *
+ * Returns undefined once a close has spent the funding output. In that case, `data` still lists the attempts only
+ * because a reorg could undo the close.
  */
 export const leadingSplice = (data: ChannelData): Splice | undefined =>
   data.fundingSpend === undefined ? (confirmedSplice(data) ?? data.splices?.at(-1)) : undefined;
@@ -53,8 +55,8 @@ function stateOf({ value }: Channel, { confirmation, isLockedLocally }: Splice):
 }
 
 /**
- * Returns the reason why a pending splice or dual-funded open cannot be fee-bumped by RBF, or undefined if it can. Does
- * not check whether the peer is online.
+ * Returns the reason why a pending splice or dual-funded open cannot be fee-bumped by RBF. Returns undefined if RBF is
+ * possible. Does not check whether the peer is online.
  */
 export function whyNotReplaceable(
   channel: Channel,

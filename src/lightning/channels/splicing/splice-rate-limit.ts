@@ -10,11 +10,14 @@ import type { LiveChannel } from '../live-channel.ts';
  * `prevtx` fields, or for about a thousand typical splices.
  */
 const BYTES_A_DAY = 4_000_000;
-/** Each message counts as at least this many bytes, since even a short message needs a full journal entry. */
+/**
+ * For the rate limit, each message counts as at least this many bytes, since even a short message needs a full journal
+ * entry.
+ */
 const MIN_BYTES = 500;
 /**
- * When a peer opens a dual-funded channel, each message counts as this multiple of its size. The limit is stricter
- * because anybody can start such an open for free.
+ * When a peer opens a dual-funded channel, the rate limit multiplies the size of each message by this factor. We are
+ * stricter than for splices, because anybody can start a dual-funded open for free.
  */
 const OPENING_FACTOR = 4;
 const MAX_CHANNELS = 10_000;

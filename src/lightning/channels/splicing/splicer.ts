@@ -58,7 +58,10 @@ export interface SplicePlan {
   readonly feeSat: Sat;
 }
 
-/** `isBroadcast` is false if the peer disconnected during signing. Signing then resumes after the reconnect. */
+/**
+ * The result of a splice. `isBroadcast` is false if the peer disconnected during signing. In that case, signing resumes
+ * when the peer reconnects.
+ */
 export interface SpliceOutcome {
   readonly splice: Splice;
   readonly isBroadcast: boolean;
@@ -81,7 +84,9 @@ interface Waiter {
   readonly reject: (error: Error) => void;
 }
 
-/** If the peer has not signed a splice after this time, we release our UTXOs. */
+/**
+ * If the peer has not signed a splice after this many minutes, we release the UTXOs that we reserved for the splice.
+ */
 export const SIGNING_MINUTES = 30;
 
 const UNDER_WAY = 'the funding transaction is being negotiated: try again in a minute';
@@ -159,20 +164,20 @@ export class Splicer {
   }
 
   /**
-   * Must be called just before the channel receives `tx_signatures`. If we released our UTXOs because the peer was slow
-   * to sign, tries to reserve them again.
+   * Tries to reserve our UTXOs again, if we had released them because the peer was slow to sign. Must be called just
+   * before the channel receives `tx_signatures`.
    */
   signed(channel: LiveChannel, turn: Turn): void {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
     if (!hasReleasedUtxos(channel) || !areUtxosFree(channel, wallet)) return;
-    // If the fee reserve needs these UTXOs for pending HTLCs, do not sign yet. The peer retransmits `tx_signatures` on
-    // every reconnect, so the splice can complete later.
+    // If the wallet's fee reserve needs these UTXOs to enforce pending HTLCs on chain, do not sign the splice yet. The
+    // peer retransmits `tx_signatures` on every reconnect, so the splice can complete later.
     if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
     wallet.reserveUtxos(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
-    // Release the UTXOs again if the channel ignored the `tx_signatures`. The channel does so if the message arrives
-    // before `commitment_signed`.
+    // The channel ignores `tx_signatures` if it arrives before `commitment_signed`. In that case, release the UTXOs
+    // again.
     turn.afterCommit(() => {
       if (hasReleasedUtxos(channels.get(channelIndex) ?? channel)) wallet.release(spliceReference(channelIndex));
     });
