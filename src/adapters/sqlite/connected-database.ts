@@ -7,8 +7,9 @@ import { CachedStatement } from './statement.ts';
 const MAX_CACHED_STATEMENTS = 500;
 
 /**
- * The statements that begin and end a transaction. `MARKED` applies after a call to `mark`. It uses savepoints, because
- * `mark` keeps an outer transaction open.
+ * The SQL statements that begin and end a transaction. `UNMARKED` is the normal set. `MARKED` is used after a call to
+ * `mark`, which keeps an outer transaction open so that `rewind` can undo later writes. SQLite transactions cannot be
+ * nested, so `MARKED` uses savepoints.
  */
 const UNMARKED = { write: 'BEGIN IMMEDIATE', commit: 'COMMIT', rollback: 'ROLLBACK' };
 const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };

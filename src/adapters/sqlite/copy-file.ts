@@ -14,8 +14,8 @@ export interface CopyFileOptions {
   /** Called before the file is replaced. */
   readonly onReplace?: () => void;
   /**
-   * Skips fsync on commit. A power loss may then lose the last commits, but those can be replayed from the PostgreSQL
-   * log.
+   * Skips fsync on commit. A power loss may then lose the last commits. That is acceptable in a failover setup, where
+   * lost commits can be replayed from the log stored in PostgreSQL.
    */
   readonly skipsSync?: boolean;
   readonly threads?: Threads | undefined;

@@ -27,8 +27,9 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
-    // Write a new id to the commit file before writing it to the database. If only the database had the id after a
-    // crash, the next startup would mistake the database for a copy from another data folder.
+    // Write a new database id to the commit file first, and then to the database. In the opposite order, a crash
+    // between the two writes would leave the id only in the database. The next startup would then mistake the database
+    // for a copy from another data folder.
     if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
@@ -49,7 +50,8 @@ export class CountedDatabase extends RecordingDatabase {
           this.inner.run('UPDATE last_commit SET number = ?', (number += 1));
       });
     } catch (error) {
-      // A lock held by another program is not a disk failure.
+      // After a disk failure, reject all further writes. `storage_locked` is not a disk failure: it only means that
+      // another program holds a lock on the database.
       if (error instanceof StorageError && error.endsTransaction && error.code !== 'storage_locked') this.#fail(error);
       throw error;
     }

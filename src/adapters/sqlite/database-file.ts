@@ -8,7 +8,10 @@ import { connectNative } from './native-connection.ts';
 import { redoPathOf } from './redo-log.ts';
 import { forgetDamage, needsWholeCheck } from './start-check.ts';
 
-/** The number spells "Runl" and marks the file as ours (https://sqlite.org/pragma.html#pragma_application_id). */
+/**
+ * Marks a SQLite file as a Runnel database (https://sqlite.org/pragma.html#pragma_application_id). The bytes spell
+ * "Runl" in ASCII.
+ */
 export const APPLICATION_ID = 0x52756e6c;
 /**
  * These settings make commits durable. Without `fullfsync` (https://sqlite.org/pragma.html#pragma_fullfsync), macOS
@@ -22,8 +25,8 @@ const DURABLE = 'PRAGMA synchronous = FULL; PRAGMA fullfsync = ON';
  */
 const BUSY_TIMEOUT_MS = 2_000;
 /**
- * The WAL is checkpointed at this size, four times SQLite's default. Less frequent checkpoints save disk writes,
- * because a checkpoint copies each page to the main file only once, however many turns changed that page.
+ * The WAL is checkpointed when it reaches this size, which is four times SQLite's default. Less frequent checkpoints
+ * save disk writes: a page may have changed many times, but a checkpoint copies it to the main file only once.
  */
 const CHECKPOINT_BYTES = 16 * 1_024 * 1_024;
 
@@ -100,7 +103,7 @@ export function openMemory(): Connection {
 function assertWritable(path: string): void {
   try {
     accessSync(path, constants.W_OK);
-    accessSync(dirname(path), constants.W_OK); // the write-ahead log is a file in the same folder
+    accessSync(dirname(path), constants.W_OK); // SQLite creates the write-ahead log in this folder
   } catch (error) {
     throw toStorageError(error, path, 'opening');
   }
@@ -153,7 +156,7 @@ export function inspectFile<Found>(
 ): Found | undefined {
   if (!existsSync(path)) return undefined;
   if (!statSync(path).isFile()) throw new StorageError('storage_io', `${path} is not a file`, { path });
-  // An empty file must have lost its content, because `createFile` never leaves an empty database behind.
+  // Treat an empty file as damaged, since `createFile` never leaves an empty file behind.
   if (statSync(path).size === 0) throw damagedError(path, 'it is empty');
   if (!readonly) assertWritable(path);
   const native = connect(path, true);

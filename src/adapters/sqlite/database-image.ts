@@ -29,9 +29,9 @@ export const BLANK_IMAGE: DatabaseImage = { schema: [], tables: [] };
 /** SQLite creates this table automatically, to store the AUTOINCREMENT counters. */
 const SEQUENCES = 'sqlite_sequence';
 /**
- * Matches the statements allowed in an image's schema. An image may come from an untrusted file, so a statement may
- * only define a schema object. It must not run queries or access other files. Each object must have a simple name and
- * belong to the `main` schema, so that the next restore can drop the object.
+ * Matches the SQL statements allowed in the schema of a `DatabaseImage`. An image may come from an untrusted file, so a
+ * statement may only define a schema object, and must not run queries or access other files. Each object must have a
+ * simple name and belong to the `main` schema, so that the next restore can drop the object.
  */
 const DEFINITION =
   /^CREATE (TABLE (\w+|"\w+")\s*\(|(UNIQUE )?INDEX \w+\s+ON\s|VIEW \w+\s+AS\s|TRIGGER \w+\s+(AFTER|BEFORE|INSTEAD)\s)/;
@@ -51,8 +51,8 @@ export function imageOf(database: Database): DatabaseImage {
 export function restoreImage(database: Database, { schema, tables }: DatabaseImage): void {
   const entries = entriesOf(database);
   const present = definitions(entries);
-  // Create the triggers only after loading the rows. They must not fire during the load, because their results are
-  // already in the image.
+  // Create the triggers only after loading the rows. The image already contains the data that the triggers would write,
+  // so the triggers must not fire during the load.
   const [triggers, others] = [schema.filter(isTrigger), schema.filter((sql) => !isTrigger(sql))];
   const kept = new Set(present.map(({ sql }) => sql).filter((sql) => !isTrigger(sql)));
   const hasSchema = kept.size === others.length && others.every((sql) => kept.has(sql));

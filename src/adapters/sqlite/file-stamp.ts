@@ -12,7 +12,10 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { uptime } from 'node:os';
 
-/** The maximum delay between creating a stamp and writing it to the file. */
+/**
+ * The maximum delay between taking a stamp's time and writing the stamp to the file. If the file's ctime is later than
+ * this delay allows, we assume that the file was overwritten.
+ */
 export const MAX_WRITE_DELAY_MS = 500;
 /** Some filesystems round file timestamps down by up to this many milliseconds. */
 const MAX_ROUNDING_MS = 2_000;

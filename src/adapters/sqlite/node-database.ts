@@ -31,7 +31,7 @@ const LIVE_ROWS = [
 
 export interface OpenedDatabase {
   readonly database: Database;
-  /** Describes the damage, if the file was rebuilt. */
+  /** If the file was damaged and had to be rebuilt, a description of the damage. */
   readonly repaired: string | undefined;
 }
 
@@ -95,8 +95,9 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (!hasTable(file, 'channels')) return undefined;
   if (last === undefined) {
     if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
-    // This database has the legacy format (see redo-log.ts). In that format, a clean shutdown resets the salt to 0 and
-    // removes the redo log. A non-zero salt therefore means that the node was still running.
+    // This database has the legacy format, which uses a redo log and stores a salt for the log's checksums (see
+    // redo-log.ts). A clean shutdown resets the salt to 0 and removes the log. A non-zero salt therefore means that the
+    // node was still running.
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }
@@ -107,7 +108,8 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   }
   if (last.number < noted.number)
     throw behind(path, `its last commit is number ${last.number}, but the node had reached ${noted.number}`);
-  // The commit file may lag after a crash, but after a clean shutdown it must match the database.
+  // The commit file records the last commit number outside SQLite. After a crash, that number may lag behind the
+  // database. After a clean shutdown, the two must match.
   if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
   return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';
 }

@@ -1,9 +1,9 @@
 /**
- * Reads the legacy redo log. An older version of Runnel leaves this log beside the database if its process is killed.
+ * Reads the legacy redo log. Older versions of Runnel leave this log beside the database when their process is killed.
  * The log contains the transactions that were not yet committed to SQLite. Each record has a 4-byte length, a 4-byte
  * checksum, and the encoded statements (`statements.ts`).
  *
- * With each SQLite commit, those versions stored a new *salt* as the database's `user_version`. The salt seeds the
+ * With each SQLite commit, the older versions stored a new *salt* as the database's `user_version`. The salt seeds the
  * first record's checksum, and each checksum seeds the next. As a result, a record is valid only if it was written
  * after the last SQLite commit. A salt of 0 means that there is no log. A damaged record is indistinguishable from the
  * end of the log.
@@ -44,9 +44,11 @@ export function readRedoLog(databasePath: string, salt: number): Statement[] {
 }
 
 /**
- * Expands the statement's delta-encoded text parameter, if there is one. The parameter is a list of pieces, and each
- * piece is either a literal string or an index. An index reuses a piece of the previous value, meaning the value that
- * the same SQL statement last wrote to the same row. `lastPieces` holds those previous values.
+ * Expands the statement's delta-encoded text parameter, if there is one.
+ *
+ * Such a parameter is encoded relative to its previous value: the text that the same SQL statement last wrote to the
+ * same row. The encoding is a list of pieces. Each piece is either a literal string, or the index of a piece to copy
+ * from the previous value. `lastPieces` holds the pieces of the previous values.
  */
 function unshortened(statement: Statement, lastPieces: Map<string, readonly string[]>): Statement {
   const { sql, parameters } = statement;
@@ -71,11 +73,12 @@ export function redo(database: Database, statements: readonly Statement[]): void
 
 /** Replays and commits the redo log of a crashed process, and then removes the log. */
 export function recover(database: Database): void {
-  // If a log file exists, commit once more before deleting it, even if the salt is already 0. The previous process may
-  // have been killed while committing that 0, in which case its commit may not be durable yet.
+  // A salt of 0 means that the database no longer needs the redo log. If the log file still exists, we nevertheless
+  // commit once more before deleting the file. The previous process may have been killed while resetting the salt, so
+  // that reset may not be durable yet.
   if (saltOf(database) === 0 && !existsSync(redoPathOf(database.path))) return;
   database.transaction(() => {
-    // Read the salt again, since another process may have committed while we waited for the write lock.
+    // Read the redo log's salt again, since another process may have committed while we waited for the write lock.
     const salt = saltOf(database);
     if (salt !== 0) redo(database, readRedoLog(database.path, salt));
     database.execute('PRAGMA user_version = 0');

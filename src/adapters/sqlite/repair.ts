@@ -147,8 +147,8 @@ function copyJournals(database: Database, copy: Database): void {
 }
 
 /**
- * Copies a channel's journal, newest entry first, and stops at the first unreadable row. Returns the lowest sequence
- * number copied, or undefined if all rows were readable.
+ * Copies a channel's journal, newest entry first. If a row is unreadable, stops there and returns the lowest sequence
+ * number copied so far. Returns undefined if the whole journal was copied.
  */
 function copyFromEnd(database: Database, copy: Database, channelIndex: number): number | undefined {
   const sql = 'SELECT * FROM journal WHERE channel_index = ? AND sequence < ? ORDER BY sequence DESC LIMIT 1';

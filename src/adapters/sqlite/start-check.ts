@@ -52,7 +52,7 @@ export function needsWholeCheck(database: Database, check: Check, isLiveSound = 
     const pages = SMALL_TABLE_BYTES / Number(pragmaOf(database, 'page_size'));
     return !database.reading(() => database.all<{ name: string }>(sql, pages).every(isSound) && isLiveSound());
   } catch (error) {
-    // The full check will report the details.
+    // Treat a storage error as a sign of damage. The check of the whole file will report the details.
     if (error instanceof StorageError) return true;
     throw error;
   }

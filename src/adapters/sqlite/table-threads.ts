@@ -23,8 +23,9 @@ const startWorker = (workerData: ThreadData): Worker =>
   new Worker(new URL('./tables-worker.js', import.meta.url), { workerData, execArgv: [] });
 
 /**
- * Runs each `Tables` instance in a worker thread, with a separate temporary file. A single operation, such as building
- * an index, may take minutes and would otherwise block the main thread.
+ * Runs the database work for failover snapshots in worker threads. Each `Tables` instance gets its own thread and
+ * temporary file. A single operation, such as building an index, may take minutes and would otherwise block the main
+ * thread.
  */
 export class TableThreads implements Threads {
   readonly #database: ThreadData;
@@ -42,8 +43,9 @@ export class TableThreads implements Threads {
   }
 
   /**
-   * Returns a snapshot of the database's current tables. The worker reads from a quick page-by-page copy of the
-   * database, because the write-ahead log would keep growing during a long read transaction on the original.
+   * Returns a snapshot of the database's current tables. We make a quick page-by-page copy of the database, and a
+   * worker thread reads from that copy. Reading the original would need a long read transaction, during which the
+   * write-ahead log would keep growing.
    */
   frozen(): Tables {
     return this.#inThread(async (path) => {

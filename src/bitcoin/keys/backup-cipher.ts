@@ -30,8 +30,8 @@ const encryptPortably = (key: Uint8Array, nonce: Uint8Array, header: Uint8Array,
   xchacha20poly1305(key, nonce, header).encrypt(plaintext);
 
 /**
- * Tests on a sample whether native encryption works. Some runtimes, such as Bun, provide `node:crypto` but lack
- * ChaCha20-Poly1305.
+ * Checks whether native encryption works, by encrypting a sample. Some runtimes, such as Bun, provide `node:crypto` but
+ * lack ChaCha20-Poly1305.
  */
 function hasNativeCipher(): boolean {
   const sample = [sha256(FINGERPRINT_TAG), FINGERPRINT_TAG.slice(0, 24), FINGERPRINT_TAG, FINGERPRINT_TAG] as const;

@@ -23,14 +23,14 @@ export class ExtendedKey {
     this.#chainCode = chainCode;
   }
 
-  /** BIP32, "Master key generation". */
+  /** Derives the master key from a seed (BIP32, "Master key generation"). */
   static fromSeed(seed: Uint8Array): ExtendedKey {
     if (seed.length < 16 || seed.length > 64) throw new RangeError(`a seed has 16 to 64 bytes, not ${seed.length}`);
     const digest = hmacSha512(fromString('Bitcoin seed'), seed);
     return new ExtendedKey(digest.slice(0, 32), digest.slice(32));
   }
 
-  /** BIP32, "Key identifiers". */
+  /** Returns the key's fingerprint (BIP32, "Key identifiers"). */
   get fingerprint(): Uint8Array {
     return hash160(this.#point).subarray(0, 4);
   }
@@ -49,7 +49,7 @@ export class ExtendedKey {
     return (this.#publicKey ??= secp256k1.publicKey(this.secretKey));
   }
 
-  /** BIP32, "Private parent key → private child key". */
+  /** Derives a child key (BIP32, "Private parent key → private child key"). */
   #derive(key: Uint8Array, index: number): ExtendedKey {
     const digest = hmacSha512(this.#chainCode, Uint8Array.of(...key, index >>> 24, index >>> 16, index >>> 8, index));
     return new ExtendedKey(secp256k1.addScalars(this.secretKey, digest.subarray(0, 32)), digest.slice(32));

@@ -4,7 +4,10 @@ import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import type { KeyTree } from './derivation.ts';
 import type { OfferKey, OfferSigner } from './signer-api.ts';
 
-/** Returns the signer for BOLT 12. The derivation must never change: published offers and payer proofs depend on it. */
+/**
+ * Returns the signer for BOLT 12. The key derivation below must never change, because published offers and payer proofs
+ * depend on the derived keys.
+ */
 export function offerSigner({ nodeKey, offerSecret }: Pick<KeyTree, 'nodeKey' | 'offerSecret'>): OfferSigner {
   const secretOf = (key: OfferKey): Uint8Array =>
     key === 'node' ? nodeKey : hmacSha256(offerSecret, concat([fromString(`${key.role} `, 'ascii'), key.metadata]));

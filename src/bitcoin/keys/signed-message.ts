@@ -5,8 +5,8 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 
 /**
- * Prepended to a text before signing. No Lightning wire message or Bitcoin transaction starts with this prefix, so a
- * signature on a text can never be used as a signature on one of those.
+ * The prefix added to a text before signing. No Lightning wire message or Bitcoin transaction starts with this prefix,
+ * so the signature of a text is never valid for a wire message or a transaction.
  */
 const PREFIX = 'Lightning Signed Message:';
 /**

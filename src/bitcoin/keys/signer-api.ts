@@ -20,7 +20,7 @@ export interface Signer {
   readonly node: NodeSigner;
   readonly onchain: OnchainSigner;
   readonly backup: BackupCipher;
-  /** Encrypts the node's log in PostgreSQL, with a key that differs from the backup key. */
+  /** Encrypts the log of database commits that a failover setup stores in PostgreSQL. Does not use the backup key. */
   readonly log: BackupCipher;
   readonly streams: StreamSigner;
   readonly offers: OfferSigner;
@@ -37,8 +37,8 @@ export interface NodeSigner {
   /** Signs a BOLT 7 message. `hash` is the double SHA-256 of the message's signed part. */
   signGossip(hash: Uint8Array): Uint8Array;
   /**
-   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). A header never has the same hash
-   * as a Lightning message, so the signature cannot be reused for such a message.
+   * Signs an audit file. `hash` is the hash of the file's header (see `headerHash`). The hash is domain-separated, so
+   * nobody can pass the signature off as the signature of a Lightning message.
    */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns a signature of 65 bytes, with the recovery id last (BOLT 11, "Data Part"). */
@@ -67,10 +67,14 @@ export interface NodeSigner {
    */
   libp2pPrivateKey(): Uint8Array;
   /**
-   * Returns the Ed25519 secret key of the node's onion service, 32 bytes. Tor needs this key, which cannot spend funds.
+   * Returns the 32-byte Ed25519 secret key of the node's onion service. We export this key because Tor needs it. The
+   * key cannot spend funds.
    */
   onionServiceKey(): Uint8Array;
-  /** Returns our Nostr secret key for the wallet app identified by `clientKey`. The secret key cannot spend funds. */
+  /**
+   * Returns the secret key that we use for Nostr Wallet Connect with the app identified by `clientKey`. This secret key
+   * cannot spend funds.
+   */
   walletConnectKey(clientKey: Uint8Array): Uint8Array;
 }
 
@@ -95,7 +99,7 @@ export interface ChannelPublicKeys extends Basepoints {
 /** The data needed to sign one of the peer's commitment transactions. */
 export interface RemoteCommitmentToSign {
   readonly sighash: Uint8Array;
-  /** The peer's point for this commitment. */
+  /** The peer's per-commitment point for this commitment. */
   readonly perCommitmentPoint: Uint8Array;
   /** The sighashes of the HTLC transactions, in the order of the commitment's outputs. */
   readonly htlcSighashes: readonly Uint8Array[];
@@ -105,9 +109,11 @@ export interface RemoteCommitmentToSign {
  * Signs with one channel's keys.
  *
  * The signer does not track which commitments are revoked. Instead, the caller passes in the stored commitment numbers,
- * and the signer checks each request against those numbers. Tracking them in the signer would cause two problems:
- * - The signer hands out a revocation secret during a turn, and that turn may still be discarded. The secret is then
- *   never sent, yet the signer would consider our current commitment revoked, and refuse a safe force close.
+ * and the signer checks each request against those numbers. Tracking revocations in the signer would cause two
+ * problems:
+ * - The node may roll back a turn (one database transaction) after the signer has handed out a revocation secret. The
+ *   peer never receives that secret, so our current commitment is still valid. The signer, however, would consider the
+ *   commitment revoked, and refuse a safe force close.
  * - The signer's state would be lost in a restart.
  */
 export interface ChannelSigner {
@@ -144,7 +150,9 @@ export interface ChannelSigner {
   signMutualClose(sighash: Uint8Array): Uint8Array;
   /** Signs a splice transaction's shared input, which spends the current funding output. */
   signSplice(sighash: Uint8Array): Uint8Array;
-  /** Signs an audit file with the funding key. `hash` is the same as for the node's `signAudit`. */
+  /**
+   * Signs an audit file with the funding key. `hash` is the hash of the file's header, as in `NodeSigner.signAudit`.
+   */
   signAudit(hash: Uint8Array): Uint8Array;
   /** Returns the `bitcoin_signature` of BOLT 7's `announcement_signatures`. */
   signChannelAnnouncement(hash: Uint8Array): Uint8Array;
@@ -172,9 +180,9 @@ export interface OutputSigner {
    */
   signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
   /**
-   * Returns the revocation basepoint secret, for use by a watchtower that the node's owner runs. The secret has a
-   * hardened derivation path, so it reveals no other key. Whoever holds it can spend only outputs of the peer's
-   * commitments, and needs the peer's per-commitment secret to do so.
+   * Returns the revocation basepoint secret, for use by the node owner's own watchtower. The secret has a hardened
+   * derivation path, so it reveals no other key. The secret can spend only outputs of the peer's commitments, and only
+   * in combination with the peer's per-commitment secret.
    */
   revocationBasepointSecret(): Uint8Array;
   /** Signs a spend of our anchor output, on our commitment or the peer's. Uses the funding key. */
@@ -195,13 +203,16 @@ export interface StreamSigner {
   /** Returns our public keys for a stream channel in which we are the payer. */
   payerKeys(channelIndex: number): { readonly payerKey: Uint8Array; readonly refundKey: Uint8Array };
   /**
-   * Returns the secret key that signs payments of one channel. The key may be given to a web page or a program. Its
-   * holder can only pay this channel's payee, up to the channel's capacity.
+   * Returns the secret key that signs the payments of one stream channel. The key may be given to a web page or a
+   * program. Whoever holds the key can only pay this channel's payee, up to the channel's capacity.
    */
   payerSecret(channelIndex: number): Uint8Array;
   /** Returns the refund key's origin in output descriptor notation: `[fingerprint/9735h/…]`. */
   refundKeyOrigin(channelIndex: number): string;
-  /** Signs as payer, to spend either the refund path or our output of the payee's closing transaction. */
+  /**
+   * Signs with the refund key of a stream channel in which we are the payer. That key spends either the channel's
+   * refund path, or our output of the payee's closing transaction.
+   */
   signRefund(sighash: Uint8Array, channelIndex: number): Uint8Array;
 }
 

@@ -12,7 +12,10 @@ const COUNT = 24;
 const BIRTH_HEIGHT =
   /birth[ _-]?height[ \t:=]{0,8}([0-9]{2,3}[,.' ]?[0-9]{3}|[0-9][,.' ]?[0-9]{3}[,.' ]?[0-9]{3})(?![0-9])/;
 const known = new Set(wordlist);
-/** Looks up a word by its first four letters. These identify a BIP 39 word uniquely, so many people omit the rest. */
+/**
+ * Maps the first four letters of each BIP 39 word to the full word. Four letters identify a word uniquely, so many
+ * people write down only that prefix.
+ */
 const byPrefix = new Map(wordlist.map((word) => [word.slice(0, 4), word]));
 
 /**
@@ -58,8 +61,8 @@ const invalid = (message: string): KeysError => new KeysError('invalid_mnemonic'
 const complete = (word: string): string => (known.has(word) ? word : (byPrefix.get(word) ?? word));
 
 /**
- * Splits the text into lines of words, and drops empty lines. A colon counts as a line break, which separates a label
- * such as "My seed:" or "1:" from the words after it.
+ * Splits the text into lines of words, and drops empty lines. We treat a colon as a line break, so that a label such as
+ * "My seed:" or "1:" is separated from the words after it.
  */
 function linesOf(text: string): string[][] {
   return text
@@ -77,7 +80,8 @@ function numberedWords(text: string): string[] | undefined {
   for (const [, number, word = ''] of text.matchAll(/(?<![\p{L}\p{N}])([0-9]{1,2})[^\p{L}\p{N}]{0,8}(\p{L}+)/gu)) {
     found[Number(number) - 1]?.push(complete(word));
   }
-  // A number may occur more than once, for example in the title "24 words". In that case, keep only BIP 39 words.
+  // The same number may precede several words. For example, 24 also appears in the title "24 words". If a number has
+  // several candidate words, keep only the candidates that are in the BIP 39 word list.
   const words = found.map((all) => (all.length === 1 ? all : all.filter((word) => known.has(word))));
   return words.every(({ length }) => length === 1) ? words.flat() : undefined;
 }

@@ -35,8 +35,8 @@ export class AddressBook {
   readonly #network: Network;
   readonly #gapLimit: number;
   /**
-   * For each BIP84 chain, the range of address indexes that are safe to give out. The ranges are cached because
-   * computing them requires a scan of all received payments.
+   * For each BIP84 chain, the range of address indexes that we may give out without a restore from the seed missing
+   * them. The ranges are cached because computing them requires a scan of all received payments.
    */
   readonly #safe: [IndexRange, IndexRange] = [
     safeRange([], gapOfChain(0, RESTORE_GAP)),
@@ -54,8 +54,9 @@ export class AddressBook {
   }
 
   /**
-   * Returns the next fresh address on `chain`, and marks it as given out. If that address would lie beyond the gap
-   * limit of a restore from the seed, returns an earlier, still unpaid address instead.
+   * Returns the next fresh address on `chain`, and marks it as given out. A restore from the seed would miss any
+   * address beyond the gap limit. If no fresh address is safely within that limit, we reuse an earlier, still unpaid
+   * address.
    */
   next(chain: 0 | 1): WalletAddress {
     const index = this.#store.nextIndex(chain);
@@ -88,7 +89,7 @@ export class AddressBook {
   }
 
   /**
-   * Watches all addresses up to the gap limit beyond `nextIndex`. Returns true if any of them were not watched before.
+   * Starts watching the addresses up to index `nextIndex` plus the gap limit. Returns true if this adds any addresses.
    */
   watchGap(chain: 0 | 1, nextIndex = this.#store.nextIndex(chain)): boolean {
     const wanted = nextIndex + Math.max(this.#gapLimit, gapOfChain(chain, this.#store.restoreGap()));
@@ -99,8 +100,8 @@ export class AddressBook {
   }
 
   /**
-   * Permanently raises the number of watched unused addresses to `gap`, for a wallet restored from its seed. The
-   * original wallet may have given out those addresses, so payments to them could arrive at any time.
+   * Permanently raises the gap limit to `gap`, so that we watch more unused addresses. A wallet restored from its seed
+   * needs this: the original wallet may have given out those addresses, and payments to them could arrive at any time.
    */
   watchForRestore(gap: number): void {
     this.#store.widenRestoreGap(gap);
@@ -117,7 +118,7 @@ export class AddressBook {
     return gap > RESTORE_GAP ? gap : undefined;
   }
 
-  /** Returns the scripts of all watched addresses. Reads only the scripts that are not cached yet from the database. */
+  /** Returns the scripts of all watched addresses. Scripts are cached, so each is read from the database only once. */
   watched(): Uint8Array[] {
     for (const chain of [0, 1] as const) {
       const known = this.#scripts[chain];
@@ -127,7 +128,8 @@ export class AddressBook {
   }
 
   pathOf(script: Uint8Array): AddressPath | undefined {
-    // All our scripts are P2WPKH. Checking the script type first saves a database query for most outputs in a block.
+    // All our scripts are P2WPKH, so check the script type first. For most outputs in a block, this avoids a database
+    // query.
     return script.length === 22 && script[0] === 0 ? this.#store.pathOf(script) : undefined;
   }
 
@@ -146,8 +148,8 @@ export class AddressBook {
   }
 
   /**
-   * Picks an address to give out again. Goes round-robin through the addresses within the gap limit of a restore, so
-   * that as much time as possible passes between two uses of the same address.
+   * Picks an address to give out again. The candidates are the addresses that a restore from the seed would still find
+   * within its gap limit. We take them in round-robin order, to maximize the time between two uses of the same address.
    */
   #reuse(chain: 0 | 1): WalletAddress {
     const { first, end } = this.#safe[chain];

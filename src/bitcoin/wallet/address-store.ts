@@ -13,7 +13,7 @@ export class AddressStore {
     this.#database = database;
   }
 
-  /** Returns the index of the next address to give out on a chain. */
+  /** Returns the index of the next address to give out on `chain` (0 for receiving addresses, 1 for change). */
   nextIndex(chain: 0 | 1): number {
     return this.#database.get<{ next: number }>(`SELECT ${NEXT_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
   }
@@ -62,7 +62,7 @@ export class AddressStore {
     return (this.#database.get<{ last: number | null }>(sql, chain)?.last ?? -1) + 1;
   }
 
-  /** Returns a chain's watched scripts from this index on. */
+  /** Returns the watched scripts on `chain` whose address index is `index` or higher. */
   scriptsFrom(chain: 0 | 1, index: number): Uint8Array[] {
     const sql = 'SELECT script FROM wallet_scripts WHERE chain = ? AND address_index >= ? ORDER BY address_index';
     return this.#database.all<{ script: Uint8Array }>(sql, chain, index).map(({ script }) => script);

@@ -60,12 +60,12 @@ export class BumpStore {
   }
 
   /**
-   * Returns our CPFP transaction for the closing transaction `txid`, if any. `blockHeight` is the closing transaction's
-   * confirmation height, and we look for a child in the same block. If `blockHeight` is undefined, we look for an
-   * unconfirmed child.
+   * Returns our CPFP transaction for the closing transaction `txid`, if any.
+   * - If the closing transaction is confirmed, `blockHeight` is its height, and we look for a child in the same block.
+   * - If `blockHeight` is undefined, we look for an unconfirmed child.
    *
-   * Either way, the child was created while its parent was unconfirmed. It must be a CPFP transaction, because the
-   * wallet spends an unconfirmed closing transaction for no other purpose.
+   * In both cases, the child was created while the closing transaction was still unconfirmed. The wallet spends from an
+   * unconfirmed closing transaction only for CPFP, so any child that we find is a CPFP transaction.
    */
   cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(
@@ -80,8 +80,9 @@ export class BumpStore {
 
   /**
    * Returns the total fee of all CPFP transactions for the parent `txid`, whether or not they are confirmed. A child
-   * counts as a CPFP transaction if its only output is change, and its locktime shows that it was created before the
-   * parent confirmed.
+   * counts as a CPFP transaction if both of these hold:
+   * - Its only output is a change output.
+   * - It was created before the parent confirmed, judging by the child's locktime.
    */
   childFeeSat(txid: DisplayTxid): Sat {
     const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(

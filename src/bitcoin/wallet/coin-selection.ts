@@ -65,8 +65,8 @@ export function dustLimit(script: Uint8Array): Sat {
 export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[], feeratePerKw: number): Selection {
   const lengths = payments.map(({ script }) => script.length);
   const amountSat = sumOf(payments);
-  // coinselect needs an integer feerate. We pass sizes in weight units and values in msat, because the feerate in msat
-  // per weight unit is exactly the integer `feeratePerKw`.
+  // The `coinselect` library needs an integer feerate, but accepts any units. We pass sizes in weight units and values
+  // in msat. One sat/kw equals one msat per weight unit, so we can pass `feeratePerKw` unchanged.
   const { inputs } = coinSelect(
     utxos.map((utxo) => ({ utxo, value: toMsatNumber(utxo.amountSat), script: { length: INPUT_WEIGHT - 41 } })),
     payments.map((payment, index) => ({
@@ -81,8 +81,8 @@ export function selectUtxos(utxos: readonly Utxo[], payments: readonly Payment[]
   if (inputs === undefined) throw insufficientFunds(utxos, amountSat, lengths, feeratePerKw);
   const max = maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]);
   if (inputs.length > max) {
-    // There are too many inputs. coinselect may have picked many small UTXOs just to avoid a change output, so retry
-    // with only the largest UTXOs if they cover the payments.
+    // The selection has too many inputs. The `coinselect` library may have picked many small UTXOs just to avoid a
+    // change output. If the largest UTXOs are enough for the payments, retry with only those UTXOs.
     const largest = largestFirst(utxos).slice(0, max);
     if (netSat(largest, lengths, feeratePerKw) >= amountSat) return selectUtxos(largest, payments, feeratePerKw);
   }
@@ -120,8 +120,8 @@ export const largestFirst = <T extends { readonly amountSat: Sat }>(utxos: reado
 /** Returns the maximum number of inputs in a standard transaction with output scripts of these lengths. */
 export function maxInputs(scriptLengths: readonly number[]): number {
   const count = Math.floor((MAX_WEIGHT - transactionWeight(0, scriptLengths)) / INPUT_WEIGHT);
-  // With this many inputs, the varint for the input count is two bytes longer than assumed above. Drop one input if
-  // that pushes the transaction over the limit.
+  // `count` was computed with a one-byte varint for the number of inputs, but this many inputs need three bytes. Drop
+  // one input if the two extra bytes push the transaction over the weight limit.
   return Math.max(0, transactionWeight(count, scriptLengths) > MAX_WEIGHT ? count - 1 : count);
 }
 

@@ -83,7 +83,8 @@ export function selectMerge(
  */
 function withoutReserve(utxos: readonly Utxo[], reserveSat: Sat): readonly Utxo[] {
   if (reserveSat <= 0n) return utxos;
-  // Set aside the largest UTXOs, since a force close at high feerates may cost more than the reserve amount.
+  // Set aside the largest UTXOs first. They may exceed `reserveSat`, which is useful because a force close at high
+  // feerates can cost more than that amount.
   let keptSat = 0n;
   const last = utxos.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
   return last < 0 ? [] : utxos.slice(last + 1);

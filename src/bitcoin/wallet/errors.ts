@@ -16,7 +16,7 @@ export type WalletErrorCode =
   | 'unknown_network'
   | 'block_out_of_order';
 
-/** The wallet cannot do what was asked. Amounts in `details` are bigint satoshis. */
+/** Thrown when the wallet cannot carry out a request. Amounts in `details` are in satoshis, as bigints. */
 export class WalletError extends RunnelError {
   declare readonly code: WalletErrorCode;
 

@@ -77,8 +77,8 @@ export class FeeBumper {
   }
 
   /**
-   * Describes the package formed by `txid` and its unconfirmed ancestors. Returns undefined unless the transaction is
-   * unconfirmed and we know its fee (see `#paid`).
+   * Describes the package formed by `txid` and its unconfirmed ancestors. The transaction must be unconfirmed, and we
+   * must know its fee (see `#paid`). Otherwise, returns undefined.
    */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
     const { store, bumps } = this.#options;
@@ -118,7 +118,7 @@ export class FeeBumper {
     const keepsTxid = !isByOwner && free !== undefined && own.transaction.outs.length > 1;
     if (replaceable !== undefined && children.length === 0 && !keepsTxid) {
       // Refuse RBF while the change output is reserved. A new channel's funding transaction may be spending that
-      // output, and would become invalid if we replaced its parent.
+      // output, and replacing `txid` would invalidate the funding transaction.
       if (utxos.all().some((utxo) => utxo.txid === txid && utxo.reference !== undefined))
         throw new WalletError('not_bumpable', `the change of ${txid} is being spent: try again in a moment`, { txid });
       return this.#replace({ ...own, txid, replaceable, utxos: this.#walletInputsOf(own.transaction) }, feeratePerKw);
@@ -127,8 +127,8 @@ export class FeeBumper {
     const paying = children.find((child) => this.#onlyPays(child));
     if (paying !== undefined) return this.#bump(paying, feeratePerKw, isByOwner);
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
-    // No output is free for CPFP. If a child already spends the change, bump that child instead, which raises the
-    // feerate of the whole package.
+    // The transaction has no spendable output left for CPFP. If a child already spends the change, bump that child
+    // instead. Doing so raises the feerate of the whole package.
     const [child] = children;
     if (child !== undefined && this.#paid(child) === undefined) {
       const why = `the change of ${txid} is spent by ${child}, which also has inputs from outside this wallet (a splice, for example)`;
@@ -210,8 +210,9 @@ export class FeeBumper {
   /** Builds a CPFP transaction that spends the parent's change. */
   #child(parent: OwnTransaction, change: Outpoint & { readonly amountSat: Sat }, feerate: number): MadeBump {
     const parents = [parent, ...this.#ancestors(change.txid)];
-    // Pay enough for the whole package, and also enough for the parent on its own. An ancestor with a higher feerate
-    // can be mined without the parent, so that ancestor's surplus fee does not help the parent.
+    // Compute the missing fee twice, once for the whole package and once for the parent alone, and pay the larger
+    // amount. The package figure can be too low if an ancestor has a high feerate. Miners can confirm that ancestor by
+    // itself, so its surplus fee does not help the parent.
     const missingSat = maxOf(missingOf(parents, feerate), missingOf([parent], feerate));
     if (missingSat <= 0n) throw tooLow(change.txid, feerateOf(parents) + 1);
     const input = { ...change, sequence: REPLACEABLE, weight: INPUT_WEIGHT };

@@ -8,8 +8,8 @@ import type { FeeReserve } from './types.ts';
 export const RESERVE_PER_CHANNEL_SAT = 10_000n;
 const MAX_RESERVE_SAT = 100_000n;
 /**
- * We aim to keep `RESERVE_UTXOS` UTXOs in the wallet. To get there, we split extra outputs off a transaction's change,
- * usually of `USUAL_UTXO_SAT` each.
+ * We aim to spread the fee reserve over `RESERVE_UTXOS` UTXOs. If the wallet has too few UTXOs, we split extra outputs
+ * off a transaction's change. Each extra output is usually worth `USUAL_UTXO_SAT`.
  */
 const RESERVE_UTXOS = 3;
 const USUAL_UTXO_SAT = 50_000n;
@@ -37,8 +37,9 @@ export function feeReserveSat(anchorChannels: number): Sat {
 /**
  * Returns how much the `maxInputs` largest UTXOs can contribute to fees.
  *
- * We deduct the cost of spending each UTXO, so tiny UTXOs, which anybody can send us, add almost nothing. The first
- * `RESERVE_UTXOS` inputs are exempt from the deduction, because the required reserve already includes their cost.
+ * We deduct the cost of spending each UTXO. Anybody can send us tiny UTXOs, and after the deduction they add almost
+ * nothing. The first `RESERVE_UTXOS` inputs are exempt from the deduction, because the required fee reserve already
+ * includes the cost of spending them.
  */
 export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, maxInputs: number): Sat {
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);
@@ -75,13 +76,16 @@ export function reserveUtxos(
   return Array<Sat>(Math.max(count, 0)).fill(utxoSat);
 }
 
-/** Returns the warning for the owner while the reserve is too small. */
+/** Returns a warning for the node's owner if the wallet cannot cover its fee reserve. */
 export function feeReserveWarning({ neededSat, availableSat }: FeeReserve): string | undefined {
   if (availableSat >= neededSat) return undefined;
   return `the wallet has ${formatSat(availableSat)} of the ${formatSat(neededSat)} that it needs for fees when channels close`;
 }
 
-/** Builds the error for a payment that would use the reserve. `sendableSat` is the most that can be sent instead. */
+/**
+ * Builds the error for a payment that would dip into the wallet's fee reserve. `sendableSat` is the largest amount that
+ * can be sent instead.
+ */
 export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = false): WalletError {
   const advice = hasChange
     ? 'deposit more, or wait until the change of earlier transactions confirms,'

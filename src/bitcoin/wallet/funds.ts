@@ -30,7 +30,7 @@ export interface Shortage {
   readonly needsChange?: boolean;
 }
 
-/** `weight` is an upper bound on the transaction's weight after signing. */
+/** The wallet UTXOs to add to a transaction. `weight` is an upper bound on the weight of the signed transaction. */
 export type AddedFunds = Selection & { readonly weight: number };
 
 /** Builds a transaction whose fee is paid from the UTXOs in `confirmed`: see `SweepWallet.addFunds`. */
@@ -53,9 +53,9 @@ export function withFunds(
 }
 
 /**
- * Like `selectFunds`, but protects the reserved amounts in `singlesSat`. Each of these amounts must remain available
- * within a single UTXO. If we have to spend such a UTXO, only the value above the reserved amount goes toward the fee.
- * The reserved amount comes back as change.
+ * Like `selectFunds`, but protects the fee reserves of zero-fee channels (`singlesSat`). Each of these amounts must
+ * remain available within a single UTXO. If we have to spend such a UTXO, the reserved amount comes back as change, and
+ * only the rest of the UTXO can go toward the fee.
  */
 function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utxo[], others: Utxo[]): AddedFunds {
   const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
@@ -72,8 +72,8 @@ function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utx
  * Selects the UTXOs to add to a transaction. Selects none if the existing inputs suffice.
  *
  * Takes UTXOs from `first` in order, and then as few as possible from `others`. Skips any UTXO that costs more to spend
- * than it is worth. Dust change is added to the fee. However, if the transaction has no other output, we add UTXOs
- * until the change reaches the dust limit.
+ * than it is worth. Change below the dust limit is normally added to the fee. If the change is the transaction's only
+ * output, we instead add UTXOs until the change reaches the dust limit.
  *
  * Throws a `WalletError` with the code `transaction_too_large` or `insufficient_funds` (details: `neededSat`,
  * `availableSat`).

@@ -71,7 +71,7 @@ export class WalletHistory {
       conditions.push(condition);
       parameters.push(...values);
     };
-    // An unconfirmed transaction has no block time, so it counts as happening now.
+    // An unconfirmed transaction has no block time. It matches any `sinceMs` filter, and never an `untilMs` filter.
     if (sinceMs !== undefined) add('(t.block_height IS NULL OR b.unix_time >= ?)', Math.ceil(sinceMs / 1_000));
     if (untilMs !== undefined) add('b.unix_time <= ?', Math.floor(untilMs / 1_000));
     if (txids !== undefined) add('t.txid IN (SELECT value FROM json_each(?))', JSON.stringify(txids));

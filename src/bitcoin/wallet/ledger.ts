@@ -56,7 +56,7 @@ export class Ledger {
 
   #connect(block: Block): void {
     this.#expect(block.height, block.previousHash, 1);
-    // Usually the wallet has no unconfirmed transaction, so we can skip checking the block for conflicts.
+    // Check the block for double spends only if the wallet has unconfirmed transactions. Usually it has none.
     const hasUnconfirmed = this.#store.hasUnconfirmed();
     // A payment to a fresh address can make us watch further addresses, and the same block may pay to those too. Rescan
     // the block until the set of watched addresses stops growing.
@@ -104,8 +104,8 @@ export class Ledger {
    */
   #markConflicts(transaction: Transaction, height: number): void {
     const rivals = new Set(outpoints(transaction).flatMap((outpoint) => this.#store.unconfirmedSpenders(outpoint)));
-    // A transaction does not conflict with itself. Compute its txid only if there are rivals, since hashing every
-    // transaction in the block would be slow.
+    // Remove the transaction itself from the list of conflicts (`rivals`). Skip this step if the list is empty, because
+    // computing the txid of every transaction in the block would be slow.
     if (rivals.size > 0) rivals.delete(transaction.getId());
     for (const rival of rivals) {
       for (const txid of [rival, ...this.#store.descendants(rival)]) this.#store.setConflict(txid, height);
@@ -116,9 +116,9 @@ export class Ledger {
    * Resolves conflicts among unconfirmed transactions. For example, a reorg can leave both a sweep and its RBF attempt
    * unconfirmed.
    *
-   * The transaction that became unconfirmed most recently wins, whether we just recorded it or a reorg removed it from
-   * the chain. That is the version in the miners' mempools. The losers and their descendants stay in the database, in
-   * case the winner is later replaced or removed.
+   * The winner is the transaction that entered the unconfirmed set last, because that is the version in the miners'
+   * mempools. A transaction enters the set when we record it, or when a reorg removes it from the chain. The losers and
+   * their descendants stay in the database, in case the winner is later replaced or removed.
    */
   #resolveConflicts(): void {
     this.#store.replaceDisplaced();
@@ -132,7 +132,10 @@ export class Ledger {
     }
   }
 
-  /** Records the transaction if it concerns us. Returns true if this extends the set of watched addresses. */
+  /**
+   * Records the transaction if it spends from or pays to the wallet. Returns true if we started watching more addresses
+   * as a result.
+   */
   #put(transaction: Transaction, blockHeight: number | undefined, isCoinbase: boolean): boolean {
     const inputs = isCoinbase ? [] : outpoints(transaction);
     const spent = inputs.map((outpoint) => this.#store.output(outpoint)?.amountSat);

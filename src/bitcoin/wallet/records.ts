@@ -39,8 +39,8 @@ export interface StoredTransaction {
 /** Marks a transaction as replaceable by RBF, and says which output pays the higher fee. */
 export interface Replaceable {
   /**
-   * The index of the output that is reduced to pay a higher fee, if any. This is normally the change output. If the
-   * transaction sends the whole balance (`sendsAll`), it is the payment output.
+   * The index of the output from which an RBF attempt deducts the extra fee, or undefined if there is no such output.
+   * Normally the change output pays. If the transaction sends the whole balance (`sendsAll`), the payment output pays.
    */
   readonly feeOutput: number | undefined;
   readonly sendsAll: boolean;
@@ -51,7 +51,7 @@ export interface Replaceable {
 export interface HistoryEntry {
   readonly txid: DisplayTxid;
   readonly blockHeight: number | undefined;
-  /** The net change to our balance, including the fee. It is negative for a spend. */
+  /** The net effect on our balance, including the fee. It is negative for a spend. */
   readonly netSat: Sat;
   readonly feeSat: Sat | undefined;
   /** True if a conflicting transaction, confirmed or not, has replaced this transaction. */

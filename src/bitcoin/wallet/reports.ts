@@ -43,8 +43,9 @@ export class WalletReports {
   }
 
   /**
-   * Returns the amount that an unconfirmed transaction pays to others. For a mutual close or a payment to ourselves,
-   * returns the amount paid to this wallet instead. Returns 0 for an unknown transaction.
+   * Returns the amount of an unconfirmed transaction. Normally this is what the transaction pays to others. For a
+   * mutual close or a payment to ourselves, it is what the transaction pays to this wallet. Returns 0 for an unknown
+   * transaction.
    */
   amountOf(txid: DisplayTxid): Sat {
     const { store, addresses, waitingClose } = this.#parts;

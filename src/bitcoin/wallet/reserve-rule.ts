@@ -33,14 +33,14 @@ type ReserveOptions = Pick<
  * The reserve consists of confirmed UTXOs. A new transaction may spend them, provided that the wallet has the full
  * reserve again by the time the transaction confirms. Unconfirmed change is treated as follows:
  * - The new transaction's own change counts toward the reserve. This lets a wallet with a single UTXO make payments.
- * - An earlier transaction's change does not count if that transaction pays a lower feerate than the new one. Such a
- *   transaction may be evicted, or stay unconfirmed for weeks.
+ * - An earlier transaction's change counts only if that transaction pays at least the new transaction's feerate. With a
+ *   lower feerate, the earlier transaction could be evicted, or stay unconfirmed for weeks.
  */
 export class ReserveRule {
   readonly #utxoSet: UtxoSet;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
-  /** The result of `utxos`, cached until the wallet's next write because we check the reserve for every HTLC. */
+  /** Caches the result of `utxos()` until the wallet's next write, because we check the fee reserve for every HTLC. */
   #utxos: readonly Utxo[] | undefined;
 
   constructor(utxos: UtxoSet, bumps: BumpStore, options: ReserveOptions) {
@@ -62,7 +62,8 @@ export class ReserveRule {
   }
 
   /**
-   * Returns how much of the reserve is needed for in-flight HTLCs. Ignores the HTLCs of channel `exceptChannelIndex`.
+   * Returns how much of the wallet's fee reserve is needed to enforce in-flight HTLCs on chain. Ignores the HTLCs of
+   * channel `exceptChannelIndex`.
    */
   htlcNeedSat(exceptChannelIndex: number = -1): Sat {
     const { neededSat = 0n, shares } = this.enforcement() ?? {};
@@ -72,7 +73,8 @@ export class ReserveRule {
   /** Returns the largest confirmed, unreserved UTXOs, up to the maximum number of inputs in one CPFP transaction. */
   utxos(): readonly Utxo[] {
     const utxos = this.#utxos ?? largestFirst(this.#utxoSet.confirmed()).slice(0, MAX_FEE_INPUTS.anchors);
-    // Do not cache inside a database transaction, which may still spend the UTXOs or be rolled back.
+    // Do not cache the result inside a database transaction. That transaction may still mark the UTXOs as spent, or be
+    // rolled back, and either would leave the cache stale.
     if (!this.#options.database.inTransaction) this.#utxos = utxos;
     return utxos;
   }
@@ -90,14 +92,14 @@ export class ReserveRule {
   /**
    * Returns how much `utxos` can pay in fees.
    *
-   * `singlesSat` lists the reserves of zero-fee channels, and each of these reserves must fit within a single UTXO. If
-   * they do not all fit, we count only the largest UTXO. The result is then below the required reserve, so the caller's
-   * reserve check fails.
+   * `singlesSat` lists the fee reserve for each zero-fee channel. Each of these amounts must be covered by a single
+   * UTXO. If that is impossible, we count only the largest UTXO. This makes the result smaller than the required fee
+   * reserve, so the caller's reserve check fails.
    */
   worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
-    // The input limit depends on our channels' commitment formats. Look it up only if there are more UTXOs than the
-    // strictest limit allows, which is rare.
+    // The limit on CPFP inputs depends on our channels' commitment formats. We usually have so few UTXOs that even the
+    // strictest limit is met, and in that case we skip the lookup.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
     return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }
@@ -108,7 +110,8 @@ export class ReserveRule {
   }
 
   /**
-   * Picks confirmed UTXOs to cover the reserve, preferring small ones. Coin selection tries not to spend these UTXOs.
+   * Picks confirmed UTXOs to cover the wallet's fee reserve, preferring small UTXOs. Coin selection tries to leave the
+   * picked UTXOs unspent.
    */
   keptUtxos(): Utxo[] {
     const reserveSat = this.neededSat();
@@ -123,8 +126,8 @@ export class ReserveRule {
   }
 
   /**
-   * Returns true if a splice of channel `channelIndex` may spend `utxos`. The remaining UTXOs must still cover the HTLC
-   * reserve of all other channels. The splice's change does not count toward that reserve, since the peer can prevent
+   * Returns true if a splice of channel `channelIndex` may spend `utxos`. The remaining UTXOs must still be enough to
+   * enforce the HTLCs of all other channels on chain. We do not count the splice's change, since the peer can prevent
    * the splice from confirming.
    */
   sparesHtlcs(utxos: readonly Outpoint[], channelIndex: number): boolean {
@@ -133,13 +136,13 @@ export class ReserveRule {
     return this.worthSat(without(this.#utxoSet.confirmed(), utxos), singlesSat) >= this.htlcNeedSat(channelIndex);
   }
 
-  /** Returns the funds that count towards the reserve after the transaction. */
+  /** Returns the funds that would still count toward the wallet's fee reserve after the given transaction. */
   leftSat({ utxos, changeSat, feeratePerKw }: Spending): Sat {
     const confirmed = this.#utxoSet.confirmed();
     const left = without(confirmed, utxos);
-    // Decides whether an unconfirmed output counts toward the reserve. Normally, its transaction must pay at least the
-    // new transaction's feerate. If the new transaction spends no confirmed UTXO, it cannot reduce the confirmed
-    // reserve, so any feerate is accepted.
+    // Decides whether an unconfirmed output counts toward the wallet's fee reserve. Normally, the output counts only if
+    // it comes from a transaction whose feerate is at least `feeratePerKw`. We waive this rule if the new transaction
+    // spends no confirmed UTXO, because the confirmed part of the reserve is untouched in that case.
     const isTimely = ({ txid }: Outpoint): boolean =>
       left.length === confirmed.length || this.#confirmsBy(txid, feeratePerKw);
     const change = without(this.#utxoSet.ownChange(), utxos).filter(isTimely);
@@ -147,17 +150,21 @@ export class ReserveRule {
     return this.worthSat([...left, ...change, ...own], this.singlesSat());
   }
 
-  /** Returns the HTLC reserves of the zero-fee channels. Each amount must be available within a single UTXO. */
+  /**
+   * Returns, for each zero-fee channel, the wallet funds needed to enforce the channel's HTLCs on chain. Each amount
+   * must be available within a single UTXO.
+   */
   singlesSat(): readonly Sat[] {
     return this.enforcement()?.singlesSat ?? [];
   }
 
   /**
    * Checks that a fee bump leaves enough funds to claim the in-flight HTLCs. If not, throws a `WalletError` with the
-   * code `fee_reserve`. The funds counted are the remaining confirmed UTXOs, plus the bump's own change.
+   * code `fee_reserve`. We count the remaining confirmed UTXOs, plus the bump's own change.
    *
-   * Only the HTLCs' share of the reserve is protected. A bump is allowed to use the rest, because the reserve may be
-   * stuck in the unconfirmed change of the very transaction being bumped.
+   * This check protects only the part of the wallet's fee reserve that the HTLCs need. A bump may spend the rest of the
+   * reserve. We allow that because reserve funds may be stuck in the change of the transaction being bumped, and become
+   * usable only once that transaction confirms.
    */
   checkBump({ ins }: Transaction, changeSat: Sat): void {
     const utxos = ins.map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));

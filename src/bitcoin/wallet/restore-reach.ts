@@ -4,19 +4,24 @@
  * (BIP44, "Address gap limit"). The wallet never gives out an address that a restore would miss.
  */
 
-/** The gap limit of a restore: how many receiving addresses it watches beyond the last address with a payment. */
+/**
+ * The gap limit for a restore from the seed. A restore watches this many receiving addresses beyond the last address
+ * that has received a payment.
+ */
 export const RESTORE_GAP = 20_000;
 
 /**
- * A received payment moves the gap limit forward, which lets us give out further addresses. We wait until that payment
- * has this many confirmations. Otherwise, a reorg could reorder the payments so that one of the further addresses is
- * paid first. A restore would not be watching that address yet, and would miss its funds.
+ * The number of confirmations that a received payment needs before it advances the gap limit window.
+ *
+ * Advancing the window lets us give out addresses with higher indexes. If we advanced it too early, a reorg could
+ * reorder the payments, so that one of the higher addresses is paid first. A restore from the seed would not yet be
+ * watching that address, and would miss the funds.
  */
 export const SETTLED_CONFIRMATIONS = 6;
 
 /**
- * Returns the gap limit for receiving addresses (chain 0) or change addresses (chain 1). Change needs only a tenth of
- * `gap`, since nearly every change address receives a payment.
+ * Returns the gap limit for receiving addresses (chain 0) or change addresses (chain 1). The limit for change addresses
+ * is only a tenth of `gap`. Nearly every change address gets used, so long gaps are unlikely.
  */
 export const gapOfChain = (chain: 0 | 1, gap: number): number => (chain === 0 ? gap : Math.ceil(gap / 10));
 

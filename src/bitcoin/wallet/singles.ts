@@ -1,6 +1,6 @@
 /**
- * The fee reserve of a zero-fee channel must be available within a single UTXO. The code calls such a reserve amount a
- * "single". This module assigns each single to a UTXO.
+ * The wallet keeps a fee reserve for each zero-fee channel, and that amount must be available within a single UTXO. The
+ * code calls such an amount a "single". This module assigns each single to a UTXO.
  */
 import type { Sat } from '../../../protocols/units.ts';
 import { largestFirst } from './coin-selection.ts';
@@ -15,7 +15,10 @@ export class Singles {
     this.#utxos = utxos;
   }
 
-  /** Reserves the amount in the largest UTXO with enough unreserved value. Returns false if there is no such UTXO. */
+  /**
+   * Sets `amountSat` aside within one UTXO. Picks the largest UTXO that still has enough unreserved value, or returns
+   * false if there is none.
+   */
   keep(amountSat: Sat): boolean {
     if (amountSat === 0n) return true;
     const [utxo] = largestFirst(this.#utxos.filter((each) => each.amountSat - this.keptSat(each) >= amountSat));
@@ -28,7 +31,9 @@ export class Singles {
   }
 }
 
-/** Returns true if each amount in `singlesSat` fits within a single UTXO. Several amounts may share a large UTXO. */
+/**
+ * Returns true if each amount in `singlesSat` can be paid from a single UTXO. Several amounts may share a large UTXO.
+ */
 export function paysSingles(utxos: readonly Amount[], singlesSat: readonly Sat[]): boolean {
   const singles = new Singles(utxos);
   return singlesSat.every((amountSat) => singles.keep(amountSat));

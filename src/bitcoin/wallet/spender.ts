@@ -63,8 +63,8 @@ export class Spender {
     });
     const spareSat = this.#spareSat(outputs, selection, feeratePerKw);
     const { amountsSat, feeSat } = this.#reserveUtxos(scripts, selection, feeratePerKw, needsChange ? 1 : 0);
-    // Do not split the change into extra UTXOs if the added fee would cut into the reserve, or if the change is too
-    // small.
+    // Splitting the change into several outputs costs an extra `feeSat`. Keep a single change output if that cost would
+    // cut into the wallet's fee reserve, or if the change is too small to split.
     if (spareSat < feeSat || selection.changeSat < 2n * feeSat + total(amountsSat))
       return this.#complete(outputs, selection, reference);
     const paid = { ...selection, feeSat: selection.feeSat + feeSat, changeSat: selection.changeSat - feeSat };
@@ -74,7 +74,7 @@ export class Spender {
   sendAll(script: Uint8Array, { feeratePerKw, reference }: Omit<FundingRequest, 'outputs'>): FundedTransaction {
     this.#check([], feeratePerKw, reference);
     const confirmed = this.#options.utxos.confirmed();
-    // This transaction spends all confirmed UTXOs, so its change must cover the whole reserve.
+    // This transaction spends all confirmed UTXOs, so the wallet's whole fee reserve must come back as change.
     const reserveSat = this.#options.reserve.neededSat();
     const keptSat = reserveSat === 0n ? 0n : maxOf(reserveSat, CHANGE_DUST_SAT);
     const selection = this.#namingSendable([script], feeratePerKw, () =>
@@ -115,8 +115,8 @@ export class Spender {
       return selectAll(utxos, script, feerate, keptSat);
     } catch (error) {
       if (keptSat === 0n || !(error instanceof WalletError) || error.code !== 'insufficient_funds') throw error;
-      // Retry without the reserve to find out which error to report. If the retry also throws, the wallet simply lacks
-      // funds. If it succeeds, the reserve is what blocks the payment.
+      // Retry while ignoring the fee reserve, to find out which error to report. If the retry also throws, the wallet
+      // simply lacks funds. If the retry succeeds, only the fee reserve blocks the payment.
       selectAll(utxos, script, feerate, 0n);
       throw reserveError(this.#options.reserve.neededSat(), 0n);
     }
@@ -142,8 +142,9 @@ export class Spender {
   }
 
   /**
-   * Selects UTXOs, trying to leave enough confirmed UTXOs unspent to cover the reserve. A reserve that comes back as
-   * change cannot fund a fee bump until the change confirms.
+   * Selects UTXOs for a payment. If possible, leaves enough confirmed UTXOs unspent to cover the wallet's fee reserve.
+   * Otherwise, the reserve ends up in the payment's change output, and cannot fund a fee bump until the payment
+   * confirms.
    */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const confirmed = this.#options.utxos.confirmed();
@@ -160,8 +161,9 @@ export class Spender {
   }
 
   /**
-   * Selects UTXOs so that each zero-fee channel's reserve still fits within a single UTXO afterwards. If the usual
-   * selection does not achieve that, tries again with a change output large enough for all those reserves.
+   * Selects UTXOs for a payment, while preserving the fee reserve of each zero-fee channel. After the payment, each of
+   * these reserves must still be covered by a single UTXO. If the usual selection breaks this rule, we select again,
+   * and require a change output large enough for all of these reserves.
    */
   #keepingSingles(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const usual = this.#sparingReserve(outputs, feeratePerKw, isZeroConf);
@@ -199,7 +201,7 @@ export class Spender {
   }
 
   /**
-   * Returns how much the wallet would have in excess of the reserve after spending `selection`. If the wallet would
+   * Returns how much the wallet would have in excess of its fee reserve after spending `selection`. If the wallet would
    * fall short of the reserve, throws a `WalletError` with the code `fee_reserve`.
    */
   #spareSat(outputs: readonly Payment[], selection: Selection, feeratePerKw: number): Sat {
@@ -210,8 +212,8 @@ export class Spender {
     const lengths = outputs.map(({ script }) => script.length);
     const isWithChange = selection.utxos.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
-    // The new transaction's change does not count toward the reserve if the transaction has an unconfirmed parent with
-    // a lower feerate. In that case, compute the sendable amount from the confirmed UTXOs alone.
+    // If the new transaction has an unconfirmed parent with a lower feerate, the new change output does not count
+    // toward the fee reserve. In that case, compute the sendable amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
@@ -224,7 +226,10 @@ export class Spender {
     return without([...utxos.confirmed(), ...utxos.ownChange()], selection.utxos);
   }
 
-  /** Returns the amounts of the reserve UTXOs to split off the change, and the extra fee for their outputs. */
+  /**
+   * Plans how to split the change, so that the fee reserve is spread over several UTXOs. Returns the amounts of the
+   * extra outputs, and the fee for adding those outputs.
+   */
   #reserveUtxos(scripts: readonly Uint8Array[], selection: Selection, feeratePerKw: number, minCount = 0) {
     const { reserve } = this.#options;
     const untouched = this.#untouched(selection);

@@ -85,7 +85,7 @@ export class WalletStore {
       .map(toUtxo);
   }
 
-  /** Inserts or updates a transaction, and clears its conflict mark. */
+  /** Inserts or updates a transaction. If it was marked as replaced or double-spent, clears that mark. */
   putTransaction(transaction: StoredTransaction): void {
     const { txid, blockHeight, isCoinbase, feeSat, raw } = transaction;
     this.#database.run(
@@ -131,7 +131,10 @@ export class WalletStore {
     );
   }
 
-  /** Permanently marks a txid as one that the node recorded for broadcast, as opposed to one first seen in a block. */
+  /**
+   * Permanently records that this node stored the transaction in order to broadcast it. Transactions that we first saw
+   * in a block do not get this mark.
+   */
   setRecorded(txid: DisplayTxid): void {
     this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
   }
@@ -230,7 +233,7 @@ export class WalletStore {
     );
   }
 
-  /** Undoes all calls of `displace`. */
+  /** Clears the "replaced" mark that `displace` sets, on all transactions. */
   replaceDisplaced(): void {
     this.#database.run(`UPDATE wallet_transactions SET conflict_height = NULL WHERE conflict_height = ${DISPLACED}`);
   }

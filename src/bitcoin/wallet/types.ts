@@ -13,7 +13,7 @@ export interface WalletBalance {
   /** Confirmed funds that are free to spend. */
   readonly confirmedSat: Sat;
   readonly unconfirmedSat: Sat;
-  /** UTXOs reserved for transactions under construction, including the part that will return as change. */
+  /** The full value of the UTXOs reserved for transactions under construction, including any future change. */
   readonly reservedSat: Sat;
   /** Coinbase outputs with fewer than 100 confirmations. */
   readonly immatureSat: Sat;
@@ -51,7 +51,7 @@ export interface FundedTransaction {
   readonly outputIndexes: readonly number[];
   readonly feeSat: Sat;
   readonly changeSat: Sat;
-  /** The index of the change, if there is any. */
+  /** The index of the change output, if there is one. */
   readonly changeIndex: number | undefined;
   readonly reference: string;
 }
@@ -59,7 +59,7 @@ export interface FundedTransaction {
 export interface FundingRequest {
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
-  /** Set for the funding transaction of a zero-conf channel, which needs a change output for CPFP. */
+  /** True if the transaction must have a change output. A zero-conf funding transaction needs that output for CPFP. */
   readonly needsChange?: boolean;
   /** A name for the UTXO reservation. It must be unique among the current reservations. */
   readonly reference: string;
@@ -107,7 +107,10 @@ export interface Urgency {
 export interface WaitingPackage {
   readonly weight: number;
   readonly feeSat: Sat;
-  /** The transaction's effective feerate. If descendants raise it by CPFP, this is the highest such package feerate. */
+  /**
+   * The transaction's effective feerate, including any CPFP. We compute a package feerate for the transaction and for
+   * each of its descendants, and take the highest.
+   */
   readonly feeratePerKw: number;
   readonly numAncestors: number;
   /** The unconfirmed ancestors whose own parents are all confirmed. */
@@ -123,7 +126,7 @@ export interface FeeBump {
   readonly transaction: Transaction;
   readonly txid: DisplayTxid;
   readonly feeSat: Sat;
-  /** The replaced transaction, so that the replacement can be undone. */
+  /** For an RBF attempt, the transaction that was replaced. We keep it so that the fee bump can be undone. */
   readonly replaced: { readonly transaction: Transaction; readonly replaceable: Replaceable } | undefined;
 }
 
@@ -137,7 +140,10 @@ export interface WalletOptions {
    * uses 20.
    */
   readonly gapLimit?: number;
-  /** Returns the fee reserve for channels, which payments must leave in the wallet. The default is 0. */
+  /**
+   * Returns the fee reserve: the amount that payments must leave in the wallet to pay for force closes. The default is
+   * 0.
+   */
   readonly reserveSat?: () => Sat;
   /** Returns the funds needed to enforce the HTLCs in flight. By default no HTLCs are assumed. */
   readonly enforcement?: (heldSat?: HeldSat) => Enforcement;
@@ -155,12 +161,14 @@ export interface WalletOptions {
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
   readonly awaitedChangeSat?: () => Sat;
   /**
-   * Returns the feerate assumed in calculating the reserve. The default is 0, at which every UTXO is worth spending.
+   * Returns the feerate that we assume when calculating the fee reserve. The default is 0, which makes every UTXO worth
+   * spending.
    */
   readonly reserveFeeratePerKw?: () => number;
   /**
-   * Returns the unconfirmed mutual close transactions, with their fees. A close may pay this wallet, but the wallet
-   * cannot compute the fee by itself, because the close's input is not a wallet UTXO.
+   * Returns the unconfirmed mutual close transactions, with their fees. The wallet cannot compute these fees by itself,
+   * even if it receives one of the outputs. A closing transaction spends the funding output, which is not a wallet
+   * UTXO.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
   readonly cold?: ColdWallet | undefined;
