@@ -16,7 +16,7 @@ const changePart = (parts: readonly PaymentPart[], number: number, change: Parti
 const ended = (parts: readonly PaymentPart[], number: number, outcome: PartOutcome) =>
   changePart(parts, number, { outcome });
 
-/** Returns true if `parts` is empty apart from the part that `event` refers to. */
+/** Returns true if `event` refers to a payment part, and `parts` contains no other part. */
 const isLast = (parts: readonly PaymentPart[], event: PaymentEvent): boolean =>
   'part' in event && parts.every(({ number }) => number === event.part);
 
@@ -73,7 +73,10 @@ const CHAIN_OLD: PaymentFailure = {
 /** Ignores an event about a part that has already succeeded or failed. */
 const stale = { guard: not('isOutstanding'), actions: 'reportUnexpected' } as const;
 
-/** The preimage shows that the payee received all parts, so we expect the payee to fulfill the other parts too. */
+/**
+ * The transitions for a fulfilled part. If other parts are still in flight, we wait for them in `settling`. We expect
+ * those parts to be fulfilled too, because the payee reveals the preimage only after receiving all parts.
+ */
 const fulfilled = [
   stale,
   { guard: 'isLastOutstanding', target: 'succeeded', actions: 'notePreimage' },
@@ -81,8 +84,8 @@ const fulfilled = [
 ] as const;
 
 /**
- * The transitions for a failed part that ends the payment. If the part cannot be retried, the payment fails once all
- * other parts have failed too. A probe counts as successful if its part reached the payee.
+ * The `partFailed` transitions that end the payment. If the failed part cannot be retried, the payment fails once all
+ * other parts have failed too. A probe counts as successful if the failed part reached the payee.
  */
 const end = [
   { guard: and(['isProbeAnswered', 'isLastOutstanding']), target: 'probed', actions: 'noteArrival' },
@@ -91,10 +94,12 @@ const end = [
 ] as const;
 
 /**
- * A payment finds routes for one or more parts (MPP), sends them and waits. The amount of a failed part is retried
- * while the other parts stay in flight. There is one actor per payment hash, so that no hash is paid twice.
+ * The statechart of an outgoing payment. It finds routes for one or more parts (MPP), sends the parts and waits for the
+ * results. If a part fails, its amount is retried while the other parts stay in flight. There is one actor per payment
+ * hash, so that no hash is paid twice.
  *
- * A probe is a payment whose preimage nobody knows. It is sent in the same way, and finishes in the state `probed`.
+ * A probe is a payment whose preimage nobody knows. A probe is sent in the same way, and finishes in the state
+ * `probed`.
  */
 export const paymentMachine = setup({
   types: {

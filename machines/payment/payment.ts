@@ -6,13 +6,13 @@ import { paymentMachine, type PaymentState } from './payment.machine.ts';
 import type { Route } from './route.ts';
 import type { Unexpected } from './stepping.ts';
 
-/** Why a part or a payment failed. The message gives the details, and the code is for programs. */
+/** The reason why a payment or one of its parts failed. `code` is machine-readable, and `message` gives the details. */
 export interface PaymentFailure {
   readonly code: string;
   readonly message: string;
-  /** A short explanation for users, if the code and the reporting node do not already make the cause clear. */
+  /** A short explanation for users. It is set if `code` and `nodeId` do not already make the cause clear. */
   readonly cause?: string;
-  /** The node that reported the failure, where it is known. */
+  /** The node that reported the failure, if known. */
   readonly nodeId?: NodeId;
   readonly shortChannelId?: bigint;
   /** True if the part never left this node. Such a failure says nothing about the route. */

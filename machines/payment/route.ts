@@ -1,6 +1,6 @@
 import type { Msat, NodeId } from '../../protocols/units.ts';
 
-/** A node on a route, and the channel from the previous node to this node. */
+/** One node on a route, and the channel that leads to that node. */
 export interface RouteHop {
   readonly nodeId: NodeId;
   /** The channel over which the node receives the HTLC. For the first hop, this is one of our own channels. */

@@ -45,7 +45,7 @@ export function stepsOf<Data, Effect, Event extends EventObject>() {
       });
     },
 
-    /** Makes an action that depends on the data alone. */
+    /** Creates an action that calls `decide` with the actor's data and ignores the event. */
     always(decide: (data: Data) => Step<Data, Effect>) {
       return assign<Context, Event, undefined, Event, never>(({ context }) => take(context, decide(context.data)));
     },

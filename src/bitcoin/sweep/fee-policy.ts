@@ -114,11 +114,11 @@ export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
 }
 
 /**
- * Returns the minimum fee for replacing `old` by RBF. The fee must satisfy rules 3 and 4 of BIP 125, and Bitcoin Core
- * also requires a higher feerate.
+ * Returns the minimum fee for replacing `old` by RBF. The fee must satisfy rules 3 and 4 of BIP 125. Bitcoin Core also
+ * requires the new feerate to exceed the old feerate.
  *
- * For Bitcoin Core's rule we add only 1 sat/kw. A transaction that pays its fee from many small UTXOs could not afford
- * a larger increase.
+ * To meet Bitcoin Core's requirement, we add only 1 sat/kw to the old feerate. A larger increase would be unaffordable
+ * for a transaction that pays its fee from many small UTXOs.
  */
 export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
   const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);

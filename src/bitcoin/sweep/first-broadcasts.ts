@@ -6,16 +6,16 @@ import type { Round } from './round.ts';
 import { outpointKey } from './sweep.ts';
 
 /**
- * Tracks the height at which each claim or commitment was first broadcast, across RBF attempts. Near a deadline, the
- * fee grows with the number of blocks since that height.
+ * Tracks the height at which we first broadcast each commitment, or the sweep of each claim. An RBF attempt does not
+ * reset this height. Near a deadline, the fee grows with the number of blocks since the first broadcast.
  */
 export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();
   #parents: Round['parents'] = new Map();
 
   /**
-   * Call this at the start of each round of the sweeper. Forgets resolved claims, and records the current height for
-   * new commitments.
+   * Forgets resolved claims, and records `height` as the first broadcast height of any new commitment. Call this each
+   * time the sweeper starts to process a request.
    */
   begin({ claims, parents, height }: Round): void {
     this.#parents = parents;
@@ -33,8 +33,9 @@ export class FirstBroadcasts {
   }
 
   /**
-   * Postpones the start of a transaction's fee ramp if every broadcast so far was rejected for a reason other than the
-   * fee. Miners have had no chance to confirm the transaction, so the delay does not mean that its fee is too low.
+   * Postpones a transaction's fee ramp, which is the gradual fee increase before the deadline. We do this only if every
+   * broadcast so far was rejected for a reason other than the fee. Miners have then had no chance to confirm the
+   * transaction, so there is no evidence that the fee is too low.
    *
    * A postponed ramp still starts at least `MIN_RAMP_BLOCKS` blocks before the deadline. A peer therefore cannot keep
    * our fee low by blocking the transaction until the last moment.
@@ -54,8 +55,8 @@ export class FirstBroadcasts {
   }
 
   /**
-   * Returns the key to use in `#heights`. All commitments of a channel share one key, so that a peer cannot restart our
-   * fee ramp by replacing one commitment with another.
+   * Returns the key to use in `#heights`. All commitments of a channel share one key. Otherwise a peer could reset our
+   * gradual fee increase by replacing one commitment with another.
    */
   #nameOf(key: string): string {
     return this.#parents.get(key)?.ownTxid ?? key;

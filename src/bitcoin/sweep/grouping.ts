@@ -14,8 +14,8 @@ const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
 /**
- * If nobody else can spend an output before its deadline, our claim can stay in a batch until this many blocks before
- * the deadline. After that, the claim may get its own transaction.
+ * This many blocks before its deadline, a claim may leave its batch and get its own transaction. This applies only to
+ * outputs that nobody else can spend before the deadline.
  */
 const LAST_BLOCKS = 6;
 
@@ -34,11 +34,11 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
 }
 
 /**
- * Returns true if any transaction that conflicts with these claims would benefit us too, so that outbidding it would
- * only waste fees. This holds for two kinds of output, as long as the deadline is not near:
- * - A revoked output whose delay has not expired. Only the revocation key can spend it, so a conflicting spend must be
- *   a penalty from this node or its watchtowers.
- * - A shared anchor. A conflicting spend fee-bumps the same commitment as our spend would.
+ * Returns true if every possible double spend of these claims would benefit us too. Outbidding such a double spend
+ * would only waste fees. Two kinds of output qualify, as long as the deadline is not near:
+ * - A revoked output whose delay has not expired. Only the revocation key can spend it, so a double spend can only be a
+ *   penalty from this node or its watchtowers.
+ * - A shared anchor. A double spend fee-bumps the same commitment as our own spend would.
  */
 export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
@@ -52,8 +52,8 @@ export interface BatchContext {
   /** The `outpointKey` of each claim that must have a transaction to itself. */
   readonly apart: ReadonlySet<string>;
   /**
-   * The maximum batch size for each claim, keyed by `outpointKey`. A claim gets an entry once a peer has invalidated
-   * its batch by spending one of the inputs.
+   * The maximum batch size for each claim, keyed by `outpointKey`. When a peer invalidates a batch by spending one of
+   * the inputs, each remaining claim of that batch gets an entry here.
    */
   readonly maxBatchSizes: ReadonlyMap<string, number>;
   /** The feerate for a transaction without a deadline. */

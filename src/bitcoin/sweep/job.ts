@@ -37,13 +37,14 @@ export interface Job {
   readonly budgetSat: Sat;
   readonly urgencyBudgetSat: Sat;
   /**
-   * The part of `budgetSat` that covers the extra fees if the peer pads the commitment with tiny HTLCs or pins it. It
-   * is computed at the estimated feerate.
+   * The part of `budgetSat` that covers our extra fees if the peer pins the commitment or pads it with tiny HTLCs. The
+   * amount is computed at the estimated feerate.
    */
   readonly paddingBudgetSat: Sat;
   /**
-   * The fee for the padding that is currently in the commitment. We allow this amount on top of `urgencyBudgetSat`.
-   * Otherwise padding could use up that budget, and we could not raise the feerate as the deadline approaches.
+   * The extra fee caused by the commitment's current padding (tiny HTLCs added by the peer). We may pay this amount on
+   * top of `urgencyBudgetSat`. Otherwise padding could use up `urgencyBudgetSat`, leaving nothing to raise the feerate
+   * as the deadline approaches.
    */
   readonly presentPaddingSat?: Sat;
   /**
@@ -87,8 +88,8 @@ const PEERS_TURN_BLOCKS = 3;
 const MIN_ZERO_FEE_BUDGET_SAT = 2_500n;
 
 /**
- * Returns the job that sweeps these claims. Claims with a `pairedOutput` must come first, since a paired output must
- * have the same index as its claim's input.
+ * Returns the sweep job for `claims`. Claims with a `pairedOutput` must come first in the list, because the claim's
+ * input and the paired output must have the same index in the transaction.
  */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
@@ -104,7 +105,7 @@ export function claimJob(claims: readonly ChannelClaim[]): Job {
   return all.every(holdsUpClose) ? withMinBudget(job) : job;
 }
 
-/** Returns the job that sweeps the more valuable half of a job's claims. */
+/** Returns a smaller sweep job that contains only the more valuable half of `claims`. */
 export function largerHalf({ claims }: Job): Job {
   const byValue = claims.toSorted((a, b) => Number(valueSat(b.claim) - valueSat(a.claim)));
   const half = new Set(byValue.slice(0, Math.ceil(claims.length / 2)));
@@ -112,8 +113,8 @@ export function largerHalf({ claims }: Job): Job {
 }
 
 /**
- * Raises a job's budget to cover at least the minimum feerate. Otherwise an output near the dust limit would never be
- * swept, and its channel and payment would stay unresolved (BOLT 5, "HTLC Output Handling").
+ * Raises a sweep job's fee budget to cover at least the minimum feerate. Otherwise we would never sweep an output near
+ * the dust limit, and both the channel and the payment would stay unresolved (BOLT 5, "HTLC Output Handling").
  */
 function withMinBudget(job: Job): Job {
   const minSat = (each: Job): Sat => feeOf(jobWeight(each), MIN_BUDGET_PER_KW);
@@ -135,7 +136,7 @@ export const obstacleBudgetSat = ({ deadline, valueAtStakeSat }: CommitmentBump,
 const minBudgetSat = ({ commitment, ownTxid }: CommitmentBump): Sat =>
   commitment.version === TRUC_VERSION && commitment.getId() === ownTxid ? MIN_ZERO_FEE_BUDGET_SAT : 0n;
 
-/** Returns the job that fee-bumps a commitment through its anchor. */
+/** Returns the sweep job that fee-bumps the commitment `parent` by spending `anchor` (CPFP). */
 export function anchorJob(anchor: ChannelClaim, parent: CommitmentBump, { height, estimates }: Moment): Job {
   const { ownSat, unearnedSat = 0n, splice, balance, deadline } = parent;
   const job: Job = {
@@ -158,8 +159,8 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
 }
 
 /**
- * Adds the estimated fee for a peer's padding to a job's budget. Otherwise the peer could pad our commitment with tiny
- * HTLCs until the other HTLCs are not worth enforcing. We raise the budget only if:
+ * Raises a CPFP transaction's fee budget by the estimated cost of the peer's padding. Otherwise the peer could pad our
+ * commitment with tiny HTLCs until the other HTLCs are not worth enforcing. We raise the budget only if:
  * - at least one HTLC is worth the fee to claim it, and
  * - the raised budget is enough to pay the estimated feerate.
  */
@@ -192,18 +193,16 @@ export const isTooEarly = (parent: CommitmentBump, sinceHeight: number, height: 
 export const paysItself = (job: Job, feeratePerKw: number): boolean =>
   (job.parent?.balance?.amountSat ?? 0n) >= costSat(job, feeratePerKw) + dustLimit(PAYOUT);
 
-/** Returns true if the job is a batch of claims that could be split into several transactions. */
+/** Returns true if the sweep job is a batch, and could therefore be divided into several transactions. */
 export const isDivisible = ({ claims, parent }: Job): boolean => parent === undefined && claims.length > 1;
 
-/**
- * Returns the total value that depends on the job's transaction. A manual fee bump may not pay more than this value.
- */
+/** Returns the total value at stake in a sweep job. This value is the fee limit for a manual fee bump. */
 export function worthSat({ claims, parent, paddingBudgetSat }: Job): Sat {
   if (parent !== undefined) return maxOf(parent.ownSat + paddingBudgetSat, minBudgetSat(parent));
   return claims.reduce((sum, { claim }) => sum + valueSat(claim), 0n);
 }
 
-/** Returns the weight of the job's transaction, assuming that one UTXO is enough for the fee. */
+/** Returns the weight of a planned sweep, assuming that at most one wallet UTXO is needed for the fee. */
 function jobWeight({ claims, isFunded, parent }: Job): number {
   const all = claims.map(({ claim }) => claim);
   const scripts = [...pairedOutputs(all).map(({ script }) => script), PAYOUT];
@@ -211,13 +210,13 @@ function jobWeight({ claims, isFunded, parent }: Job): number {
 }
 
 /**
- * Returns the fees, at this feerate, for the HTLC transactions that will follow the job's commitment. The result is
+ * Returns the fees for the HTLC transactions that we will need once the commitment `parent` confirms. The result is
  * capped at the fee budget of those transactions.
  */
 export const followingSat = ({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat =>
   minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), urgencyBudgetSat);
 
-/** Returns the approximate fee of the job's transaction at this feerate. */
+/** Returns the approximate fee that the planned sweep must pay to reach `feeratePerKw`. */
 export const costSat = (job: Job, feeratePerKw: number): Sat =>
   feeOf(jobWeight(job), feeratePerKw) + parentGapSat(job, feeratePerKw);
 
@@ -263,11 +262,11 @@ export function paysForObstacle(job: Job, feeratePerKw: number): boolean {
   return isSlow || displacingFeerate(job) >= feeratePerKw;
 }
 
-/** Returns true if the job's commitment reaches this feerate without CPFP. */
+/** Returns true if `job` is meant to fee-bump a commitment, but the commitment reaches `feeratePerKw` without CPFP. */
 export const needsNoCpfp = (job: Job, feeratePerKw: number): boolean =>
   job.parent !== undefined && parentFeerate(job.parent) >= feeratePerKw && displacingFeerate(job) === 0;
 
-/** Returns the budgets as feerates. */
+/** Converts a sweep job's fee budgets into feerate limits. */
 export function budgetFeerates(job: Job): FeerateLimits {
   const { parent, budgetSat, urgencyBudgetSat, presentPaddingSat = 0n } = job;
   const weight = jobWeight(job);

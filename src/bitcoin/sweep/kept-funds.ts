@@ -3,25 +3,29 @@ import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement, type HeldSat } from './enforcement.ts';
 
 export interface KeptFunds {
-  /** This channel's own share of the wallet. Undefined if the channel has no HTLCs at stake. */
+  /** The channel's own share of the wallet's fee reserve. Undefined if the channel has no HTLCs at stake. */
   readonly share: ChannelShare | undefined;
   /**
-   * The funds reserved for other backed channels. A channel is "backed" if the wallet can pay for its worst-case force
-   * close: see `enforcement`. A backed channel is counted here if it ranks before this channel, or if its share has
-   * `isRequired` set.
+   * The wallet funds reserved for other backed channels. A channel is "backed" if the wallet can pay for the channel's
+   * worst-case force close. A backed channel is included in two cases:
+   * - `enforcement` ranks it higher than the channel that is spending.
+   * - It must stay backed to keep the unbacked HTLCs within their limit (`isRequired`).
    */
   readonly backedSat: Sat;
   /**
-   * The funds reserved for the channels with more at stake than this channel. A transaction of this channel must leave
-   * this amount in the wallet if its fee exceeds `share.baseSat`.
+   * The wallet funds reserved for channels that have more at stake than this channel. If a transaction of this channel
+   * pays a fee above `share.baseSat`, it must leave this amount in the wallet.
    *
-   * The amount includes channels whose worst case the wallet cannot pay for at present. That shortfall may end when our
-   * pending transactions confirm and their change becomes available.
+   * A channel is included even if the wallet cannot currently afford that channel's worst-case fees. The wallet may be
+   * able to afford them again once our pending transactions confirm and return their change.
    */
   readonly largerSat: Sat;
-  /** The total reserve that all other channels need. */
+  /** The sum of all other channels' shares of the wallet's fee reserve. */
   readonly allSat: Sat;
-  /** The reserves of other channels that cannot be spread over several UTXOs. Each amount must remain in one UTXO. */
+  /**
+   * The funds reserved for other zero-fee channels. The wallet must keep each of these amounts available in a single
+   * UTXO.
+   */
   readonly singlesSat: readonly Sat[];
 }
 
@@ -35,9 +39,10 @@ export function keptFunds(
   heldSat?: HeldSat,
 ): KeptFunds {
   const share = all?.shares.get(channelIndex);
-  // Reserves are computed at a multiple of the estimated feerate, as a safety margin. If feerates rise, the wallet may
-  // no longer cover this channel's required reserve. In that case this channel may spend the safety margin of the other
-  // channels. It must still leave them enough to pay the estimated feerate.
+  // Each channel's share of the wallet's fee reserve includes a safety margin: the share is computed at
+  // `FEERATE_MULTIPLE` times the estimated feerate. If feerates rise, the wallet may no longer cover this channel's
+  // share, even though the share is mandatory (`isRequired`). This channel may then spend the other channels' safety
+  // margins, but must leave those channels enough to pay the estimated feerate.
   const margin = share?.isRequired && !share.fits ? BigInt(FEERATE_MULTIPLE) : 1n;
   const kept = { share, backedSat: 0n, largerSat: 0n, allSat: 0n, singlesSat: [] as Sat[] };
   let isEarlier = share !== undefined;

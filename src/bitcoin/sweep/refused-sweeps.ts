@@ -9,7 +9,10 @@ import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 
 export type RejectionOf = (name: string) => Rejection | undefined;
 
-/** Returns the rejection of a job's transaction, or of the commitment that the job fee-bumps. */
+/**
+ * Returns the reason why the mempool rejected a sweep, if it did. For a CPFP transaction, a rejection of the parent
+ * commitment takes precedence.
+ */
 export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: RejectionOf): Rejection | undefined {
   return (
     (parent && rejectionOf(parent.commitment.getId())) ?? (first && rejectionOf(outpointKey(first.claim.outpoint)))
@@ -17,9 +20,12 @@ export function refusalOf({ parent, claims: [first] }: Job, rejectionOf: Rejecti
 }
 
 /**
- * Frees the wallet UTXOs of rejected sweeps. First queries the mempool, because a rejection does not prove that the
- * UTXOs are unspent there. An earlier version of the sweep may still be in the mempool. Also, a light node sees no
- * rejections and can only infer them. If the query fails, this function throws and the UTXOs stay locked.
+ * Frees the wallet UTXOs of rejected sweeps, after checking that no mempool transaction spends those UTXOs. The check
+ * is needed for two reasons:
+ * - An earlier version of a rejected sweep may still be in the mempool.
+ * - A light node is not told about rejections, and can only infer them.
+ *
+ * If the mempool query fails, this function throws and the UTXOs stay locked.
  */
 export async function freeRefused(
   book: SweepBook,

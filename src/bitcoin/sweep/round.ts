@@ -5,7 +5,7 @@ import { byDeadline, isUrgent } from './grouping.ts';
 import { anchorJob, claimJob, type Job, type Moment } from './job.ts';
 import { type ChannelClaim, outpointKey, type Sweep, type SweepRequest } from './sweep.ts';
 
-/** The data of one round of the planner. */
+/** The input to one round of the sweeper. In a round, the sweeper processes one `SweepRequest`. */
 export interface Round extends Moment {
   readonly claims: ReadonlyMap<string, ChannelClaim>;
   /** The unconfirmed commitments. Each key is the outpoint of the anchor that we use to fee-bump the commitment. */
@@ -42,16 +42,16 @@ export function jobOf(claims: readonly ChannelClaim[], round: Round): Job {
 }
 
 /**
- * Returns true if the sweep should still spend the output `key`. The output must be one of these:
- * - A claim of this round.
- * - Our balance output in an unconfirmed commitment, if the sweep is the CPFP transaction of that commitment.
+ * Returns true if the sweep should still spend the output `key`. That is the case for:
+ * - An output that is listed in `claims`.
+ * - Our `to_remote` output in an unconfirmed commitment, if the sweep is the CPFP transaction of that commitment.
  */
 export function isWanted(key: string, { claimed: [first] }: Sweep, { claims, parents }: Round): boolean {
   const balance = first && parents.get(first.key)?.balance;
   return claims.has(key) || (balance !== undefined && key === outpointKey(balance.outpoint));
 }
 
-/** Reconstructs the job of an existing sweep. */
+/** Returns the `Job` for an existing sweep, with the current deadline and fee budget of the sweep's claims. */
 export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   jobOf(
     claimed.flatMap(({ key }) => round.claims.get(key) ?? []),
@@ -59,9 +59,11 @@ export const jobOfSweep = ({ claimed }: Sweep, round: Round): Job =>
   );
 
 /**
- * Decides which job gets wallet UTXOs first. Urgent jobs come first, starting with the job that has the most at stake.
- * If urgent jobs were ordered by deadline, a peer could tie up our UTXOs with small HTLCs that expire just before a
- * large HTLC. The remaining jobs are ordered by deadline.
+ * Orders sweep jobs by their priority for wallet UTXOs. Urgent jobs come first, ordered by the value at stake (largest
+ * first). The remaining jobs are ordered by deadline.
+ *
+ * We do not order urgent jobs by deadline, because a peer could then tie up our UTXOs with small HTLCs that expire just
+ * before a large HTLC.
  */
 export function byPriority(a: Job, b: Job, height: number): number {
   const stakeOf = (job: Job): Sat => (isUrgent(job.deadline, height) ? job.urgencyBudgetSat : -1n);

@@ -37,11 +37,11 @@ export interface Asked {
  */
 interface Trial {
   readonly height: number;
-  /** Both strategies have been available since this height. */
+  /** The height at which `choose` first saw this force close. */
   readonly sinceHeight: number;
   /**
-   * True if the mempool rejected the CPFP transaction of the "follow" strategy, and a higher fee would not help. See
-   * `StrategyChooser` for the two strategies.
+   * True if the mempool rejected our CPFP transaction, and a higher fee would not help. This applies only to the
+   * "follow" strategy, in which we fee-bump the peer's commitment or a splice: see `StrategyChooser`.
    */
   isBlocked: boolean;
   /**
@@ -49,7 +49,10 @@ interface Trial {
    * replacement.
    */
   displacedSat: Sat;
-  /** True if the "replace" strategy was chosen at this height, automatically or for a manual fee bump. */
+  /**
+   * True if, at this height, we chose to replace the conflicting transaction with our own commitment. The choice may be
+   * automatic or the result of a manual fee bump.
+   */
   wasChosen?: true;
   /** The last CPFP transaction that was rejected. */
   refused?: { readonly txid: DisplayTxid; readonly rejection: Rejection };
@@ -78,7 +81,10 @@ export class StrategyChooser {
     this.#options = options;
   }
 
-  /** Returns the request with each channel's `bump` set according to the chosen strategy. */
+  /**
+   * Chooses a fee-bumping strategy for each force close in `request`. Returns a copy of `request` in which each `bump`
+   * is the commitment that we chose to fee-bump.
+   */
   choose(request: SweepRequest, estimates: FeeEstimates, asked?: Asked): SweepRequest {
     const { height } = request;
     this.#trials = new Map(request.bumps.map(({ channelIndex }) => [channelIndex, this.#trial(channelIndex, height)]));
@@ -89,13 +95,19 @@ export class StrategyChooser {
     return { ...request, bumps };
   }
 
-  /** Records the broadcast results of the chosen strategies. Returns true if another round would choose differently. */
+  /**
+   * Records whether the mempool accepted the fee bumps in `chosen`. Returns true if the sweeper should run again,
+   * because a rejection may change our strategy or our bid.
+   */
   review(request: SweepRequest, chosen: SweepRequest): boolean {
     const changes = request.bumps.map((each, place) => this.#review(each, chosen.bumps[place]?.bump ?? each.bump));
     return changes.includes(true);
   }
 
-  /** Returns the reason why the mempool rejected `txid`, if `txid` is a CPFP transaction of the "replace" strategy. */
+  /**
+   * Returns the reason why the mempool rejected the CPFP transaction `txid`. Covers only attempts to replace a
+   * conflicting transaction with our own commitment.
+   */
   refusalOf(txid: DisplayTxid): Rejection | undefined {
     return [...this.#trials.values()].find(({ refused }) => refused?.txid === txid)?.refused?.rejection;
   }
@@ -107,7 +119,10 @@ export class StrategyChooser {
     return { height, sinceHeight, isBlocked: false, displacedSat: 0n, offeredHeight: known?.offeredHeight };
   }
 
-  /** Returns the fee bump of our own commitment if "replace" is the better strategy, and undefined otherwise. */
+  /**
+   * Decides whether our own commitment should replace the conflicting transaction in the mempool. If so, returns the
+   * `CommitmentBump` for our commitment. Otherwise returns undefined.
+   */
   #replacement(
     { channelIndex, bump, replacement }: ChannelBump,
     height: number,
@@ -134,16 +149,16 @@ export class StrategyChooser {
     const timing = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, timing, budgetFeerates(replacing));
     const isMoreExpensive = displacingFeerate(replacing) > feeratePerKw;
-    // If the splice is ours alone, "follow" would cost us the CPFP fee for the splice. Replacing the splice saves that
-    // fee, so the replacement may cost up to the same amount.
+    // If we initiated the splice and the peer contributed nothing, the alternative to replacing the splice is to
+    // fee-bump it by CPFP at our own expense. We are therefore willing to spend up to that CPFP fee on the replacement.
     const savedSat = bump.splice?.hasPeerPart === false ? cpfpFeeSat(following, feeratePerKw) : 0n;
     const maxSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
     if (!isAsked && isMoreExpensive && cpfpFeeSat(replacing, feeratePerKw) > maxSat) return undefined;
-    // If both strategies cost about the same, prefer the "follow" strategy.
+    // If both strategies cost about the same, prefer fee-bumping the transaction in the mempool to replacing it.
     const marginSat = feeOf(own.commitment.weight(), INCREMENTAL_FEERATE_PER_KW);
     const isCheaper = priceSat(replacing, feeratePerKw) + marginSat < priceSat(following, feeratePerKw);
-    // If the wallet cannot pay for the replacement, fee-bump the peer's commitment, even at a higher cost. That fee
-    // bump can be paid from our balance output in the peer's commitment.
+    // If the wallet cannot afford to replace the peer's commitment with ours, fee-bump the peer's commitment, even if
+    // that costs more. We can pay for that fee bump from our `to_remote` output instead of from the wallet.
     const lacksUtxos = bump.balance !== undefined && this.#options.utxosSat() < priceSat(replacing, feeratePerKw);
     if ((!isCheaper || lacksUtxos) && !trial.isBlocked && !waitsForSplice(bump)) return undefined;
     trial.wasChosen = true;
@@ -180,8 +195,9 @@ export class StrategyChooser {
 }
 
 /**
- * Handles a manual fee bump of our own commitment in light mode, when Bitcoin peers report a conflicting splice. The
- * returned fee bump must outbid that splice. Returns undefined in all other cases.
+ * Handles a special case in light mode: the user fee-bumps our own commitment while Bitcoin peers report a conflicting
+ * splice. Returns `bump` with `displacedSat` set to the splice's fee, so that we outbid the splice. Returns undefined
+ * in all other cases.
  */
 function ownTurn({ bump, other, replacement }: ChannelBump, asked: Asked | undefined): CommitmentBump | undefined {
   if (replacement !== undefined || asked?.txid !== bump.ownTxid || other?.splice === undefined) return undefined;

@@ -20,10 +20,11 @@ export class SweepBook {
   readonly #store: SweepStore;
   readonly #wallet: SweepWallet | undefined;
   readonly #sweeps = new Map<string, Sweep>();
-  /** The active transaction that spends each output. */
+  /** Maps the `outpointKey` of each claimed output to the active sweep that spends the output. */
   readonly #takers = new Map<string, Sweep>();
   /**
-   * The txids of the suspended sweeps. `active` still lists such a sweep, but the wallet may reuse the sweep's UTXOs.
+   * The txids of the suspended sweeps. A sweep is suspended when it is not in the mempool and we have freed its wallet
+   * UTXOs for other transactions. `active()` still returns suspended sweeps.
    */
   readonly #suspended = new Set<string>();
   /**
@@ -57,7 +58,10 @@ export class SweepBook {
     return this.active().find(({ claimed }) => claimed.length === 0);
   }
 
-  /** Returns, for each channel, the total value of the wallet inputs of its sweeps. Skips the sweep `replaced`. */
+  /**
+   * Returns the total value of the wallet UTXOs that each channel's sweeps spend, keyed by channel index. Suspended
+   * sweeps and the sweep `replaced` are not counted.
+   */
   heldSat(replaced?: Sweep): Map<number, Sat> {
     const held = new Map<number, Sat>();
     for (const sweep of this.active()) {
@@ -68,7 +72,7 @@ export class SweepBook {
     return held;
   }
 
-  /** Returns the active transaction that spends the output of this `outpointKey`. */
+  /** Returns the active sweep that spends an output. `key` is the output's `outpointKey`. */
   takerOf(key: string): Sweep | undefined {
     return this.#takers.get(key);
   }
@@ -93,7 +97,7 @@ export class SweepBook {
     return sweep;
   }
 
-  /** A dry run of `make`, which builds the transaction but records nothing. Errors from `build` propagate. */
+  /** Builds a sweep as `make` does, but records nothing. Errors from `build` propagate. */
   dryRun(replaced: Sweep | undefined, build: () => BuiltSweep): BuiltSweep {
     return dryRun(this.#database, () => {
       if (replaced !== undefined) this.#erase(replaced);
@@ -114,9 +118,9 @@ export class SweepBook {
   }
 
   /**
-   * Frees the wallet UTXOs of a sweep that is not in the mempool. The sweep stays recorded, so that the next round can
-   * start from the fee already reached. A transaction that only splits a UTXO is dropped entirely, since a later round
-   * can build it again.
+   * Frees the wallet UTXOs of a sweep that is not in the mempool. We keep our record of the sweep, so that the next
+   * attempt can start from the same fee. A transaction that only splits a UTXO is dropped entirely, since we can build
+   * it again later.
    */
   suspend(sweep: Sweep): void {
     if (this.#wallet?.isBuiltOn(sweep.txid) !== false) return;
@@ -176,8 +180,8 @@ export class SweepBook {
       } else if (height >= endedHeight + ENDED_BLOCKS) {
         this.drop(sweep);
       } else if (!isWhole) {
-        // A reorg may have undone both the sweep and the commitment that it spends. The funds then count as channel
-        // balance again. Remove an unconfirmed sweep from the wallet, so that the funds are not counted twice.
+        // If the sweep is unconfirmed, remove it from the wallet. A reorg may have undone both the sweep and its parent
+        // commitment. The funds then count as channel balance again, and must not also count as wallet balance.
         this.#wallet?.abandonUnlessSpent(sweep.txid);
       }
     }
@@ -208,15 +212,16 @@ export class SweepBook {
   }
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
-    // When a sweep ends, the wallet frees its UTXOs, and other transactions may spend them. If such a sweep becomes
-    // active again, keep it suspended until `resume` has checked the UTXOs.
+    // A reorg can make a finished sweep active again. By then the wallet may have freed the sweep's UTXOs, and other
+    // transactions may have spent them. Keep such a sweep suspended until `resume` has checked that the UTXOs are still
+    // free.
     const isSuspended = endedHeight === undefined && this.#lacksUtxos(sweep);
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
       if (isSuspended) return;
       if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
-      // The sweep may have ended because a reorg removed the outputs that it claims. It can then never confirm, so the
-      // wallet must forget it. This call does nothing if the sweep is confirmed.
+      // The sweep's claims may be gone because a reorg removed the claimed outputs. Such a sweep can never confirm, so
+      // we remove it from the wallet. This call does nothing if the sweep is confirmed.
       else this.#wallet?.abandonTransaction(sweep.txid);
     });
     this.#forget(sweep);

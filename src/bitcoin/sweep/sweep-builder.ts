@@ -30,7 +30,7 @@ import { checkKeptFunds } from './utxo-supply.ts';
 
 /** Bitcoin nodes round a transaction's size up to whole virtual bytes, which adds at most this much weight. */
 const ROUNDING_WEIGHT = 3;
-/** Nodes relay a transaction of version 3 up to this weight (BIP 431, rule 4). */
+/** The maximum weight that Bitcoin nodes relay for a version 3 (TRUC) transaction (BIP 431, rule 4). */
 const MAX_TRUC_WEIGHT = 40_000;
 
 /** A signed sweep transaction and its fee. */
@@ -61,11 +61,13 @@ export class SweepBuilder {
   }
 
   /**
-   * Builds the transaction of a job at a feerate, or at the minimum feerate for RBF if that is higher. The wallet must
-   * already have dropped the replaced transaction.
+   * Builds and signs the sweep that `job` describes. The feerate is `wantedPerKw`, or higher if RBF requires it. The
+   * caller must first remove `replaced` from the wallet.
    *
-   * Throws `BudgetExceededError`; `WalletError` `insufficient_funds`; `CommitmentError` `wrong_preimage` and
-   * `KeysError` `commitment_revoked` if a claim cannot be signed.
+   * Throws:
+   * - `BudgetExceededError` if the fee exceeds the job's budget.
+   * - `WalletError` `insufficient_funds` if the wallet cannot pay the fee.
+   * - `CommitmentError` `wrong_preimage` or `KeysError` `commitment_revoked` if a claim cannot be signed.
    */
   build(job: Job, wantedPerKw: number, replaced: Sweep | undefined): BuiltSweep {
     const feeratePerKw = Math.max(wantedPerKw, displacingFeerate(job));
@@ -84,8 +86,8 @@ export class SweepBuilder {
   }
 
   /**
-   * Checks that the transaction leaves the required reserves in the wallet, and throws like `build` otherwise. Call
-   * this method before the transaction's wallet inputs are marked as spent.
+   * Throws `WalletError` `insufficient_funds` if the transaction would use wallet funds that are reserved for enforcing
+   * HTLCs. Call this method before the transaction's wallet inputs are marked as spent.
    */
   check(job: Job, feeratePerKw: number, { transaction, feeSat }: BuiltSweep, kept?: KeptFunds): void {
     const utxos = walletInputsOf({ transaction, claimed: job.claims });

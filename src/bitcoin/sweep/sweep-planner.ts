@@ -65,7 +65,7 @@ export interface SweepPlannerOptions {
 
 /** If the mempool keeps rejecting a sweep and the fee is not the cause, we rebuild the sweep after this many blocks. */
 const STUCK_BLOCKS = 3;
-/** A batch is broken up into single claims after a conflicting transaction has outbid it for this many blocks. */
+/** If a conflicting transaction outbids a batch for this many blocks, we sweep the batch's claims separately. */
 const OUTBID_BLOCKS = 2;
 
 const TOO_EXPENSIVE =
@@ -82,7 +82,7 @@ const mayHaveConflict = (rejection?: Rejection): boolean =>
   rejection?.isOutbid === true || rejection?.kind === 'unrelayed';
 const mayBeLost = ({ claim }: ChannelClaim): boolean => claim.isContested || claim.deadline !== undefined;
 
-/** Decides in each round which sweep transactions are needed. Builds, replaces and drops sweeps accordingly. */
+/** Decides which sweep transactions each `SweepRequest` needs. Builds, replaces and drops sweeps accordingly. */
 export class SweepPlanner {
   readonly #options: SweepPlannerOptions;
   /** The claims that must not be batched, because their earlier batch was rejected. */
@@ -93,7 +93,10 @@ export class SweepPlanner {
    */
   readonly #maxBatchSizes = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
-  /** The jobs of this round that lack UTXOs, keyed by their first claim. */
+  /**
+   * The planned sweeps for which the wallet had too few UTXOs. The key is the sweep's first claim. Each call of `plan`
+   * starts with an empty map.
+   */
   readonly #shortages = new Map<ChannelClaim | undefined, Shortage>();
   #postponed = new Set<string>();
   #urgent = new Set<string>();
@@ -111,14 +114,18 @@ export class SweepPlanner {
     return this.#urgent.has(txid);
   }
 
-  /** Given the txid of our commitment, returns the `outpointKey` of the anchor that the last round used for CPFP. */
+  /**
+   * Returns the `outpointKey` of the anchor through which we fee-bump a force close. `txid` is the txid of our own
+   * commitment, and identifies the force close. `round` defaults to the sweeper's latest round.
+   */
   anchorOf(txid: DisplayTxid, round = this.#round): string | undefined {
     return [...(round?.parents ?? [])].find(([, { ownTxid }]) => ownTxid === txid)?.[0];
   }
 
   /**
-   * Returns the rejection of the broadcast `name`. Returns undefined if the cause is a conflicting transaction that
-   * benefits us too: see `hasOnlyBenignConflicts`.
+   * Returns the reason why a broadcast was rejected. `name` is the txid of a commitment, or the `outpointKey` of a
+   * sweep's first claim. Ignores a rejection caused by a double spend that benefits us too: see
+   * `hasOnlyBenignConflicts`.
    */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
@@ -129,7 +136,9 @@ export class SweepPlanner {
     return hasOnlyBenignConflicts(claims, round.height) ? undefined : rejection;
   }
 
-  /** Runs a round synchronously. On return, every transaction that the round created is on disk. */
+  /**
+   * Builds, replaces and drops sweeps to match `request`. When this method returns, every new transaction is on disk.
+   */
   plan(request: SweepRequest, estimates: FeeEstimates): void {
     const round = (this.#round = roundOf(request, estimates));
     const { book } = this.#options;
@@ -144,8 +153,8 @@ export class SweepPlanner {
     for (const { claimed, firstHeight } of book.active())
       for (const { key } of claimed) this.#since.note(key, firstHeight);
     const sweeps = book.active().filter(({ claimed }) => claimed.length > 0);
-    // A suspended sweep has released its wallet UTXOs. Unless it is urgent, handle it last, so that other jobs can take
-    // those UTXOs first.
+    // Handle suspended sweeps last, unless they are urgent. A suspended sweep has released its wallet UTXOs, and other
+    // sweeps should get the first chance to use those UTXOs.
     const last = new Set(
       sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
     );
@@ -167,9 +176,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Fee-bumps a sweep or an unconfirmed commitment at the owner's request. The fee may be as high as the whole value at
-   * stake. Returns undefined if `txid` is not part of the round. Throws `FeeTooLowError` and the errors of
-   * `SweepBuilder.build`.
+   * Fee-bumps a sweep or an unconfirmed commitment at the user's request. The fee may be as high as the whole value at
+   * stake. Returns undefined if `txid` matches no sweep or commitment in `round`. Throws `FeeTooLowError` and the
+   * errors of `SweepBuilder.build`.
    */
   raise(txid: DisplayTxid, feeratePerKw: number, round: Round): RaisedFee | undefined {
     const raising = this.#raising(txid, feeratePerKw, round);
@@ -188,7 +197,7 @@ export class SweepPlanner {
     return { ...built, amountSat: worthSat(job) };
   }
 
-  /** Returns the job for a manual fee bump of `txid`, and the sweep to replace. */
+  /** Plans a manual fee bump of `txid`. Returns the sweep job to build, and the existing sweep to replace, if any. */
   #raising(txid: DisplayTxid, feeratePerKw: number, round: Round) {
     const { book } = this.#options;
     const anchor = this.anchorOf(txid, round);
@@ -216,7 +225,10 @@ export class SweepPlanner {
     }
   }
 
-  /** Replaces a sweep whose fee or batch needs to change, or drops a sweep that keeps being rejected. */
+  /**
+   * Reviews an unconfirmed sweep. Replaces the sweep if it needs a higher fee or its batch must be broken up. Drops the
+   * sweep if the mempool keeps rejecting it.
+   */
   #improve(sweep: Sweep, round: Round): void {
     const { book, supply } = this.#options;
     const job = jobOfSweep(sweep, round);
@@ -231,9 +243,9 @@ export class SweepPlanner {
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    // In light mode, misbehaving Bitcoin peers can make it look as if a sweep was not relayed. We therefore do not
-    // raise the fee in response to `unrelayed`, but only as the deadline nears. We also keep the batch together, unless
-    // somebody else can spend one of the claimed outputs.
+    // In light mode, an `unrelayed` result is unreliable, because misbehaving Bitcoin peers can fake it. We therefore
+    // do not raise the fee in response, although the fee still rises as the deadline nears. We break up an unrelayed
+    // batch only if somebody else can spend one of the claimed outputs.
     const hasConflict = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
     if (hasConflict && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
@@ -242,8 +254,8 @@ export class SweepPlanner {
     const wanted = this.#wanted(job, round);
     this.#watchBudget(job, round);
     if (rejection?.kind === 'fee') {
-      // The fee of the conflicting transaction is unknown. So we raise our feerate by 50% per block until the sweep is
-      // accepted.
+      // The sweep was rejected because its fee is too low. We do not know how much a conflicting transaction pays, so
+      // we raise our feerate by 50% per block until the sweep is accepted.
       if (sweep.madeHeight >= round.height) return;
       const raised = Math.max(wanted, Math.min(Math.ceil(sweep.feeratePerKw * 1.5), highestBid(job, rejection)));
       if (raised > sweep.feeratePerKw) this.#make(job, raised, round, sweep);
@@ -307,15 +319,18 @@ export class SweepPlanner {
     }
   }
 
-  /** Returns the feerate for a job now, within its budget. */
+  /**
+   * Returns the feerate that a sweep needs now. The result exceeds the fee budget only if replacing a conflicting
+   * transaction requires more.
+   */
   #wanted(job: Job, { estimates, height }: Round): number {
     const timing = { height, deadline: job.deadline, sinceHeight: this.#since.of(job, height) };
     return Math.max(wantedFeerate(estimates, timing, budgetFeerates(job)), displacingFeerate(job));
   }
 
   /**
-   * Builds and records a job's transaction. If the UTXOs or the budget cannot pay the feerate, falls back to a lower
-   * feerate.
+   * Builds and records the sweep that `job` describes. Falls back to a lower feerate if `feeratePerKw` costs more than
+   * the wallet's UTXOs or the fee budget allow.
    */
   #make(job: Job, feeratePerKw: number, round: Round, replaced: Sweep | undefined): Outcome {
     if (!paysItself(job, feeratePerKw) && this.#options.supply?.mustWait(job, round) === true) return 'no_utxos';
@@ -325,8 +340,9 @@ export class SweepPlanner {
     if (outcome === 'no_utxos') {
       this.#shortages.set(job.claims[0], { job, feeratePerKw });
       const estimate = Math.min(feeratePerKw, estimateFor(round.estimates, blocksLeft({ ...round, ...job })));
-      // The wallet cannot pay the wanted feerate for the whole batch. Try the estimated feerate, and then half of the
-      // batch. Confirming some claims is better than leaving all of them stuck in the mempool.
+      // The wallet cannot pay the wanted feerate for the whole batch. First retry at the estimated feerate. If that is
+      // unaffordable too, sweep only the more valuable half of the claims. Confirming some claims is better than
+      // leaving all of them stuck in the mempool.
       if (isDivisible(job) && (replaced?.feeratePerKw ?? 0) < estimate) {
         outcome = this.#try(job, estimate, round, replaced);
         if (outcome === 'no_utxos') return this.#make(largerHalf(job), estimate, round, replaced);

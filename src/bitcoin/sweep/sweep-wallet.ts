@@ -33,21 +33,24 @@ export interface FundsRequest {
   readonly minFeeSat?: (weight: number) => Sat;
   /** The UTXOs of the transaction being replaced. They are selected first if they are still free. */
   readonly keep: readonly Outpoint[];
-  /** For each of these amounts, the wallet must keep a single UTXO that covers it. The change output counts too. */
+  /**
+   * After funding the transaction, the wallet must still have each of these amounts available in a single UTXO. The
+   * transaction's change output may serve as such a UTXO.
+   */
   readonly singlesSat?: readonly Sat[];
 }
 
 export interface FundedInputs {
   /**
-   * A transaction of version 2. The foreign inputs come first, without witnesses, then the wallet's inputs. The change
-   * is last.
+   * The funded transaction, with version 2. The inputs from `FundsRequest.inputs` come first and have no witnesses. The
+   * wallet's inputs come after them. The change is the last output.
    */
   readonly transaction: Transaction;
   /** The sum of all inputs minus the sum of all outputs. */
   readonly feeSat: Sat;
   /** The maximum weight of the signed transaction. `feeSat` is based on this weight. */
   readonly weight: number;
-  /** The wallet's own inputs, in their order. */
+  /** The wallet UTXOs that the transaction spends, in input order. */
   readonly utxos: readonly Outpoint[];
 }
 
@@ -86,7 +89,10 @@ export interface SweepWallet {
    * `invalid_feerate`.
    */
   addFunds(request: FundsRequest): FundedInputs;
-  /** Returns the signed transaction. Throws `WalletError` `insufficient_funds` if its outputs would be dust. */
+  /**
+   * Builds and signs a transaction that splits a UTXO. Throws `WalletError` `insufficient_funds` if the outputs would
+   * be dust.
+   */
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
   readonly reserve: Pick<
     ReserveRule,
@@ -118,7 +124,10 @@ export interface SweepWallet {
    * transaction is confirmed or unknown.
    */
   abandonTransaction(txid: DisplayTxid): void;
-  /** Returns undefined unless the transaction is unconfirmed and all its inputs belong to the wallet. */
+  /**
+   * Returns the weight and fee of an unconfirmed transaction together with its unconfirmed ancestors. All inputs of the
+   * transaction must belong to the wallet. For any other transaction, returns undefined.
+   */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined;
   /** Creates and records a CPFP transaction for a wallet transaction, or fee-bumps the existing CPFP transaction. */
   bumpTransaction(txid: DisplayTxid, feeratePerKw: number, urgency: Urgency): FeeBump;

@@ -20,13 +20,14 @@ export interface ChannelBump {
   readonly channelIndex: number;
   readonly bump: CommitmentBump;
   /**
-   * In light mode we fee-bump two conflicting commitments in turn. `bump` is the current commitment, and `other` is
-   * waiting for its turn.
+   * In light mode we alternate between fee-bumping two conflicting commitments. We are fee-bumping `bump` now, and will
+   * fee-bump `other` next.
    */
   readonly other?: CommitmentBump;
   /**
-   * An alternative to `bump`: our own commitment that spends the locked funding output. `bump` builds on the
-   * transactions in the mempool, whereas this commitment would evict them.
+   * An alternative to `bump`. This is our own commitment, and it spends the current funding output rather than the
+   * output of a pending splice. `bump` builds on the transactions in the mempool, whereas `replacement` would evict
+   * them.
    */
   readonly replacement?: CommitmentBump;
 }
@@ -50,17 +51,23 @@ export interface SweepRequest {
   readonly fundingBumps?: readonly FundingBump[];
 }
 
-/** A transaction of the sweeper, as it is stored. */
+/** The stored record of a transaction that the sweeper has built. */
 export interface Sweep {
   readonly txid: DisplayTxid;
   /** The signed transaction. */
   readonly transaction: Transaction;
-  /** The claims that the transaction spends, by `outpointKey`. Its other inputs are the wallet's. */
+  /**
+   * The channel outputs that the transaction spends. `key` is the output's `outpointKey`. All other inputs of the
+   * transaction belong to the wallet.
+   */
   readonly claimed: readonly { readonly key: string; readonly channelIndex: number }[];
   readonly feeSat: Sat;
   /** The transaction's feerate. For a commitment's CPFP transaction, this is the package feerate. */
   readonly feeratePerKw: number;
-  /** The height at which the claims were first broadcast, and the height at which this RBF attempt was created. */
+  /**
+   * `firstHeight` is the height at which we first broadcast a sweep of these claims. `madeHeight` is the height at
+   * which we built this particular transaction, which may be a later RBF attempt.
+   */
   readonly firstHeight: number;
   readonly madeHeight: number;
   /** The height at which all of the sweep's claims were resolved, by this transaction or by another confirmed spend. */
@@ -73,7 +80,10 @@ export interface RaisedFee {
   readonly replaced: Sweep | undefined;
 }
 
-/** Returns the wallet UTXOs that a sweep spends. In a sweep, the wallet inputs follow the inputs for the claims. */
+/**
+ * Returns the wallet UTXOs that a sweep spends. A sweep has one input per claim, and all later inputs belong to the
+ * wallet.
+ */
 export function walletInputsOf({
   transaction,
   claimed,
@@ -86,7 +96,7 @@ export function walletInputsOf({
     .map(({ hash, index }) => ({ txid: displayTxid(hash), outputIndex: index }));
 }
 
-/** Returns an outpoint as the key of a map: the txid in display order, and the index. */
+/** Formats an outpoint as `txid:index`, for use as a map key. The txid is in display order. */
 export function outpointKey({ txid, outputIndex }: Outpoint): string {
   return `${displayTxid(txid)}:${outputIndex}`;
 }

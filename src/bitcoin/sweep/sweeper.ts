@@ -39,7 +39,9 @@ export interface SweepStatus {
   /** For a commitment's CPFP transaction, this is the package feerate. */
   readonly feeratePerKw: number;
   readonly feeSat: Sat;
-  /** The chain's height when the output was first claimed. The transaction may have been replaced since. */
+  /**
+   * The height at which we first tried to sweep the output. That first sweep may have been replaced by RBF since then.
+   */
   readonly firstHeight: number;
 }
 
@@ -51,8 +53,8 @@ interface ToOffer {
 }
 
 /**
- * An alarm is raised once a transaction has been rejected for `PATIENCE_BLOCKS`, or for `URGENT_PATIENCE_BLOCKS` if its
- * deadline is near.
+ * We raise an alarm once the mempool has kept rejecting a transaction for `PATIENCE_BLOCKS` blocks. If the
+ * transaction's deadline is near, we wait only `URGENT_PATIENCE_BLOCKS` blocks.
  */
 const PATIENCE_BLOCKS = 6;
 const URGENT_PATIENCE_BLOCKS = 2;
@@ -82,8 +84,8 @@ export class Sweeper {
   readonly #fundingBumper: FundingBumper | undefined;
   #next: SweepRequest | undefined;
   /**
-   * The request of the latest round. Undefined until that round has built its transactions. We do not keep the previous
-   * request in the meantime, because it may list outputs that are now spent.
+   * The latest request, and the fee estimates used for it. Undefined until the transactions for that request are built.
+   * We do not keep the previous request in the meantime, because it may list outputs that are now spent.
    */
   #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
@@ -112,8 +114,8 @@ export class Sweeper {
   }
 
   /**
-   * Runs a round for this request. Resolves once this request or a newer one has been processed and its transactions
-   * have been broadcast. Never rejects.
+   * Builds and broadcasts the transactions that `request` calls for. A newer request may supersede `request`. The
+   * promise resolves after the broadcasts, and never rejects.
    */
   update(request: SweepRequest): Promise<void> {
     this.#next = request;
@@ -122,15 +124,14 @@ export class Sweeper {
   }
 
   /**
-   * Raises the feerate of one of the sweeper's transactions, or of an unconfirmed commitment, and broadcasts the
-   * result. Returns undefined if the txid is neither. Throws `BudgetExceededError`, `FeeTooLowError` and `WalletError`
-   * `insufficient_funds`.
+   * Fee-bumps a sweep or an unconfirmed commitment, and broadcasts the new transaction. Returns undefined if `txid`
+   * matches no such transaction. Throws `BudgetExceededError`, `FeeTooLowError` and `WalletError` `insufficient_funds`.
    */
   async raiseFee(
     txid: DisplayTxid,
     feeratePerKw: number,
   ): Promise<(RaisedFee & { readonly refusal: string | undefined }) | undefined> {
-    // Wait for the running round, which would otherwise broadcast the transaction that we are about to replace.
+    // Wait until the sweeper is idle. Otherwise it could still broadcast the transaction that we are about to replace.
     while (this.#running !== undefined) await this.#running;
     if (this.#last === undefined) return undefined;
     const { request, estimates } = this.#last;
@@ -144,7 +145,10 @@ export class Sweeper {
     return { ...raised, refusal: rejection?.kind === 'unrelayed' ? undefined : rejection?.reason };
   }
 
-  /** A dry run of `raiseFee` that returns the cost. It returns undefined or throws in the same cases. */
+  /**
+   * Returns what `raiseFee` would cost, without changing anything. Returns undefined or throws in the same cases as
+   * `raiseFee`.
+   */
   async estimateRaise(txid: DisplayTxid, feeratePerKw: number): Promise<RaiseEstimate | undefined> {
     while (this.#running !== undefined) await this.#running;
     if (this.#last === undefined) return undefined;
@@ -184,18 +188,21 @@ export class Sweeper {
     await this.#running;
   }
 
-  /** Prepares a round for a manual fee bump of `txid`. Chooses the strategy that is cheapest at `feeratePerKw`. */
+  /**
+   * Returns the planner's input for a manual fee bump of `txid`. If a mempool transaction conflicts with our
+   * commitment, we either fee-bump or replace that transaction, whichever is cheaper at `feeratePerKw`.
+   */
   #askedRound(request: SweepRequest, estimates: FeeEstimates, txid: DisplayTxid, feeratePerKw: number): Round {
     return roundOf(this.#strategies.choose(request, estimates, { txid, feeratePerKw }), estimates);
   }
 
   /**
-   * Repeats a manual fee bump for the channel's other commitment, at the same feerate. `key` is the anchor that the
-   * first fee bump spent. A light node fee-bumps two conflicting commitments in turn, because miners may have either
-   * commitment in their mempools.
+   * Repeats a manual fee bump for the channel's other commitment, at the same feerate. A light node alternates between
+   * fee-bumping two conflicting commitments, because miners may have either commitment in their mempools. `key`
+   * identifies the anchor that the first fee bump spent.
    *
-   * Does nothing if the other commitment spends a peer's splice, since the owner has seen no cost estimate for that fee
-   * bump. Stops early if a newer request arrives.
+   * Does nothing if the other commitment spends a peer's splice, since the user has seen no cost estimate for that fee
+   * bump. Stops early if the sweeper receives a newer `SweepRequest`.
    */
   async #raiseOther(request: SweepRequest, key: string, feeratePerKw: number): Promise<void> {
     const due = request.bumps.find(({ bump: { anchor } }) => anchor && outpointKey(anchor.outpoint) === key);
@@ -242,7 +249,8 @@ export class Sweeper {
     const chosen = this.#strategies.choose(request, estimates);
     this.#planner.plan(chosen, estimates);
     this.#last = { request, estimates };
-    // End the round if the chain backend is unavailable. The next steps act on rejections, which may now be outdated.
+    // Stop here if the chain backend is unavailable. The remaining steps depend on which broadcasts were rejected, and
+    // without the backend that information may be outdated.
     if (!(await this.#offer(chosen, estimates))) return;
     if (this.#strategies.review(request, chosen)) this.#next ??= request;
     const rejectionOf: RejectionOf = (name) => this.#broadcaster.rejectionOf(name);
@@ -253,7 +261,10 @@ export class Sweeper {
     this.#alarms.settle();
   }
 
-  /** Broadcasts the round's transactions. Returns false if the chain backend is unavailable. */
+  /**
+   * Broadcasts the unconfirmed commitments and sweeps. Returns false if the chain backend is unavailable or the sweeper
+   * was stopped.
+   */
   async #offer({ height, bumps }: SweepRequest, estimates: FeeEstimates): Promise<boolean> {
     const offers = this.#offers(bumps, height, estimates);
     this.#watchConfirmations(height);
@@ -329,7 +340,8 @@ export class Sweeper {
 
 /** Returns true if a commitment is worth broadcasting without a CPFP transaction. */
 function goesAlone(bump: CommitmentBump, estimates: FeeEstimates): boolean {
-  // Broadcasting a commitment on top of a stuck splice gains nothing, and makes the splice harder to replace.
+  // If the commitment spends an unconfirmed splice, hold the commitment back while the splice is stuck. Broadcasting
+  // the commitment would gain nothing, and would make the splice harder to replace.
   if (bump.splice !== undefined) return !waitsForSplice(bump) && parentFeerate(bump) >= minFeerate(estimates);
   return bump.commitment.version !== TRUC_VERSION || parentFeerate(bump) >= FLOOR_FEERATE_PER_KW;
 }

@@ -17,7 +17,7 @@ import type { SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
-/** A job that needs `feeratePerKw`, when the wallet's free UTXOs are not enough to pay that feerate. */
+/** Records that the wallet does not have enough free UTXOs to fund the planned sweep `job` at `feeratePerKw`. */
 export interface Shortage {
   readonly job: Job;
   readonly feeratePerKw: number;
@@ -29,7 +29,10 @@ export interface UtxoSupplyOptions {
   readonly logger: Logger;
 }
 
-/** A UTXO that can be split. `holder` is the sweep that spends the UTXO now. The split would replace that sweep. */
+/**
+ * A wallet UTXO that could be split into `pieces` outputs. If an unconfirmed sweep already spends the UTXO, `holder` is
+ * that sweep, and the split transaction would replace it by RBF.
+ */
 interface Source {
   readonly utxo: Outpoint;
   readonly pieces: number;
@@ -37,22 +40,25 @@ interface Source {
 }
 
 const MAX_PIECES = 25;
-/** When we split a UTXO, each output is at least this multiple of the job's current fee, to leave room for RBF. */
+/**
+ * When we split a UTXO to fund a sweep, each new output is at least this multiple of the sweep's current fee. The
+ * margin leaves room for RBF.
+ */
 const PIECE_MARGIN = 4n;
 /** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
 const LAST_BLOCKS = 2;
 /**
- * A claim may wait to be funded from the change of another sweep, but only until this many blocks before the claim's
- * deadline.
+ * A sweep that lacks UTXOs may wait for the change of another sweep to confirm. The waiting sweep must still have at
+ * least this many blocks to spare before its deadline.
  */
 const SPARE_BLOCKS = 6;
-/** The feerate of a split grows by this factor for each block in which it stays unconfirmed. */
+/** While a UTXO split stays unconfirmed, we multiply its feerate by this factor at each block. */
 const GROWTH = 1.25;
-/** The weight of a split with one output. */
+/** The weight of a UTXO split transaction in the smallest case: one input and one output. */
 const SPLIT_WEIGHT = 440;
 /**
- * Defines which sweeps are too expensive to replace. The fee threshold is this weight times the next-block feerate. The
- * CPFP transaction of a padded commitment is a typical sweep above the threshold.
+ * We avoid replacing a sweep if its fee exceeds this weight times the next-block feerate. A typical example is the CPFP
+ * transaction of a commitment that the peer has padded with tiny HTLCs.
  */
 const COSTLY_WEIGHT = 4_000;
 
@@ -65,21 +71,23 @@ function isInLastBlocks({ deadline }: Job, height: number): boolean {
 }
 
 /**
- * Returns true if two jobs may belong to the same batch. It is pointless to give one such job the UTXO of the other
- * job, since part of the batch would still lack a UTXO.
+ * Returns true if two sweep jobs could be parts of the same batch. Moving a wallet UTXO between such jobs is pointless,
+ * since one part of the batch would still lack a UTXO.
  */
 const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
   a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
 
 /**
- * Provides UTXOs for urgent jobs when unconfirmed transactions have tied up all of the wallet's UTXOs. It does so with
- * a split: a transaction that divides one UTXO into several, at the next-block feerate. The split either takes its
- * input from a pending sweep by replacing that sweep, or spends the wallet's unconfirmed change.
+ * Provides UTXOs for urgent sweeps when unconfirmed transactions have tied up all of the wallet's UTXOs. It creates a
+ * split transaction, which divides one UTXO into several and pays the next-block feerate. The input of the split is one
+ * of these:
+ * - The wallet UTXO of a pending sweep. The split replaces that sweep by RBF.
+ * - An unconfirmed change output of the wallet.
  *
- * The urgent job does not spend that input directly, for two reasons:
- * - If the job is the CPFP transaction of a commitment, it would replace the pending sweep while adding an unconfirmed
- *   input, the anchor. BIP 125 forbids this in rule 2.
- * - The next urgent job would again find no free UTXO.
+ * The urgent sweep does not spend that input directly, for two reasons:
+ * - If the urgent sweep is the CPFP transaction of a commitment, it cannot replace the pending sweep. The anchor would
+ *   be a new unconfirmed input, which rule 2 of BIP 125 forbids.
+ * - The next urgent sweep would again find no free UTXO.
  */
 export class UtxoSupply {
   readonly #options: UtxoSupplyOptions;
@@ -88,7 +96,10 @@ export class UtxoSupply {
     this.#options = options;
   }
 
-  /** Creates a split for the jobs that lack UTXOs in this round, or fee-bumps the existing unconfirmed split. */
+  /**
+   * Splits a wallet UTXO to fund the urgent sweeps in `shortages`. If an earlier split transaction is still
+   * unconfirmed, fee-bumps that transaction instead.
+   */
   provide(shortages: readonly Shortage[], round: Round, bumpSweep: BumpSweep): void {
     const { height, estimates } = round;
     const urgent = shortages
@@ -96,12 +107,13 @@ export class UtxoSupply {
       .sort((a, b) => byPriority(a.job, b.job, height));
     const [first] = urgent;
     if (first === undefined) return;
-    // The split may cost half of the urgent jobs' budgets. That limit amounts to a quarter of the value at stake.
+    // Limit the fee of the UTXO split to half of the urgent sweeps' combined budget. Each sweep's budget is half of its
+    // value at stake, so the limit is a quarter of the total value at stake.
     const budgetSat = sumOf(urgent.map(({ job }) => job.urgencyBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
     const { book, wallet } = this.#options;
-    // If the owner has spent an output of the split, replacing the split would invalidate the owner's transaction. So
-    // we stop managing the split. The wallet then treats the split's remaining outputs as ordinary change.
+    // Stop managing the UTXO split if the user has spent one of its outputs, because an RBF attempt would invalidate
+    // the user's transaction. The wallet then treats the split's remaining outputs as ordinary change.
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
@@ -117,11 +129,12 @@ export class UtxoSupply {
   }
 
   /**
-   * Recovers the wallet UTXO of the urgent sweep `holder`, when an abandoned transaction of ours still spends that UTXO
-   * in the mempool. For example, a CPFP transaction stays in the mempool if its commitment confirms alone.
+   * Recovers a wallet UTXO for the urgent sweep `holder`. This is needed when one of our abandoned transactions is
+   * still in the mempool and spends the same UTXO. For example, a CPFP transaction stays in the mempool if the parent
+   * commitment confirms without it.
    *
-   * Replaces `holder` with a transaction that pays the UTXO back to the wallet, and so evicts the abandoned
-   * transaction. Returns true on success.
+   * We drop `holder` and build a transaction that pays the UTXO back to the wallet. The new transaction evicts the
+   * abandoned transaction from the mempool. Returns true if the new transaction was built.
    */
   reclaimUtxo(holder: Sweep, job: Job, { height, estimates }: Round): boolean {
     const [utxo] = walletInputsOf(holder);
@@ -138,12 +151,13 @@ export class UtxoSupply {
   }
 
   /**
-   * Returns the high-fee sweeps that must not be replaced by a UTXO split in this round. The split would have to pay
-   * the fee of the replaced sweep, and the rebuilt sweep would pay that fee again. The reserve covers the fee only
-   * once.
+   * Returns the high-fee sweeps that a UTXO split must not replace for now. Replacing such a sweep would cost its fee
+   * twice: once for the split to outbid the sweep, and once more to rebuild the sweep. The wallet's fee reserve covers
+   * that fee only once.
    *
-   * Instead we bump one of these sweeps to the next-block feerate, and fund `job` from the sweep's change after it
-   * confirms. Each waiting job needs one block to be funded in this way.
+   * Instead, this method bumps one high-fee sweep to the next-block feerate. Once that sweep confirms, its change can
+   * fund `job`. This approach takes one block for each of the `numJobs` waiting sweep jobs. If there is not enough time
+   * or change, the result is empty.
    */
   #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
@@ -151,8 +165,9 @@ export class UtxoSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    // Leave some spare blocks before the deadline, since a peer can delay the sweep whose change we need. A job that
-    // fee-bumps a commitment needs fewer spare blocks, because its deadline already includes a margin.
+    // Wait for another sweep's change only if `job` has blocks to spare before its deadline, since a peer can delay
+    // that other sweep. The CPFP transaction of a commitment needs fewer spare blocks, because its deadline already
+    // includes a margin.
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
@@ -164,22 +179,26 @@ export class UtxoSupply {
     return first && this.#options.book.takerOf(outpointKey(first.claim.outpoint));
   }
 
-  /** Returns the UTXOs that may be split for the job with the highest priority, largest first. */
+  /**
+   * Returns the UTXOs that we could split to fund `job`, largest first. Of all sweep jobs that lack UTXOs, `job` has
+   * the highest priority.
+   */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
     const { singlesSat = [], shares } = wallet.reserve.enforcement() ?? {};
-    // A zero-fee channel needs its reserve in a single UTXO. If no free UTXO is large enough, the split must create an
-    // output of that size.
+    // The fee reserve for a zero-fee channel must be available in a single UTXO. If no free UTXO is large enough, the
+    // split transaction must create a large enough output.
     const singleSat = paysSingles(wallet.reserve.utxos(), singlesSat) ? 0n : singlesSat.reduce(maxOf);
     const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
       const pieceSat = wallet.utxoSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
-      // Create one output per waiting job, plus one to fund the replaced sweep again and one for a future job.
+      // Create one output for each sweep that lacks a UTXO. Add two more outputs: one to rebuild the sweep that the
+      // split replaces, and one for a future sweep.
       const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;
-    // Do not split a UTXO that is too small to get the job confirmed. The split would only waste it on fees.
+    // Do not split a UTXO that is too small to fund the waiting sweep. The split would only waste fees.
     const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
@@ -199,8 +218,8 @@ export class UtxoSupply {
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = walletInputsOf(holder).map((utxo) => sourceOf(utxo, holder));
-      // A split wastes the whole fee of the sweep that it replaces. So a job that can already pay the estimated feerate
-      // must not take the UTXO of another urgent job.
+      // If `job` already has enough UTXOs to pay the estimated feerate, it must not take the whole UTXO of another
+      // urgent sweep. Taking the UTXO means replacing that sweep by RBF, which wastes the sweep's entire fee.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
       return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source)));
     });
@@ -211,7 +230,10 @@ export class UtxoSupply {
     return [...change, ...held].sort((a, b) => Number(wallet.utxoSat(b.utxo) - wallet.utxoSat(a.utxo)));
   }
 
-  /** Builds and records a split. Returns false if the UTXO or the budget cannot pay for it. */
+  /**
+   * Builds and records a transaction that splits `utxo`. Returns false if the fee is too high for the UTXO or exceeds
+   * `budgetSat`.
+   */
   #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
     const { book, wallet, logger } = this.#options;
     const minFeeSat = (weight: number): Sat =>
@@ -225,7 +247,7 @@ export class UtxoSupply {
       logger.info({ txid, feeSat, pieces, replaces: holder?.txid }, 'split a UTXO to pay the fees of force closes');
       return true;
     } catch (error) {
-      // An error here must not prevent the broadcast of the round's other transactions.
+      // Do not rethrow, because the sweeper must still broadcast its other transactions.
       if (!(error instanceof BudgetExceededError || error instanceof WalletError))
         logger.error({ err: error }, 'could not split a UTXO to pay the fees of force closes');
       return false;
@@ -233,22 +255,25 @@ export class UtxoSupply {
   }
 }
 
-// The rules below preserve the wallet's UTXOs for claims with deadlines. They apply to every job that the wallet funds.
+// The rules below preserve the wallet's UTXOs for claims with deadlines. The rules apply to every sweep that pays its
+// fee from the wallet.
 
 /**
- * Throws `WalletError` `insufficient_funds` if a job's fee would use funds that are reserved for enforcing HTLCs.
+ * Throws `WalletError` `insufficient_funds` if a sweep's fee would use wallet funds that are reserved for enforcing
+ * HTLCs.
  *
- * No job may spend the reserves of channels that rank before its own channel: see `enforcement`. Otherwise a peer could
- * use a small HTLC to drain the reserve of a large HTLC.
+ * `enforcement` ranks the channels and gives each channel a share of the wallet's fee reserve. No sweep may spend the
+ * share of a higher-ranked channel. Otherwise a peer could use a small HTLC to drain the funds reserved for a large
+ * HTLC.
  *
- * These jobs may not spend the reserve of any other channel, even a channel that is still open:
- * - A job without a deadline.
+ * The following sweeps may not spend the share of any other channel, even if that channel is still open:
+ * - A sweep without a deadline.
  * - A CPFP transaction that pays extra because of a peer's splice or conflicting transaction.
- * - A CPFP transaction whose fee exceeds `urgencyBudgetSat`. For a backed channel, `paddingBudgetSat` is added to this
- *   limit.
+ * - A CPFP transaction whose fee exceeds `urgencyBudgetSat`. If the wallet can afford the channel's worst-case fees
+ *   (`isBacked`), `paddingBudgetSat` is added to this limit.
  *
- * A job must also leave enough to claim the HTLCs of its own channel, because a confirmed commitment is useless if we
- * cannot fund its HTLC transactions. This amount is capped at half of the wallet's funds.
+ * A sweep must also leave enough to claim the HTLCs of its own channel, because a confirmed commitment is useless if we
+ * cannot fund the HTLC transactions. We keep at most half of the wallet's funds for this purpose.
  */
 export function checkKeptFunds(
   { reserve }: SweepWallet,
@@ -268,24 +293,26 @@ export function checkKeptFunds(
   if (othersSat + ownSat === 0n) return;
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  // Compute the value of the UTXOs that remain after the sweep. Subtracting the fee from `availableSat` would be too
-  // strict. `availableSat` ignores UTXOs that are uneconomical at the reserve's feerate, but this sweep may be able to
-  // pay its fee with them.
+  // Compare `keptSat` with the value of the UTXOs that remain after the sweep. Simply subtracting the fee from
+  // `availableSat` would be too strict, because the sweep may pay its fee with small UTXOs that `availableSat` does not
+  // include. Those UTXOs are uneconomical at the feerate used for the fee reserve.
   if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
 }
 
 /**
- * Returns true if a job without a deadline must not use wallet UTXOs yet. The job waits as long as urgent jobs have
- * more at stake than the wallet's free balance. After a broadcast, we could not recover the job's fee for the urgent
- * jobs, because any replacement must pay at least the same fee.
+ * Returns true if a sweep without a deadline must wait before using wallet UTXOs. It waits while urgent sweeps have
+ * more at stake than the wallet's free balance.
+ *
+ * Once we broadcast the sweep, its fee is no longer available to the urgent sweeps. RBF cannot recover that fee,
+ * because any replacement must pay at least as much.
  */
 function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Round): boolean {
   if (!job.isFunded || job.deadline !== undefined) return false;
   const stakes = [...claims].map(([key, { claim }]) => {
     const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
-    // A claim that is long overdue must not block the other jobs forever.
+    // Count only claims near their deadline. If we counted a long-overdue claim, `job` might have to wait forever.
     if (Math.abs(left) > URGENT_BLOCKS) return 0n;
     return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
   });

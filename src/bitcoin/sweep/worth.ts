@@ -8,19 +8,25 @@ import type { ChannelClaim, Sweep } from './sweep.ts';
 /** A placeholder for the P2WPKH output script of a sweep. It is used to compute weights and dust limits. */
 export const PAYOUT = Uint8Array.of(0, 20, ...new Uint8Array(20));
 
-/** Returns true if the claim spends a revoked output. We count the whole value of such an output as a gain. */
+/**
+ * Returns true if the claim spends a revoked output. For fee budgets, we treat the whole value of such an output as a
+ * gain.
+ */
 export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
 }
 
 /**
- * Returns true if the channel stays unresolved until the claim's output is spent. Applies only to closes without a
- * breach.
+ * Returns true if the channel stays unresolved until the claimed output is spent. Always returns false for a revoked
+ * output.
  */
 export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
   ['delayed', 'to_remote', 'htlc_timeout', 'htlc_success', 'htlc_transaction'].includes(kind);
 
-/** Returns true if the claim's whole value may go to fees, because we would otherwise lose all of it. */
+/**
+ * Returns true if we may spend the claim's whole value on fees. We allow this for claims that we would lose entirely
+ * unless our sweep confirms in time.
+ */
 const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLastChance === true;
 
 /**
@@ -46,24 +52,27 @@ export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) =
 export const valueSat = (claim: Claim): Sat => (isFundedByWallet(claim) ? claim.amountSat : remainderSat(claim));
 
 /**
- * Returns true if the claim's budget covers the fee that the claim adds to a batch. An HTLC transaction needs a second
- * sweep later, which we can ignore here. Its budget is only half of the HTLC's value, so the other half remains to pay
- * for the second sweep.
+ * Returns true if the claim's fee budget covers the cost of adding the claim to a batch.
+ *
+ * For an HTLC transaction, we ignore the cost of sweeping its output later. The fee budget is only half of the HTLC's
+ * value, so the other half remains to pay for that later sweep.
  */
 export function isEconomical(claim: Claim, feeratePerKw: number): boolean {
   const output = claim.pairedOutput === undefined ? 0 : outputWeight(claim.pairedOutput.script);
   return feeOf(claimInputWeight(claim) + output, feeratePerKw) < budgetSat(valueSat(claim), isAllOrNothing(claim));
 }
 
-/** Whether the claim is worth a transaction of its own. */
+/** Returns true if the claim's fee budget is enough to sweep the claim in a separate transaction. */
 export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
   return feeOf(claimTransactionWeight([claim], [PAYOUT]), feeratePerKw) <= claimsBudgetSat([claim]);
 }
 
 /**
- * Returns true if the sweep is worth replacing because its stream channels have received more payments since it was
- * built. The new payments must exceed the extra fee of an RBF attempt. We measure them by how much each payer's output
- * has shrunk. That output has the same index as the channel's input.
+ * Returns true if a sweep that closes stream channels should be rebuilt to include newer payments. The payments
+ * received since we built the sweep must exceed the extra fee of an RBF attempt.
+ *
+ * A channel's new payments equal the amount by which the payer's output has shrunk. In the sweep, the payer's output
+ * has the same index as the channel's input.
  */
 export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
   const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {

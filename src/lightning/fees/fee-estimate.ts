@@ -33,7 +33,10 @@ export class FeeEstimate {
     return this.#feeratePerKw;
   }
 
-  /** Fetches a new estimate. Only one request to the backend runs at a time, because peers can trigger a refresh. */
+  /**
+   * Fetches a new fee estimate. Peers can trigger a refresh, so we limit the load on the chain backend to one request
+   * at a time.
+   */
   refresh(): void {
     this.#isDue = true;
     if (!this.#isAsking) void this.#ask();

@@ -42,8 +42,8 @@ import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from 
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
 /**
- * The reserve is computed at `FEERATE_MULTIPLE` times the fee estimate for this confirmation target, with a minimum of
- * 10 sat/vB.
+ * The wallet's fee reserve assumes a feerate of `FEERATE_MULTIPLE` times the estimate for this confirmation target, and
+ * at least 10 sat/vB.
  */
 const TARGET_BLOCKS = 6;
 const MIN_FEERATE_PER_KW = 2_500;
@@ -51,10 +51,10 @@ const MIN_FEERATE_PER_KW = 2_500;
 /** The alarm about a rejected HTLC stays for a day, unless a deposit clears it. */
 const REFUSAL_BLOCKS = 144;
 
-/** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so it needs no reserve. */
+/** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so the wallet needs no fee reserve for it. */
 const MIN_OUTPUT_MSAT: Msat = 354_000n;
 
-/** The worst-case assumption for a channel that does not exist yet. */
+/** A stand-in for a channel that does not exist yet. It assumes the worst case: the maximum number of HTLCs. */
 const UNKNOWN_CHANNEL: ChannelOutputs = {
   channelIndex: -1,
   format: 'anchors',
@@ -62,8 +62,8 @@ const UNKNOWN_CHANNEL: ChannelOutputs = {
 };
 
 /**
- * The maximum number of channels that `refusesAny` checks one by one for an invoice. The checks are expensive, because
- * each recomputes the reserve of all channels.
+ * The maximum number of channels that `refusesAny` checks one by one for an invoice. Each check is expensive, because
+ * it recomputes the wallet's fee reserve across all channels.
  */
 const MAX_TRIED_CHANNELS = 16;
 
@@ -89,11 +89,12 @@ export class FeeReserve {
   #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /**
-   * The channels that were unbacked when the node last accepted an HTLC. They come last when `enforcement` allocates
-   * the wallet's funds. The set is kept only in memory, so a restart clears it.
+   * The channels whose worst-case force close the wallet could not afford, as of the last HTLC that we accepted. These
+   * channels come last when `enforcement` allocates the wallet's funds. The set is kept only in memory, so a restart
+   * clears it.
    */
   #unbacked: ReadonlySet<number> | undefined;
-  /** The reserve that the most recently rejected HTLC would have needed. */
+  /** The fee reserve that the wallet would have needed to accept the most recently rejected HTLC. */
   #refusal: (Need & { blocksLeft: number }) | undefined;
 
   constructor(options: FeeReserveOptions) {
@@ -142,16 +143,16 @@ export class FeeReserve {
    * HTLC.
    *
    * If `countsChange` is true, the wallet's unconfirmed change counts as available. Pass true if we funded the channel
-   * and its funding transaction is still unconfirmed. No commitment can confirm before the change of that transaction
-   * does.
+   * and the funding transaction is still unconfirmed. That transaction's change will be available in time, because no
+   * commitment can confirm before the funding transaction.
    */
   proposal(accepted: readonly AcceptedHtlc[], countsChange: boolean): Enforcement {
     return this.#enforcement(this.#atStake(accepted), { countsChange });
   }
 
   /**
-   * Must be called when the node accepts a non-dust HTLC. Pass the result of `proposal`, or undefined if `backsAll` was
-   * true.
+   * Remembers which channels are unbacked, so that they get wallet funds last. Must be called when the node accepts a
+   * non-dust HTLC. Pass the result of `proposal()`, or undefined if `backsAll()` returned true.
    */
   adopt(proposal: Enforcement | undefined): void {
     this.#unbacked =
@@ -159,19 +160,21 @@ export class FeeReserve {
   }
 
   /**
-   * Returns true if the wallet could enforce all HTLCs in the channels, plus the forwards in `unoffered`. This check is
-   * faster and more conservative than `enforcement`, because it uses per-channel totals instead of individual HTLCs.
+   * Returns true if the wallet could afford to enforce all HTLCs on chain. This includes `unoffered`, the outgoing
+   * HTLCs of forwards that we are about to offer. The check is faster and more conservative than `enforcement`, because
+   * it uses per-channel totals instead of individual HTLCs.
    */
   backsAll(unoffered: readonly OutgoingHtlc[]): boolean {
     return this.#enforcement(allHtlcs(this.#options.channels, unoffered)).unbackedMsat === 0n;
   }
 
   /**
-   * Returns the reason to reject an HTLC, if any. `before` is the allocation of the wallet's funds without the HTLC,
-   * and `after` is the allocation with the HTLC.
+   * Returns an error message if the wallet's fee reserve is too low to accept an HTLC. `before` is the allocation of
+   * the wallet's funds without the HTLC, and `after` is the allocation with the HTLC.
    *
-   * A forward puts our own funds at risk, so it must meet an extra condition. The wallet must at least be able to pay
-   * for the force closes if no peer pads our commitments with tiny HTLCs.
+   * No HTLC may raise the total of unbacked HTLCs above `maxUnbackedSat`. A forward must meet a second condition,
+   * because it puts our own funds at risk: the wallet must be able to pay for the force closes, assuming that no peer
+   * pads our commitments with tiny HTLCs.
    */
   fault(before: () => Enforcement, after: Enforcement, isForward: boolean): string | undefined {
     const isOverLimit = after.unbackedMsat > toMsat(this.maxUnbackedSat) && after.unbackedMsat > before().unbackedMsat;
@@ -181,7 +184,10 @@ export class FeeReserve {
     return `${this.#shortage(after)}${more}${remedy}`;
   }
 
-  /** Must be called when the node rejects an HTLC because of `fault`. An alarm is then raised at the next block. */
+  /**
+   * Records that the node rejected an HTLC because the fee reserve was too low, so that an alarm is raised at the next
+   * block. Must be called for each rejection based on `fault()`.
+   */
   refused({ neededSat, singlesSat }: Enforcement): void {
     this.#refusal = { neededSat, singlesSat, blocksLeft: REFUSAL_BLOCKS };
   }
@@ -221,14 +227,16 @@ export class FeeReserve {
   }
 
   /**
-   * Returns the largest additional payment that the reserve allows us to receive, up to `wantedMsat`. Either the wallet
-   * must be able to enforce the payment on chain, or the payment must fit within the limit for unbacked HTLCs.
+   * Returns the largest additional payment that the wallet's fee reserve allows us to receive, up to `wantedMsat`.
+   * Either the wallet must be able to enforce the payment on chain, or the payment must fit within the limit for
+   * unbacked HTLCs.
    */
   receivableMsat(wantedMsat: Msat): Msat {
     if (wantedMsat < MIN_OUTPUT_MSAT) return wantedMsat;
     const [htlcs, allowedMsat] = [this.#atStake(), toMsat(this.maxUnbackedSat)];
-    // In the worst case, the fee for claiming the new HTLC leaves all existing HTLCs unbacked. `certainMsat` is the
-    // amount that fits within the limit even in that case.
+    // In the worst case, reserving fees for the new HTLC leaves the wallet unable to enforce any existing HTLC. All
+    // HTLCs would then count towards `maxUnbackedSat`. `certainMsat` is the amount that we can receive even in that
+    // case.
     const certainMsat = maxOf(allowedMsat - sumOf(htlcs.map(({ amountMsat }) => amountMsat)), 0n);
     if (wantedMsat <= certainMsat) return wantedMsat;
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
@@ -240,17 +248,17 @@ export class FeeReserve {
   }
 
   /**
-   * Returns true if we might reject an incoming payment because the reserve is too low. `parts` gives the amount that
-   * each channel can carry. We check each part on its own. If the payment needs several parts (MPP), we also check the
-   * largest parts together.
+   * Returns true if we might reject an incoming payment because the wallet's fee reserve is too low. Each entry of
+   * `parts` is the amount that could arrive over one channel. We check each part on its own. If the payment needs
+   * several parts (MPP), we also check the largest parts together.
    */
   refusesAny(parts: readonly { readonly channel: LiveChannel; readonly amountMsat: Msat }[], totalMsat: Msat): boolean {
     const outputs = parts.filter(({ channel, amountMsat }) => hasOutput(channel, amountMsat));
     if (outputs.length === 0) return false;
     const htlcs = this.#atStake();
     const before = this.#enforcement(htlcs, { last: this.#unbacked });
-    // A channel is idle if it has nothing at stake. Idle channels with the same format and HTLC limit are equivalent,
-    // so from each such group we check only the channel with the largest part.
+    // A channel is idle if it has no HTLCs at stake. Idle channels need the same fee reserve if they have the same
+    // commitment format and HTLC limit. Among such channels, we check only the channel that could receive the most.
     const [idle, busy, together] = [new Map<string, HtlcAtStake>(), [] as HtlcAtStake[], [] as HtlcAtStake[]];
     let leftMsat = totalMsat;
     for (const { channel, amountMsat } of outputs.sort((a, b) => Number(b.amountMsat - a.amountMsat))) {
@@ -263,7 +271,8 @@ export class FeeReserve {
     }
     const refuses = (...more: HtlcAtStake[]): boolean =>
       this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
-    // Check idle channels first, since a channel's first HTLC needs far more reserve than later HTLCs.
+    // Check the channels without HTLCs at stake first. A channel's first HTLC needs a much larger fee reserve than
+    // later HTLCs do.
     const alone = [...idle.values(), ...busy].slice(0, MAX_TRIED_CHANNELS);
     return (together.length > 1 && refuses(...together)) || (refuses(...alone) && alone.some((htlc) => refuses(htlc)));
   }
@@ -276,7 +285,7 @@ export class FeeReserve {
     return `${formatSat(neededSat)} in confirmed UTXOs${singlesSat.length > 0 ? ` (${formatSat(sumOf(singlesSat))} in a single UTXO)` : ''}`;
   }
 
-  /** Returns the additional reserve needed to forward these accepted HTLCs over a new channel. */
+  /** Returns how much the wallet's fee reserve must grow if we forward the `incoming` HTLCs over a new channel. */
   newChannelSat(incoming: readonly HtlcLocation[]): Sat {
     const keys = new Set(incoming.map(htlcKey));
     const accepted = this.#options.accepted();
@@ -298,8 +307,8 @@ export class FeeReserve {
       this.#feeratePerKw = Math.max(MIN_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
     }
     const warning = feeReserveWarning(wallet().feeReserve());
-    // Treat a shortfall as a risk only if we see it at two consecutive blocks. An ordinary payment resolves in moments,
-    // so a lasting shortfall suggests a stuck HTLC that may go on chain.
+    // Treat a shortfall in the fee reserve as a risk only if we see it at two consecutive blocks. An ordinary payment
+    // resolves quickly, so a lasting shortfall suggests a stuck HTLC that may go on chain.
     const isShort = !this.#isMet(this.enforcement());
     const isAtRisk = isShort && this.#wasShort;
     this.#wasShort = isShort;
@@ -310,7 +319,8 @@ export class FeeReserve {
       const message = `the node has rejected an HTLC beyond channel.max_unbacked_sat, since ${this.#shortage(this.#refusal)}`;
       return alarms.raise('fee_reserve_low', 'wallet', { message, isMild: true });
     }
-    // The alarm is serious if the node has public channels. Such a node is expected to forward, which requires UTXOs.
+    // The alarm is always serious if the node has public channels. Such a node is expected to forward payments, and
+    // cannot do so without a fee reserve.
     const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
     const effect = isMild
       ? `the node accepts at most ${formatSat(this.maxUnbackedSat)} at a time, and could lose a payment that stays in flight`

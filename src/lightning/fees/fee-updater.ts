@@ -42,7 +42,7 @@ export interface FeeUpdaterOptions {
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
   readonly #alarms: RoundAlarms;
-  /** The height since which each feerate proposal has been rejected. */
+  /** For each rejected feerate proposal, the height at which we started waiting to propose it again. */
   readonly #refusedSince = new Map<string, number>();
 
   constructor(options: FeeUpdaterOptions) {
@@ -51,8 +51,8 @@ export class FeeUpdater {
   }
 
   /**
-   * Must be called at each block. If the backend has no fee estimate, a feerate changes only when the mempool minimum
-   * rises above it.
+   * Updates the channels' commitment and closing feerates. Must be called at each block. If the backend has no fee
+   * estimate, we raise a feerate only to keep up with the mempool minimum.
    */
   async update(height: number): Promise<void> {
     const { chain, channels } = this.#options;
@@ -72,8 +72,8 @@ export class FeeUpdater {
   }
 
   #updateCommitment(channel: LiveChannel, todays: number, height: number): void {
-    // Cap the proposal, since the channel's feerate limits still reflect the previous block's estimate. The peer's
-    // limits may lag too.
+    // Do not propose more than the channel's feerate limits allow. The new estimate can exceed those limits, because
+    // they are still based on the previous block's estimate. The peer's limits may lag behind too.
     const wanted = Math.min(todays, Math.max(highestProposal(channel.data), channel.data.feeratePerKw));
     const {
       index,

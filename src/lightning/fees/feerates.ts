@@ -20,9 +20,9 @@ export const COMMITMENT_TARGET_BLOCKS = 12;
  */
 const BOUND_TARGET_BLOCKS = 100;
 /**
- * The commitment feerate is at least this multiple of the mempool minimum. We need a margin because we ignore small
- * changes of the estimate: see `isNear`. The mempool minimum may rise along with the estimate before we next update the
- * feerate.
+ * The commitment feerate is at least this multiple of the mempool minimum. The margin lets the mempool minimum rise a
+ * little without overtaking our feerate. We need the margin because we do not update the feerate for small changes in
+ * the estimate: see `isNear`.
  */
 const FLOOR_MARGIN = 1.25;
 
@@ -35,7 +35,7 @@ const THRESHOLD_PERCENT = 20;
 export const isNear = (feeratePerKw: number, other: number): boolean =>
   Math.abs(feeratePerKw - other) * 100 < THRESHOLD_PERCENT * other;
 
-/** Returns the chain's estimate, or undefined if it has none. */
+/** Returns the chain backend's fee estimate, or undefined if the backend has none. */
 export async function estimateFor(chain: FeeChain, targetBlocks: number): Promise<number | undefined> {
   try {
     return await chain.feeratePerKw(targetBlocks);

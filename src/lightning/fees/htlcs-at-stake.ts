@@ -41,8 +41,8 @@ export function channelOutputs(channel: LiveChannel, numAdded: number = 0): Chan
   const format = formatOf(data);
   if (data.fundingSpend !== undefined) return { channelIndex, format };
   const { offered, received } = countOutputs(channel);
-  // Derive the number of HTLCs that the peer can add from the channel's fixed limits
-  // (BOLT 2, "Adding an HTLC: update_add_htlc"). The peer's balance is not a safe bound, because it can grow.
+  // Use the channel's fixed limits to compute how many HTLCs the peer can add
+  // (BOLT 2, "Adding an HTLC: update_add_htlc"). The peer's balance is not a safe bound, because the balance can grow.
   const { maxAcceptedHtlcs, maxHtlcValueInFlightMsat, htlcMinimumMsat, dustLimitSatoshis } = data.local;
   const byValue = maxHtlcValueInFlightMsat / maxOf(htlcMinimumMsat, toMsat(dustLimitSatoshis));
   const slots = takesUpdates(lifecycle) ? Number(minOf(BigInt(maxAcceptedHtlcs), byValue)) : 0;
