@@ -1,6 +1,6 @@
 import type { Msat } from '../../protocols/units.ts';
 
-/** The bounds of a proportional fee that varies with the channel's balance, in millionths of the forwarded amount. */
+/** The minimum and maximum of a balance-dependent fee. Both are in millionths of the forwarded amount. */
 export interface PpmRange {
   readonly minPpm: number;
   readonly maxPpm: number;
@@ -23,32 +23,39 @@ export interface ChannelShare {
 
 export interface BalanceStep {
   /**
-   * The fee tier. 0 is the cheapest, used when nearly the whole balance is ours, and `STEPS - 1` is the most expensive.
+   * The fee tier, from 0 (cheapest) to `STEPS - 1` (most expensive). Tier 0 applies when nearly the whole balance is
+   * ours.
    */
   readonly step: number;
-  /** The time at which the rate limit allows a full burst again, in milliseconds since 1970. */
+  /**
+   * When the rate limit on fee changes will have fully recovered, so that a whole burst of changes is allowed again. In
+   * milliseconds since 1970.
+   */
   readonly rateFreeAtMs: number;
 }
 
 export type FeeDecision =
   | { readonly type: 'stay' }
-  /** The fee should change to tier `step`, but the rate limit forbids that before `untilMs`. */
+  /** The fee should change to tier `step`, but the rate limit on fee changes forces us to wait until `untilMs`. */
   | { readonly type: 'wait'; readonly untilMs: number; readonly step: number }
   | { readonly type: 'change'; readonly to: BalanceStep };
 
 /**
- * The number of evenly spaced fee tiers. Having few tiers protects our privacy, since anybody can infer from our public
- * fee which range our balance is in.
+ * The number of evenly spaced fee tiers. Our public fee reveals which range our balance is in. For privacy, we keep
+ * these ranges wide by using few tiers.
  */
 export const STEPS = 5;
-/** The fee changes only once the balance is this far outside its tier, in millionths of the capacity. */
+/**
+ * The hysteresis of the fee tiers, in millionths of the channel's capacity. The fee changes only after the balance has
+ * moved this far outside the range of the current tier.
+ */
 const HYSTERESIS_PPM = 50_000;
 const ALL_PPM = 1_000_000;
 
 /**
- * One fee change a day, with a burst of two. Other nodes rate-limit `channel_update` messages: they relay a short
- * burst, and then one update a day. We stay below their burst limit, so that we can still send one update for another
- * reason.
+ * By default, we allow one fee change a day, with a burst of two. Other nodes rate-limit our `channel_update` messages:
+ * they relay a short burst, and then one update a day. We stay below their burst limit, to leave room for one update
+ * that is unrelated to these fee changes.
  */
 export const DEFAULT_UPDATE_RATE: UpdateRate = { intervalMs: 24 * 60 * 60_000, burst: 2 };
 

@@ -34,7 +34,10 @@ export function isAllowed({ amountMsat, cltvExpiry }: HtlcTerms, data: Recipient
   return shortChannelId === undefined || nextNodeId === undefined;
 }
 
-/** Returns the aggregate fees and CLTV delta of a path. Both fees are rounded up, so that no hop is underpaid. */
+/**
+ * Returns the aggregate fees and CLTV delta of a path. The base fee and the proportional fee are both rounded up, so
+ * that no hop is underpaid.
+ */
 export function totalRelay(hops: readonly PaymentRelay[]): PaymentRelay {
   const perMillion = (value: bigint): bigint => (value + MILLION - 1n) / MILLION;
   return hops.reduceRight(

@@ -1,7 +1,7 @@
 /**
  * BOLT 4, "Non-strict Forwarding": an HTLC may be forwarded over any channel to the next peer, not only the channel
- * named in its onion. An lnd payer expects us to try those other channels. After one failure, it avoids all channels
- * between us and that peer.
+ * named in its onion. An lnd payer assumes that we try all of these channels. After a single failure, lnd therefore
+ * avoids every channel between us and that peer.
  */
 import type { Admission } from './peer-share.ts';
 import { forwardingFailure, type HtlcTerms, type OutgoingChannel } from './rules.ts';
@@ -21,7 +21,8 @@ export interface ChoiceFacts {
   /** The channel that the onion names. Undefined if a blinded path names only the next node. */
   readonly named: Candidate | undefined;
   /**
-   * Returns all channels to the next node, best first. Called only if the channel `named` cannot be used right away.
+   * Returns all channels to the next node, best first. Called only if the channel specified in the onion (`named`)
+   * cannot be used right away.
    */
   readonly toPeer: () => readonly Candidate[];
   /** The indexes of the channels that have refused this HTLC. */

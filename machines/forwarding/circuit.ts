@@ -27,8 +27,8 @@ export interface OutgoingHtlc extends HtlcTerms {
    */
   readonly channelIndex: number | undefined;
   /**
-   * Undefined until the channel has offered the HTLC. Reset to undefined if the HTLC is withdrawn before we have signed
-   * it into a commitment, because the channel then reuses the id.
+   * The id of the outgoing HTLC, or undefined until the channel has offered the HTLC. If we withdraw the HTLC before
+   * signing it into a commitment, this field is reset to undefined, because the channel will reuse the id.
    */
   readonly id: bigint | undefined;
 }
@@ -76,14 +76,14 @@ export type CircuitEvent =
     }
   /** The onion names a just-in-time channel that we have promised to open for this payment (bLIP 52). */
   | { readonly type: 'hold' }
-  /** The just-in-time channel for a held forward is not available. */
+  /** The forward was waiting for a just-in-time channel, but that channel is not available. */
   | { readonly type: 'noChannel'; readonly failure: FailureMessage }
-  /** After a restart, the incoming channel reports again that the HTLC is neither fulfilled nor failed. */
+  /** After a restart, the incoming channel repeats this event if the HTLC is not yet fulfilled or failed. */
   | { readonly type: 'htlcReceived' }
   | { readonly type: 'htlcOffered'; readonly id: bigint }
-  /** The outgoing channel refused the HTLC, but another one to the same peer may accept it. */
+  /** The outgoing channel refused the HTLC, but another channel to the same peer may accept the HTLC. */
   | { readonly type: 'channelRefused' }
-  /** The outgoing channel refused the HTLC, or lost the request. No HTLC was sent. */
+  /** No HTLC was sent: the outgoing channel either refused the HTLC, or never answered our request to offer it. */
   | { readonly type: 'htlcRefused'; readonly channelUpdate: Uint8Array }
   | {
       readonly type: 'htlcFulfilled';
@@ -92,9 +92,9 @@ export type CircuitEvent =
     }
   | { readonly type: 'htlcFailed'; readonly removal: Exclude<HtlcRemoval, { kind: 'fulfilled' }> }
   /**
-   * The outgoing HTLC ended without a failure message from the peer. It either timed out on chain, or was withdrawn
-   * before we signed it into a commitment. `mayWait` is true if the HTLC was withdrawn because we restarted, and we
-   * expect the peer to reconnect.
+   * The outgoing HTLC ended without a failure message from the peer. Either the HTLC timed out on chain, or we withdrew
+   * it before signing it into a commitment. `mayWait` is true if our own restart caused the withdrawal and we expect
+   * the peer to reconnect.
    */
   | {
       readonly type: 'htlcReturned';
@@ -104,18 +104,19 @@ export type CircuitEvent =
     }
   /**
    * The incoming HTLC is about to expire while the outgoing HTLC is still unresolved on chain. We must fail the
-   * incoming HTLC now, or its otherwise healthy channel will be force closed too.
+   * incoming HTLC now. Otherwise the healthy incoming channel will be force closed too.
    */
   | { readonly type: 'incomingExpires' }
   /** The incoming HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly isPaid: boolean };
 
 /**
- * The effects of a circuit. The effect handler adds the reference that identifies a request, and the shared secret that
- * encrypts an error packet.
+ * The effects of a circuit. The effect handler fills in two values:
+ * - for `offerHtlc`, a reference that links the channel's response to this circuit
+ * - for `failIncoming`, the shared secret that encrypts the error packet
  *
- * `attribution` is the attribution data from the next node. The incoming channel stores this data, so the circuit only
- * passes it on.
+ * `attribution` is the attribution data from the next node. The circuit passes this data on without storing it, because
+ * the incoming channel stores it.
  */
 export type CircuitEffect =
   | {

@@ -120,7 +120,7 @@ export const forwardingMachine = setup({
     failReturned: step('htlcReturned', ({ outgoing }, event) => {
       const failed = fail(ownFailure(event));
       if (event.code === 'permanent_channel_failure') return failed;
-      // Forget the id of the withdrawn HTLC, since the channel reuses it for the next HTLC.
+      // Forget the id of the withdrawn HTLC, since the channel will assign that id to its next HTLC.
       return { ...failed, data: { ...failed.data, outgoing: { ...outgoing, id: undefined } } };
     }),
     giveUp: always(() => fail({ by: 'us', failure: { type: 'permanent_channel_failure' } })),
@@ -210,7 +210,8 @@ export const forwardingMachine = setup({
           { guard: 'mayWait', target: 'waiting', actions: 'forgetOffered' },
           { target: 'failing', actions: 'failReturned' },
         ],
-        // We cannot claim the incoming HTLC once it expires, so we fail it now to keep the upstream channel open.
+        // The incoming HTLC is about to expire, and we cannot claim an expired HTLC anyway. Fail it now, to avoid a
+        // force close of the incoming channel.
         incomingExpires: { target: 'failing', actions: 'giveUp' },
         htlcEnded: { guard: not('isPaid'), target: 'stranded' },
       },

@@ -24,7 +24,8 @@ export function forwardViolation(
   channel: Channel | undefined,
   blockHeight: number,
 ): string | undefined {
-  // Close to its expiry, the incoming HTLC may be failed if the outgoing channel is closing: see `incomingExpires`.
+  // We may fail the incoming HTLC if it is about to expire and the outgoing channel is closing. See the
+  // `incomingExpires` event.
   if (channel?.lifecycle !== 'normal' && blockHeight >= incoming.cltvExpiry - GIVE_UP_BLOCKS) return undefined;
   if (paymentPreimage !== undefined) return `HTLC ${incoming.id} was to be failed although its forward was fulfilled`;
   if (id === undefined || channel === undefined || !isPending(channel, id)) return undefined;

@@ -2,44 +2,50 @@
  * Mitigates channel jamming by limiting each incoming peer to a share of each outgoing channel
  * (docs/operating/jamming.md).
  *
- * We cannot tell in advance whether an HTLC is honest or will stay pending for a long time. A forward over the limit
- * therefore waits briefly before we reject it. If the peer's earlier forwards are honest, they resolve quickly and make
- * room.
+ * We cannot tell in advance whether an HTLC is honest or will stay pending for a long time. We therefore queue a
+ * forward briefly if it exceeds the limit, instead of rejecting it immediately. If the peer's earlier forwards are
+ * honest, they resolve quickly and make room.
  *
  * A peer's share is a percentage of the capacity that other peers leave unused. By default, one attacker can fill half
- * of the slots, and a second attacker only half of the rest.
+ * of the slots, and a second attacker can fill only half of the remaining slots.
  */
 import type { Msat } from '../../protocols/units.ts';
 
 export interface PeerShares {
-  /** The percentage of HTLC slots that one peer's forwards may use. 100 disables the limit. */
+  /**
+   * The percentage of an outgoing channel's HTLC slots that one incoming peer may use. A value of 100 disables the
+   * limit.
+   */
   readonly slotsPercent: number;
   /**
-   * The percentage of liquidity that one peer's forwards may use. The limit applies only while a forward from that peer
-   * has been pending for `heldSeconds` or more. 100 disables the limit.
+   * The percentage of an outgoing channel's liquidity that one incoming peer may use. The limit applies only while at
+   * least one forward from that peer has been pending for `heldSeconds` or more. A value of 100 disables the limit.
    */
   readonly liquidityPercent: number;
-  /** A forward counts as held once it has been pending for this long. */
+  /** A forward that has been pending for this many seconds counts as "held", meaning stuck downstream. */
   readonly heldSeconds: number;
 }
 
-/** An honest MPP payment may stay pending for 60 seconds, so a forward counts as held only after 90 seconds. */
+/**
+ * The default jamming limits. An honest MPP payment may stay pending for 60 seconds, so we consider a forward stuck
+ * only after 90 seconds.
+ */
 export const DEFAULT_PEER_SHARES: PeerShares = { slotsPercent: 50, liquidityPercent: 75, heldSeconds: 90 };
 
 /**
- * The longest that a forward waits for capacity. This leaves the payer half of the usual 60-second timeout to try
- * another route.
+ * The maximum time that a forward waits for capacity in the outgoing channel. A payer usually gives up after 60
+ * seconds, so half of that time remains for trying another route.
  */
 export const MAX_WAIT_MS = 30_000;
 
-/** Which of its limits the incoming peer has reached. */
+/** The jamming limit that the incoming peer has reached. */
 export type ShareLimit = 'slots' | 'liquidity';
 export type Admission = 'pass' | 'wait' | ShareLimit;
 
 /**
- * How much of one outgoing channel is used by the forwards from one incoming peer. `count` and `amountMsat` cover all
- * of these forwards. `heldCount` and `heldMsat` cover only the forwards that have been pending for `heldSeconds` or
- * more.
+ * One incoming peer's usage of one outgoing channel. `count` and `amountMsat` cover all of the peer's in-flight
+ * forwards over that channel. `heldCount` and `heldMsat` cover only the forwards that have been pending for
+ * `heldSeconds` or more.
  */
 export interface PeerUse {
   readonly count: number;
@@ -62,7 +68,8 @@ export interface ChannelRoom {
 
 /**
  * Decides whether a peer's next forward proceeds, waits or is rejected. `waitedMs` is how long the forward has already
- * waited. Only the peer's earlier forwards count against the limit, so a single payment can use the whole channel.
+ * waited. Only the peer's earlier forwards count against the limit, and the new forward does not. A single payment can
+ * therefore use the whole channel.
  */
 export function admission(shares: PeerShares, use: PeerUse, room: ChannelRoom, waitedMs: number): Admission {
   const bySlots = slotsAdmission(shares, use, room);

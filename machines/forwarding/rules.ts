@@ -19,15 +19,15 @@ export type Fees = Pick<ForwardingPolicy, 'feeBaseMsat' | 'feeProportionalMillio
 export interface OutgoingChannel {
   readonly channelIndex: number;
   readonly policy: ForwardingPolicy;
-  /** Recently replaced fees. They are still accepted, since payers may not know the new fees yet. */
+  /** Fees that we advertised until recently. We still accept them, since payers may not know the new fees yet. */
   readonly olderFees: readonly Fees[];
   /** Our `channel_update` marks the channel as disabled. */
   readonly isDisabled: boolean;
   /** The peer is connected, and the channel is in normal operation. */
   readonly isUsable: boolean;
   /**
-   * The `channel_update` to include in failure messages. It has the same short channel id as the onion. Empty if we
-   * must not reveal an update.
+   * The `channel_update` to include in failure messages. The update uses the same short channel id as the onion. The
+   * array is empty if we must not reveal an update.
    */
   readonly channelUpdate: Uint8Array;
 }
@@ -53,7 +53,7 @@ export const MIN_OUTGOING_BLOCKS = 6;
 /**
  * The smallest safe CLTV delta: `3R+2G+2S` from BOLT 2, "`cltv_expiry_delta` Selection". With a smaller delta, we can
  * lose the forwarded amount in the worst case.
- * - R = 6: the confirmations of an on-chain timeout that we wait for before we fail the upstream HTLC.
+ * - R = 6: how many confirmations an on-chain timeout needs before we fail the upstream HTLC.
  * - G = 2: the peer's grace period, in blocks.
  * - S = 12: the number of blocks that a transaction may take to confirm.
  */
@@ -61,8 +61,8 @@ export const SAFE_CLTV_EXPIRY_DELTA = 3 * 6 + 2 * 2 + 2 * 12;
 
 /**
  * We fail an incoming HTLC this many blocks before it expires, even if the outgoing HTLC is still unresolved on chain.
- * There is then enough time to remove the incoming HTLC without a force close. Waiting for the outgoing HTLC may be
- * futile, because an output that is not worth sweeping may never be spent.
+ * This margin leaves enough time to remove the incoming HTLC without a force close. Waiting longer may be futile: if
+ * the outgoing HTLC's output is not worth sweeping, it may never be spent.
  */
 export const GIVE_UP_BLOCKS = 3;
 
@@ -115,16 +115,15 @@ export function forwardingFailure(
 }
 
 /**
- * Returns the failure for an outgoing channel that cannot accept an HTLC now (BOLT 4, "Failure Messages").
- *
- * If our `channel_update` marks the channel as disabled, we return `channel_disabled`. That failure affects only the
- * current payment. After `temporary_channel_failure`, a Core Lightning payer would assume for an hour that the channel
- * lacks balance, even if our peer is only briefly offline.
- *
- * In the other two cases we must return `temporary_channel_failure`:
- * - The update marks the channel as enabled. Combined with `channel_disabled`, such an update makes LDK before 0.0.124
- *   permanently avoid the incoming channel.
- * - The update is empty. lnd can parse an empty update only in `temporary_channel_failure`.
+ * Returns the failure for an outgoing channel that cannot accept an HTLC now (BOLT 4, "Failure Messages"). The failure
+ * depends on our `channelUpdate`:
+ * - If the update marks the channel as disabled, we return `channel_disabled`, which affects only the current payment.
+ *   With `temporary_channel_failure`, a Core Lightning payer would assume for an hour that the channel lacks balance,
+ *   even if our peer is only briefly offline.
+ * - If the update marks the channel as enabled, we must return `temporary_channel_failure`. If we sent such an update
+ *   in `channel_disabled`, LDK before 0.0.124 would permanently avoid the incoming channel.
+ * - If the update is empty, we must also return `temporary_channel_failure`. lnd cannot parse an empty update in any
+ *   other failure.
  */
 export function channelFailure(channelUpdate: Uint8Array): FailureMessage {
   const gossip = channelUpdate.length === 0 ? undefined : decodeGossip(channelUpdate);

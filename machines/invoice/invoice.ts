@@ -28,16 +28,16 @@ export interface InvoiceData {
    * payment, which carries its preimage instead.
    */
   readonly paymentSecret: Uint8Array | undefined;
-  /** Undefined where the payer chooses the amount. */
+  /** Undefined if the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
   /**
-   * An arriving part must have at least this many blocks left until its expiry. Never less than
+   * An arriving part must have at least this many blocks left until its expiry. This value is never less than
    * `MIN_BLOCKS_TO_FULFILL`.
    */
   readonly minFinalCltvExpiryDelta: number;
-  /** For a hold invoice, the user decides whether to settle once the full amount has arrived. */
+  /** True for a hold invoice. Once the full amount has arrived, the user decides whether to settle or cancel. */
   readonly isHold: boolean;
-  /** Undefined for a payment without an invoice, which cannot expire. */
+  /** When the invoice expires. Undefined for a keysend payment, which has no real invoice and never expires. */
   readonly expiresAtMs: number | undefined;
   /** The HTLCs that we hold for the invoice. A fulfilled HTLC stays in the list until it is irrevocably removed. */
   readonly parts: readonly InvoicePart[];
@@ -55,7 +55,10 @@ export interface InvoiceData {
  * this information.
  */
 export interface HeldParts {
-  /** See `isSetLost`. */
+  /**
+   * True if we must fail all held parts, because the payment includes funds that we can no longer claim. See
+   * `isSetLost`.
+   */
   readonly isLost?: boolean;
 }
 
@@ -77,7 +80,7 @@ export interface PartArrived extends HeldParts {
 export type InvoiceEvent =
   /** An HTLC is irrevocably committed, and we are its final hop. */
   | PartArrived
-  /** After a restart, the channel reports again that the HTLC is neither fulfilled nor failed. */
+  /** After a restart, the channel repeats this event for each HTLC that is not yet fulfilled or failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcLocation }
   /** The HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly htlc: HtlcLocation; readonly isPaid: boolean }
@@ -85,12 +88,12 @@ export type InvoiceEvent =
   | (HeldParts & { readonly type: 'blockHeight'; readonly blockHeight: number })
   | { readonly type: 'expire' }
   | { readonly type: 'cancel'; readonly blockHeight: number }
-  /** The user settles a hold invoice. The caller has the preimage. */
+  /** The user settles a hold invoice. The sender of this event must already know the preimage. */
   | (HeldParts & { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number });
 
 /**
- * The effects of an invoice. They contain no secrets: the effect handler supplies the preimage, and the shared secret
- * that encrypts an error packet.
+ * The effects of an invoice. The effects contain no secrets. The effect handler adds the preimage when it fulfills a
+ * part, and uses the onion's shared secret to encrypt the error packet when it fails a part.
  */
 export type InvoiceEffect =
   | { readonly type: 'fulfillPart'; readonly part: HtlcLocation }
@@ -107,7 +110,10 @@ export function createInvoiceActor(data: InvoiceData, emit: (effect: InvoiceEffe
   return createActor(cachedLogic(invoiceMachine), { input: { data, emit } }).start();
 }
 
-/** Restores an invoice from its stored state. If it is collecting parts, the caller must set the MPP timer again. */
+/**
+ * Restores an invoice from its stored state. If the invoice is still waiting for MPP parts, the caller must set the MPP
+ * timer again.
+ */
 export function restoreInvoice(
   state: InvoiceState,
   data: InvoiceData,

@@ -79,17 +79,18 @@ export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_FULFILL;
 
 /**
- * Returns true if the held parts must all be failed, because the payment includes funds that we can no longer claim.
- * Normally, one lost part is enough.
+ * Returns true if we must fail all held parts of a payment because of lost parts. A part is lost if we can no longer
+ * claim its funds. Normally, one lost part fails the whole payment.
  *
- * The exception is a fully paid hold invoice (`isComplete`), since the user may already have delivered the goods. We
- * fail such a payment only if all parts are lost, or if a loss is confirmed on chain. Without this exception, the payer
- * could cancel at any moment by failing the channel that carries one tiny part.
+ * The exception is a hold invoice whose full amount has arrived (`isComplete`), since the user may already have
+ * delivered the goods. We fail such a payment only if all parts are lost, or if a loss is confirmed on chain. Without
+ * this exception, the payer could cancel the payment at any moment, by force closing a channel that carries one tiny
+ * part.
  */
 export const isSetLost = (losses: readonly (HtlcLoss | undefined)[], isComplete: boolean): boolean =>
   losses.includes('confirmed') || (losses.includes('unconfirmed') && !(isComplete && losses.includes(undefined)));
 
-/** Returns the first block height at which it is too late to fulfill one of these parts. */
+/** Returns the first block height at which at least one of these parts is too close to its expiry to be fulfilled. */
 export const lateHeightOf = (parts: readonly InvoicePart[]): number =>
   Math.min(...parts.map(({ cltvExpiry }) => cltvExpiry)) - MIN_BLOCKS_TO_FULFILL + 1;
 

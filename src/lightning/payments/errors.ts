@@ -14,7 +14,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `circle_invalid`: no circular rebalance is possible between these channels
  * - `payment_in_flight`: a payment with the same hash is in flight, and the payee would be paid twice
  * - `payment_archived`: a payment with the same hash has succeeded, and its record is in the archive
- * - `budget_exceeded`: the payment may cost more than its token may spend now
+ * - `budget_exceeded`: the payment could cost more than the remaining budget of its API token
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: there is no record with this payment hash
  * - `payment_hash_taken`: another invoice has the payment hash
  * - `payment_hash_used`: a freshly requested invoice reuses the hash of an earlier payment
@@ -26,7 +26,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `chain_old`: the node lacks the latest blocks, so an HTLC may have expired
  * - `invoice_not_accepted`: the invoice has no accepted payment to settle
  * - `invoice_not_open`: the invoice is paid, and so cannot be canceled
- * - `invoice_of_another`: a restricted token may settle only the hold invoices that it created
+ * - `invoice_of_another`: a restricted token needs the preimage to settle a hold invoice that it did not create
  * - `invoice_not_paid`: the invoice received nothing that could be refunded
  * - `invoice_settling`: the invoice's HTLCs are not irrevocably settled yet
  * - `refund_exceeds`: the refund exceeds the amount received minus earlier refunds

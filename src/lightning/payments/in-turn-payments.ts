@@ -24,14 +24,17 @@ export interface PaymentsListener {
 export interface InTurnPayments {
   /** Runs `work` in a turn. Resolves and rejects as `Dispatcher.inTurn` does. */
   command<T>(work: () => T): Promise<T>;
-  /** Like `command`, but with low priority under load. `work` may run twice: see `mayWait`. */
+  /**
+   * Like `command`, but with low priority under load. `work` may run twice: see the `mayWait` option of
+   * `Dispatcher.inTurn`.
+   */
   begin<T>(work: () => T): Promise<T>;
   listen(listener: PaymentsListener): void;
   // The members below work only within a turn.
   afterCommit(action: () => void): void;
   dispatch(event: TurnEvent): void;
   readonly held: HeldForwards;
-  /** Returns the unfinished forward of a received HTLC, if it has one. */
+  /** Returns the circuit of an incoming HTLC, or undefined if the HTLC is not currently being forwarded. */
   forwardOf(incoming: HtlcLocation): CircuitData | undefined;
   plan(request: PayRequest): PaymentPlan;
   readonly invoices: Pick<InvoiceRegistry, 'create' | 'get' | 'settle' | 'withdraw' | 'discard'>;

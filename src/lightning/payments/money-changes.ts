@@ -11,13 +11,13 @@ export interface MoneyChange {
     | `invoice.${'accepted' | 'canceled' | 'expired' | 'paid' | 'reversed'}`
     | `payment.${'succeeded' | 'failed'}`;
   readonly paymentHash: Uint8Array;
-  /** The restricted token that made the payment. */
+  /** The restricted API token that made the payment. */
   readonly tokenId?: number | undefined;
-  /** The invoice has received or lost this amount. */
+  /** The amount that the invoice received (`invoice.paid`) or lost on chain (`invoice.reversed`). */
   readonly amountMsat?: Msat;
 }
 
-/** Called within the transaction that writes the change. */
+/** Called within the database transaction that writes the change. */
 export type MoneyListener = (change: MoneyChange) => void;
 
 export function invoiceChange({ saved, state, data }: LiveInvoice['actor']): MoneyChange | undefined {

@@ -40,15 +40,15 @@ export type PaymentServiceOptions = Omit<HtlcSwitchOptions, 'stores' | 'labels' 
   Pick<Payer, 'nodeId' | 'chainHash'>;
 
 interface Label {
-  /** The owner's name for the invoice or payment. */
+  /** A name that the node's owner gives to the invoice or payment. */
   readonly label?: string;
 }
 
 interface PayOnce {
   readonly key?: IdempotencyKey;
   /**
-   * True if we have just requested this invoice from the payee. If we have already paid such an invoice, `pay` throws
-   * instead of returning the earlier payment.
+   * True if we have just requested this invoice from the payee, and so expect it to be unpaid. If we turn out to have
+   * paid it already, `pay` throws instead of returning the earlier payment.
    */
   readonly isNew?: boolean;
 }
@@ -136,8 +136,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Refreshes the route hints of an invoice without blinded paths, and then calls `onDone` in the same turn. Does
-   * neither if the invoice is no longer open.
+   * Refreshes an invoice's route hints, and then calls `onDone` in the same turn. Does nothing if the invoice is no
+   * longer open. This method is only for invoices without blinded paths.
    */
   async rewriteInvoice(
     paymentHash: Uint8Array,
@@ -220,7 +220,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.getPayment(await this.#actors.begin(once));
   }
 
-  /** Queues a tip. Its payees receive their shares at the end of the minute. Rejects with `PaymentError`. */
+  /**
+   * Queues a tip, which is an amount to be split among payees. The payees receive their shares at the end of the
+   * minute. Rejects with `PaymentError`.
+   */
   tip(request: TipRequest): Promise<void> {
     return this.#actors.command(() => this.#actors.tips.add(request));
   }
@@ -236,9 +239,9 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Starts a full or partial refund of a paid invoice. Resolves as `pay` does. A refund that is in flight or has
-   * succeeded is not made again. Rejects with `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`, and then
-   * nothing is sent.
+   * Starts a full or partial refund of a paid invoice, and resolves in the same way as `pay`. If the same refund is
+   * already in flight or has succeeded, we do not send it again. On failure, sends nothing and rejects with
+   * `InvoiceError`, `PaymentError`, `RoutingError` or `TokenError`.
    */
   async refund(request: RefundRequest, tokenId?: number): Promise<PaymentRecord> {
     const { paymentHash } = request;
@@ -251,8 +254,9 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Sets or removes the label of the invoice or payment with this hash. In the rare case that both exist, both are
-   * changed. Rejects with `PaymentError` if the hash is unknown, or if another invoice already has the label.
+   * Sets or removes the label of the invoice or payment with this hash. In the rare case that an invoice and a payment
+   * share the hash, both labels are changed. Rejects with `PaymentError` if the hash is unknown, or if another invoice
+   * already has the label.
    */
   setLabel(paymentHash: Uint8Array, label: string | undefined): Promise<void> {
     const { payments, invoices } = this.stores;
@@ -267,8 +271,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Begins a probe: a payment that nobody can settle. Resolves with its initial record. Rejects with `InvoiceError`,
-   * `PaymentError` or `RoutingError`, and then nothing is sent.
+   * Starts a probe, which is a payment that nobody can settle. Resolves with the probe's initial record. On failure,
+   * sends nothing and rejects with `InvoiceError`, `PaymentError` or `RoutingError`.
    */
   async probe(request: ProbeRequest, tokenId?: number): Promise<ProbeRecord> {
     const { randomBytes } = this.#options;
@@ -304,7 +308,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return { ...invoice, isExpired: this.#options.clock.now() >= expiryMs(invoice) };
   }
 
-  /** Returns the amount that currently counts against a token's budget. */
+  /** Returns the amount that currently counts against an API token's budget. */
   spentMsat(token: Spender): Msat {
     return this.#actors.payments.budgets.spentMsat(token);
   }
@@ -315,7 +319,8 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Reserves part of a payer's daily limits for stream channels. Returns the reserved amount. Throws `PaymentError`.
+   * Reserves part of a payer's daily spending limits, so that the payer can spend that amount through stream channels.
+   * Returns the reserved amount. Throws `PaymentError`.
    */
   allow(wanted: AllowanceRecord, minMsat: Msat, limits: DayLimits): Msat {
     return this.#actors.payments.budgets.allow(wanted, minMsat, limits);
@@ -351,7 +356,10 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     return this.#actors.liveActors;
   }
 
-  /** Returns the fee that an LSP deducted from an invoice's payment, even if that payment was later lost on chain. */
+  /**
+   * Returns the fee that an LSP deducted from an invoice's payment. The fee is reported even if the payment was later
+   * lost on chain.
+   */
   liquidityFeeMsat(paymentHash: Uint8Array): Msat {
     return this.#options.jit?.().feePaidMsat(paymentHash) ?? 0n;
   }
@@ -385,11 +393,14 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   }
 
   /**
-   * Handles an invoice that cannot be paid now because of the error `refusal`. Returns the payment hash if we have
-   * already paid the invoice, and throws `payment_in_flight` if a payment is still pending. Throwing `refusal` in these
-   * two cases could mislead the caller into paying a second time.
+   * Looks for an earlier payment of an invoice that we cannot pay now. `refusal` is the error that prevents us from
+   * paying.
+   * - If we have already paid the invoice, returns the payment hash.
+   * - If a payment is still pending, throws `payment_in_flight`.
+   * - Otherwise, throws `refusal`.
    *
-   * Throws `refusal` if there is no such payment, or if the invoice is for another network.
+   * In the first two cases, throwing `refusal` could mislead the caller into paying a second time. For an invoice from
+   * another network, however, we always throw `refusal`.
    */
   #paidBefore(invoice: string, refusal: unknown): Uint8Array {
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
@@ -399,14 +410,17 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
     throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
   }
 
-  /** Returns the payment hash for an idempotency key, if its payment is in flight or has succeeded. */
+  /** Returns the hash of the payment made with this idempotency key, if that payment is in flight or has succeeded. */
   #standingOf(key: IdempotencyKey): Uint8Array | undefined {
     const paymentHash = this.#actors.keys.paymentOf(key);
     const state = paymentHash && this.#actors.payments.stateOf(paymentHash);
     return state === undefined || state === 'failed' ? undefined : paymentHash;
   }
 
-  /** Returns whether a different token already paid this hash. A restricted token must not relabel such a payment. */
+  /**
+   * Returns true if `tokenId` is a restricted API token, and a different token has already paid this hash. A restricted
+   * token must not change the label of another token's payment.
+   */
   #isPaidByOther(paymentHash: Uint8Array, tokenId: number | undefined): boolean {
     if (tokenId === undefined) return false;
     const paid = this.stores.payments.get(paymentHash);

@@ -89,13 +89,13 @@ export interface ProbeRecord extends Pick<
  */
 export type InvoiceStatus = 'open' | 'accepted' | 'paid' | 'expired' | 'canceled';
 
-/** An invoice that this node made, or a keysend payment that it received. */
+/** An invoice that this node created, or a keysend payment that this node received. */
 export interface InvoiceRecord {
   readonly paymentHash: Uint8Array;
   /** The owner's label for the invoice, if any. Invoice labels are unique. */
   readonly label?: string;
   readonly status: InvoiceStatus;
-  /** Undefined for a keysend payment. */
+  /** The encoded invoice. Undefined for a keysend payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   /** The invoice carries this hash in place of the description. */
@@ -151,11 +151,14 @@ export interface ForwardRecord {
   readonly outgoingChannelIndex: number | undefined;
   readonly outgoingHtlcId: bigint | undefined;
   readonly outgoingMsat: Msat;
-  /** The fee earned: 0 unless the forward is settled, and negative if it is lost. */
+  /**
+   * The fee that we earned. It is negative if we lost the forwarded amount, and otherwise 0 until the forward is
+   * settled.
+   */
   readonly feeMsat: Msat;
   /**
-   * If this node failed the HTLC, the BOLT 4 name of the failure. If a later node on the route failed the HTLC, the
-   * string `downstream`.
+   * Why the HTLC failed. If this node failed the HTLC, the value is the BOLT 4 name of the failure. If a later node on
+   * the route failed it, the value is `downstream`.
    */
   readonly failureCode: string | undefined;
   /**
@@ -167,7 +170,7 @@ export interface ForwardRecord {
   readonly finishedAtMs: number | undefined;
 }
 
-/** A change that is reported once it is on disk. */
+/** A notification about a payment, probe, invoice or forward. It is published once the change is on disk. */
 export type PaymentsNotice =
   | { readonly type: 'payment'; readonly payment: PaymentRecord }
   | { readonly type: 'probe'; readonly probe: ProbeRecord }

@@ -23,7 +23,10 @@ export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name
 
 /** Resolves a Lightning address or an LNURL to an offer or an invoice. */
 export interface Addresses {
-  /** `code` must have been normalized by `codeIn`. Rejects with `AddressError`. */
+  /**
+   * Resolves `code`, which is a Lightning address or an LNURL. The caller must first normalize the text with `codeIn`.
+   * Rejects with `AddressError`.
+   */
   resolve(code: string, wish: AddressRequest): Promise<Resolved>;
 }
 

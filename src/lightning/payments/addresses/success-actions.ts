@@ -7,11 +7,11 @@ import type { Database } from '../../../common/storage/database.ts';
 export interface SuccessAction {
   readonly message: string;
   readonly url?: string;
-  /** The plaintext of an `aes` action, decrypted with the preimage. */
+  /** The plaintext of an LNURL success action of type `aes`, decrypted with the payment preimage. */
   readonly secret?: string;
 }
 
-/** We delete the success action of an invoice that we never tried to pay, once this many newer actions exist. */
+/** If we never tried to pay an invoice, we delete its success action after this many newer actions have been stored. */
 export const UNPAID_KEPT = 1_000;
 
 /** LUD-09 defines the tags `message` and `url`. LUD-10 defines the tag `aes`. */
@@ -45,7 +45,9 @@ function readAction(json: string, preimage: Uint8Array): SuccessAction {
  */
 export class SuccessActions {
   readonly #database: Database;
-  /** False while no success action is stored, as on most nodes. We can then skip several queries per payment. */
+  /**
+   * Whether any success action is stored. Most nodes have none, and this flag saves them several queries per payment.
+   */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -54,8 +56,9 @@ export class SuccessActions {
   }
 
   /**
-   * Stores an action. Does nothing if the payment hash already has an action, or belongs to a pending or successful
-   * payment. Without this check, a malicious server could attach its own text to somebody else's invoice.
+   * Stores a success action. Does nothing if the payment hash already has an action, or if a payment with this hash is
+   * pending or has succeeded. Without these checks, a malicious LNURL server could attach its own text to somebody
+   * else's invoice.
    */
   add(paymentHash: Uint8Array, json: string): void {
     this.#hasAny = true;

@@ -23,8 +23,8 @@ export interface PathReader {
 }
 
 /**
- * We use only this many of an invoice's paths, to limit the work that a malicious invoice can cause. Payees list their
- * best paths first.
+ * We use only the first `MAX_BLINDED_PATHS` paths of an invoice, to limit the work that a malicious invoice can cause.
+ * We lose little by ignoring the rest, because payees list their best paths first.
  */
 export const MAX_BLINDED_PATHS = 20;
 
@@ -41,7 +41,9 @@ const FAULTS = {
 type Fault = keyof typeof FAULTS;
 type Entry = Omit<BlindedTail, 'index' | 'onionBytes'>;
 
-/** Returns the paths that can carry parts of `totalMsat`. Throws `PaymentError` if there is none. */
+/**
+ * Returns the blinded paths that are usable for a payment of `totalMsat`. Throws `PaymentError` if no path is usable.
+ */
 export function blindedTails(paths: readonly PayablePath[], totalMsat: Msat, reader: PathReader): BlindedTail[] {
   const read = paths.slice(0, MAX_BLINDED_PATHS).map((path, index): BlindedTail | Fault => {
     const entry = entryOf(path, reader);
@@ -65,7 +67,8 @@ function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePa
   const introduction = firstNode instanceof Uint8Array ? hexOf(firstNode) : reader.router.nodeAt(firstNode);
   if (introduction === undefined) return 'channel';
   let entry: Entry | Fault = { introduction, pathKey: firstPathKey, hops, isEntered: false, policy: policyOf(payInfo) };
-  // Our node may appear several times in a row, as dummy hops that hide the path's length.
+  // Remove our own hops from the start of the path. There may be several, because the payee may repeat our node as a
+  // dummy hop to hide the path's length.
   while (typeof entry !== 'string' && entry.introduction === reader.nodeId) entry = behindOwnHop(entry, reader);
   return entry;
 }
@@ -85,8 +88,8 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
     introduction: next,
     pathKey: unblinding.nextPathKey(data),
     hops: rest,
-    // Send a `path_key` in `update_add_htlc` only if the peer supports route blinding. Any other peer would disconnect
-    // each time we send or retransmit the HTLC.
+    // If `isEntered` is true, we send a `path_key` in `update_add_htlc`. Do that only if the peer supports route
+    // blinding. A peer without that support would disconnect each time we sent or retransmitted the HTLC.
     isEntered: directory.hasRouteBlinding(next),
     policy: withoutRelay(policy, paymentRelay),
   };

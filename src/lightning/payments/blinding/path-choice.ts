@@ -5,19 +5,20 @@
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/directory.ts';
 
-/** The channels of one blinded path, from the introduction node to this node. */
+/** The channels of one blinded path, in order from the introduction node to our own node. */
 export interface InboundRoute {
-  /** Empty for the path that begins at this node. */
+  /** Empty if our own node is the introduction node. */
   readonly channels: readonly InboundChannel[];
   /**
-   * The current inbound liquidity of the last channel, used to cap the path's HTLC maximum. Undefined for no such cap.
+   * The current inbound liquidity of the path's last channel. The path's HTLC maximum is capped at this amount. If
+   * undefined, no such cap applies.
    */
   readonly receivableMsat: Msat | undefined;
 }
 
 export interface PathRequest {
   readonly self: NodeId;
-  /** Undefined where the payer chooses the amount. */
+  /** Undefined if the payer chooses the amount. */
   readonly amountMsat: Msat | undefined;
   readonly hiding: Hiding;
 }
@@ -25,7 +26,8 @@ export interface PathRequest {
 /**
  * How important it is to hide this node.
  *
- * - `required`: we are never the introduction node, even if the alternatives are less private or hard to reach.
+ * - `required`: we are never the introduction node, even if the paths through our peers offer little privacy or are
+ *   hard to reach.
  * - `wanted`: we prefer other introduction nodes, as long as payers can reach them.
  * - `useless`: the payer already knows this node, so a path through a peer would only add a fee.
  */
@@ -39,23 +41,26 @@ interface LastHop {
 }
 
 /**
- * The usual number of paths. It gives the payer a choice, and keeps the invoice small enough for a QR code. We add more
- * paths if the amount needs more channels.
+ * The usual number of blinded paths in an invoice. This number gives the payer a choice, and keeps the invoice small
+ * enough for a QR code. We add more paths if we need more channels to receive the amount.
  */
 const USUAL_PATHS = 3;
 const MAX_PATHS = 6;
 /**
- * We skip peers whose policy exceeds these limits. Payments through such a peer would fail, and the path's aggregated
- * policy could overflow.
+ * We build no blinded path through a peer whose fees or CLTV delta exceed these limits. Payments through such a peer
+ * would fail, and the path's aggregated policy could overflow.
  */
 const PEER_LIMITS = { feeBaseMsat: 1e9, feeProportionalMillionths: 1e9, cltvExpiryDelta: 1_008 };
 /**
- * The policy limits for a channel between two other nodes in one of our paths. We skip more expensive channels, because
- * the payer cannot route around a channel inside a blinded path.
+ * The maximum fees and CLTV delta of a third-party channel in our blinded paths. We skip channels that exceed these
+ * limits, because the payer cannot route around an expensive channel inside a blinded path.
  */
 const THIRD_PARTY_LIMITS = { feeBaseMsat: 10_000, feeProportionalMillionths: 5_000, cltvExpiryDelta: 288 };
 
-/** Selects the routes to this node. The result is empty only if hiding is required and no peer is suitable. */
+/**
+ * Selects the routes for an invoice's blinded paths. The result is empty only if this node must stay hidden and no peer
+ * is suitable.
+ */
 export function chooseInboundRoutes(directory: Directory, request: PathRequest): InboundRoute[] {
   const { self, amountMsat, hiding } = request;
   const all = lastHops(directory, amountMsat);
@@ -65,8 +70,9 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
   if (hiding === 'required') return routesOver(directory, all.slice(0, MAX_PATHS), request);
   // Payers cannot find unannounced channels in gossip. Add blinded paths over those channels, to serve as route hints.
   const unannounced = all.filter(({ own }) => !isInGossip(own)).slice(0, USUAL_PATHS - 1);
-  // Avoid a path that starts at this node if we have no announced channel. Only our direct peers could reach that path.
-  // Other lnd payers could not pay at all, because lnd ignores the remaining paths when one path starts at the payee.
+  // If we have no announced channel, avoid a path that starts at this node. Only our direct peers could reach such a
+  // path. An lnd payer that is not our peer would be unable to pay at all, because lnd ignores all other paths when one
+  // path starts at the payee.
   const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return routesOver(directory, all.slice(0, MAX_PATHS), request);
@@ -80,8 +86,8 @@ const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabl
  * Returns the inbound liquidity of our announced channels. This is the most that we can receive over a blinded path
  * that starts at this node.
  *
- * Such a path must be able to carry the whole payment. lnd ignores all other paths when this path is present, and Core
- * Lightning's `pay` uses only the first path.
+ * Such a path must be able to carry the whole payment, because some payers will use no other path. lnd ignores all
+ * other paths when one path starts at the payee, and Core Lightning's `pay` uses only the first path.
  */
 const announcedRoomMsat = (lastHops: readonly LastHop[]): Msat =>
   sumOf(lastHops.filter(({ own }) => isInGossip(own) && own.isUsable).map(({ own }) => own.receivableMsat));
@@ -99,8 +105,8 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
     missingMsat -= roundedDown(minOf(own.receivableMsat, channel.htlcMaximumMsat));
     return isNeeded;
   });
-  // If we lack the inbound liquidity for the whole amount, do not cap the paths at our current liquidity. We may gain
-  // more before the payment arrives.
+  // If we lack the inbound liquidity for the whole amount, do not cap each path's HTLC maximum at our current
+  // liquidity. We may gain more liquidity before the payment arrives.
   const over = ({ own }: LastHop, channels: readonly InboundChannel[]): InboundRoute => ({
     channels,
     receivableMsat: missingMsat > 0n ? undefined : own.receivableMsat,
@@ -115,7 +121,10 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
   return routes;
 }
 
-/** Returns our channels that can be the last hop of a path: usable channels first, then by inbound liquidity. */
+/**
+ * Returns those of our channels that can be the last hop of a path. Currently usable channels come first, and ties are
+ * sorted by descending inbound liquidity.
+ */
 function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[] {
   const all = [...directory.channels()].flatMap((own): LastHop[] => {
     const { peer, inbound, inboundLimits, isDisabled } = own;
@@ -130,9 +139,9 @@ function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[]
 }
 
 /**
- * Returns the largest channel into `peer` that is suitable as the first hop of a path. The choice is deterministic for
- * privacy. With a varying choice, a payer could collect many introduction nodes from our invoices, and use them to
- * locate this node.
+ * Returns the largest channel into `peer` that is suitable as the first hop of a path. For privacy, we make the same
+ * choice every time. If the choice varied, a payer could collect many introduction nodes from our invoices, and use
+ * them to locate this node.
  */
 function channelBefore(
   directory: Directory,
@@ -147,7 +156,7 @@ function channelBefore(
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));
 }
 
-/** Returns true if some node outside the list `behind` has a channel into `nodeId`. */
+/** Returns true if any node has a channel into `nodeId`, not counting the nodes listed in `behind`. */
 const isReachable = (directory: Directory, nodeId: NodeId, behind: readonly NodeId[]): boolean =>
   directory.channelsInto(nodeId).some(({ from }) => !behind.includes(from));
 
@@ -157,7 +166,10 @@ const isFit = (channel: InboundChannel, limits: typeof PEER_LIMITS, amountMsat: 
   channel.cltvExpiryDelta <= limits.cltvExpiryDelta &&
   channel.htlcMinimumMsat <= minOf(channel.htlcMaximumMsat, amountMsat ?? channel.htlcMaximumMsat);
 
-/** Rounds down to one significant digit, so that a path's maximum reveals neither a balance nor a channel's limit. */
+/**
+ * Rounds an amount down to one significant digit. This keeps a blinded path's HTLC maximum from revealing the exact
+ * balance or HTLC limit of a channel.
+ */
 export function roundedDown(amountMsat: Msat): Msat {
   const unit = 10n ** BigInt(amountMsat.toString().length - 1);
   return amountMsat - (amountMsat % unit);

@@ -31,7 +31,10 @@ interface PlannedPath {
 const TRAVEL_BLOCKS = 3;
 /** A payer may add up to this many blocks to an expiry, to hide how far away the payee is. */
 const SHADOW_BLOCKS = 1_008;
-/** Half the target block time, so that a path outlasts its invoice even if blocks are mined twice as fast. */
+/**
+ * The block interval that we assume when we compute a blinded path's expiry height. We use half the target block time,
+ * so that the path outlasts its invoice even if blocks are mined twice as fast.
+ */
 const SECONDS_PER_FAST_BLOCK = 300;
 const FREE: PaymentRelay = { cltvExpiryDelta: 0, feeProportionalMillionths: 0, feeBaseMsat: 0n };
 

@@ -1,9 +1,10 @@
 import type { Msat } from '../../../../protocols/units.ts';
 
 /**
- * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts. Each period
- * is a sliding window. With calendar days, a token could spend its whole budget just before midnight and again just
- * after.
+ * How long a completed payment counts against a budget, in milliseconds. A payment in flight always counts.
+ *
+ * Each period is a sliding window. If we used calendar days instead, an API token could spend its whole budget just
+ * before midnight, and again just after midnight.
  */
 export const periodsMs = {
   hour: 3_600_000,
@@ -28,6 +29,6 @@ export interface Spender {
 }
 
 export interface Spenders {
-  /** Finds a token by its number. Throws if it has expired or was revoked. */
+  /** Returns the API token with this `id`. Throws if the token has expired or was revoked. */
   valid(id: number): Spender;
 }

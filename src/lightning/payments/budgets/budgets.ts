@@ -10,8 +10,8 @@ import type { PaymentStore, StoredPayment } from '../storage/payment-store.ts';
 import { periodsMs, type Spenders, type Spender } from './budget.ts';
 
 /**
- * Returns the amount that a payment counts against the budget of its API token. Refunds do not count, since a refund
- * can never exceed what we received for the original invoice.
+ * Returns how much of its API token's budget a payment uses up. Refunds use no budget, since a refund can never exceed
+ * what we received for the original invoice.
  */
 export const chargeOf = (payment: Pick<StoredPayment, 'state' | 'data' | 'search' | 'refundOf'>): Msat =>
   payment.refundOf === undefined ? costOf(payment) : 0n;
@@ -43,12 +43,13 @@ export interface BudgetsOptions {
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
   /**
-   * Returns the amount that a token has locked in stream channels, plus what those channels have cost since `sinceMs`.
+   * Returns the amount that an API token has locked in stream channels, plus the cost of those channels since
+   * `sinceMs`.
    */
   readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
 }
 
-/** Enforces the budgets of restricted tokens. */
+/** Enforces the spending budgets of restricted API tokens. */
 export class Budgets {
   readonly #options: BudgetsOptions;
 
@@ -57,14 +58,18 @@ export class Budgets {
   }
 
   /**
-   * Throws `PaymentError` `budget_exceeded` if the payment may cost more than its token may spend now, and `TokenError`
-   * if the token is no longer valid. The full-access token has no budget.
+   * Checks a payment against the budget of its API token. The full-access token has no budget. Throws one of:
+   * - `PaymentError` with the code `budget_exceeded`, if the payment could cost more than the remaining budget
+   * - `TokenError`, if the token is no longer valid
    */
   check(payment: LivePayment): void {
     if (payment.tokenId !== undefined) this.#require(payment.tokenId, liveCharge(payment), 'the payment');
   }
 
-  /** Throws as `check` does if a stream channel would lock more than its token may spend now. */
+  /**
+   * Checks that the API token has enough budget left to lock `neededMsat` in a stream channel. Throws the same errors
+   * as `check`.
+   */
   checkLock(tokenId: number, neededMsat: Msat): void {
     this.#require(tokenId, neededMsat, 'the stream channel');
   }
@@ -75,8 +80,8 @@ export class Budgets {
   }
 
   /**
-   * Throws `PaymentError` `budget_exceeded` if the purchase could exceed the payer's daily limits. Like token budgets,
-   * these limits use a sliding window, here of 24 hours.
+   * Throws `PaymentError` with the code `budget_exceeded` if the purchase could exceed the payer's daily limits. Like
+   * the budgets of API tokens, these limits use a sliding window. The window is 24 hours long.
    */
   checkPurchase(payment: LivePayment, terms: PurchaseTerms): void {
     const neededMsat = liveCharge(payment);
@@ -143,7 +148,10 @@ export class Budgets {
     );
   }
 
-  /** Returns the cost of a token's purchases and allowances in the last 24 hours, optionally for one host. */
+  /**
+   * Returns how much of an API token's daily limit was used in the last 24 hours. This includes purchases of HTTP
+   * resources, and amounts reserved for stream channels. Pass `host` to restrict the total to one host.
+   */
   #boughtMsat(tokenId: number | undefined, host: string | undefined): Msat {
     const { purchases, live, clock } = this.#options;
     const sinceMs = clock.now() - periodsMs.day;

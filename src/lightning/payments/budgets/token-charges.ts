@@ -2,21 +2,23 @@ import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
 import { Archived } from '../storage/archived.ts';
 
-/** The total cost of a token's payments that completed after `sinceMs`. */
+/** The total cost of all payments that one API token completed after `sinceMs`. */
 interface Window {
   readonly sinceMs: number;
   chargedMsat: Msat;
 }
 
 /**
- * If the window has moved by more than this, we recompute its sum from scratch. An incremental update must read the
- * payments that have left the window. After a long gap, those payments may already have been archived.
+ * The largest time step for which we update a token's cached spending total incrementally. After a longer gap, we
+ * recompute the total from scratch. An incremental update subtracts the payments that have left the time window, but
+ * after a long gap those payments may already be archived.
  */
 const LONGEST_SLIDE_MS = 3_600_000;
 
 /**
- * Sums the cost of completed payments per token. Every payment needs this sum for its budget check, so the sum is
- * cached as a sliding window. Each call reads only the payments that left the window since the previous call.
+ * Sums the cost of completed payments per API token. Every payment needs this sum for its budget check, so we cache the
+ * sum for a sliding time window. Each call to `since` reads only the payments that have left the window after the
+ * previous call.
  */
 export class TokenCharges {
   readonly #database: Database;
@@ -26,7 +28,7 @@ export class TokenCharges {
     this.#database = database;
   }
 
-  /** Returns the total cost of a token's payments that completed after `sinceMs`. */
+  /** Returns the total cost of all payments that the API token completed after `sinceMs`. */
   since(tokenId: number, sinceMs: number): Msat {
     const last = this.#windows.get(tokenId);
     const chargedMsat =
@@ -38,15 +40,18 @@ export class TokenCharges {
   }
 
   /**
-   * Adds the cost of a completed payment to the cached sum. A payment can complete a second time only after it has
-   * failed. A failed payment costs 0, so no cost is counted twice.
+   * Adds the cost of a completed payment to the token's cached sum. A payment that fails and is then retried completes
+   * more than once. Its cost is still counted only once, because a failed payment costs 0.
    */
   add(tokenId: number, finishedAtMs: number, chargedMsat: Msat): void {
     const window = this.#windows.get(tokenId);
     if (window !== undefined && finishedAtMs > window.sinceMs) window.chargedMsat += chargedMsat;
   }
 
-  /** Clears the cached sums. After a turn is discarded, they may include payments that were rolled back. */
+  /**
+   * Clears the cached sums. Call this after a turn is discarded, since the sums may include payments that were rolled
+   * back.
+   */
   reset(): void {
     this.#windows.clear();
   }
@@ -58,7 +63,7 @@ export class TokenCharges {
       afterMs,
       untilMs,
     );
-    // Only a lifetime (`total`) budget includes archived payments.
+    // Add the archived payments only for a lifetime budget (the period `total`), whose window starts at time 0.
     const isTotal = afterMs === 0 && untilMs > 0;
     const archivedMsat = isTotal ? new Archived(this.#database).total('charges', tokenId).amountMsat : 0n;
     return (sums?.charged_msat ?? 0n) + archivedMsat;

@@ -40,8 +40,8 @@ export interface CircuitsOptions extends ForwardQueueOptions {
 const REFERENCE = 'forward/';
 
 /**
- * Manages the unfinished circuits. A circuit links the incoming and outgoing HTLC of a forward. The number of circuits
- * is bounded by the HTLCs in our channels.
+ * Manages the unfinished circuits. A circuit links the incoming and outgoing HTLCs of a forward. There can be no more
+ * circuits than there are HTLCs in our channels.
  */
 export class Circuits {
   readonly held: HeldForwards;
@@ -51,8 +51,8 @@ export class Circuits {
   readonly #byOutgoing = new Map<string, LiveCircuit>();
   readonly #touched = new Set<LiveCircuit>();
   /**
-   * The circuits that have requested an outgoing HTLC and await the channel's response. The response is due within the
-   * same turn.
+   * The circuits that have asked a channel to offer an HTLC, and are waiting for its response. The channel is expected
+   * to respond within the same turn.
    */
   readonly #asking = new Set<LiveCircuit>();
 
@@ -97,7 +97,10 @@ export class Circuits {
     return this.#tell(circuit, { type: 'htlcReceived' });
   }
 
-  /** Handles `htlcOffered` for the request `reference`. Returns false if no circuit made that request. */
+  /**
+   * Handles a channel's `htlcOffered` response. `reference` identifies the request that the channel is answering.
+   * Returns false if no circuit made that request.
+   */
   offered(reference: string, { id }: HtlcDetails): boolean {
     return this.#tell(this.#byReference(reference), { type: 'htlcOffered', id });
   }
@@ -157,12 +160,13 @@ export class Circuits {
   }
 
   /**
-   * Runs at the start of a turn. Handles circuits that requested an outgoing HTLC in an earlier turn but got no
-   * response. To find out whether the HTLC was offered, we search the channel's HTLCs for the circuit's onion, which is
-   * unique.
+   * Runs at the start of a turn. Handles circuits that asked a channel to offer an HTLC in an earlier turn, but got no
+   * response. To find out whether the HTLC was offered, we look in the channel for an HTLC with the circuit's onion.
+   * This works because every onion is unique.
    */
   reconcile(): void {
-    // Iterate over a copy, to skip circuits that make a new request during the loop.
+    // Iterate over a copy, because a circuit may request an outgoing HTLC during this loop. Such a new request must not
+    // be treated as unanswered.
     const unanswered = [...this.#asking];
     for (const circuit of unanswered) {
       const { data } = circuit.actor;
@@ -173,7 +177,7 @@ export class Circuits {
     }
   }
 
-  /** After a restart, publishes the loss warnings of unfinished forwards again, since their funds are still at risk. */
+  /** After a restart, warns again about each unfinished forward whose funds are still at risk. */
   repeatWarnings(): void {
     for (const circuit of this.#byIncoming.values()) this.#options.currentTurn.afterCommit(() => this.#warn(circuit));
   }
@@ -232,8 +236,9 @@ export class Circuits {
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
       this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
-    // If we have just restarted and the peer has not reconnected yet, treat its channel as usable. The forward then
-    // waits instead of failing. This matters because lnd payers avoid a route for a long time after one failure.
+    // If we have just restarted and the outgoing peer has not reconnected yet, treat its channel as usable, so that the
+    // forward is queued instead of failed. A failure would be costly, because lnd payers avoid a route for a long time
+    // after one failure.
     if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
@@ -261,7 +266,10 @@ export class Circuits {
     });
   }
 
-  /** Returns the outgoing HTLCs that are requested but not yet offered. Skips the circuit `except`. */
+  /**
+   * Returns the outgoing HTLCs that circuits have requested, but that their channels have not offered yet. The circuit
+   * passed as `except` is skipped.
+   */
   asked(except?: LiveCircuit): OutgoingHtlc[] {
     return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);
   }
@@ -286,7 +294,10 @@ export class Circuits {
     else this.#admit(circuit, request.next, this.#named(actor.data));
   }
 
-  /** Finds the circuit of an outgoing HTLC that was fulfilled after we had already failed the circuit. */
+  /**
+   * Looks up a failed circuit by its outgoing HTLC. We need this lookup if the outgoing HTLC is fulfilled after we have
+   * already failed the incoming HTLC.
+   */
   #failedBefore({ channelIndex, id }: HtlcLocation): LiveCircuit | undefined {
     const row = this.#options.store.failedByOutgoingHtlc(channelIndex, id);
     return row && restoredCircuit(row, undefined);

@@ -37,7 +37,10 @@ export class ForwardQueue {
   readonly #paused = new Set<Lane<LiveCircuit>>();
   readonly #resume: (key: string) => void;
 
-  /** `resume` is called with the key of a waiting circuit when its lane has room, or when the wait times out. */
+  /**
+   * `resume` is called with the key of a queued circuit, either when the circuit may proceed or when its wait times
+   * out.
+   */
   constructor(options: ForwardQueueOptions, resume: (key: string) => void) {
     this.lanes = new Lanes(options);
     this.awaitsPeer = options.awaitsPeer ?? (() => false);
@@ -83,7 +86,10 @@ export class ForwardQueue {
     }
   }
 
-  /** Updates the lanes after a circuit changed state or channel, and gives any freed slot to a waiting circuit. */
+  /**
+   * Call this after a circuit has changed its state or its outgoing channel. Updates the counts for the jamming limits.
+   * If the change freed an HTLC slot, a waiting circuit gets that slot.
+   */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { lane, key, actor, createdAtMs } = circuit;
     const [from, to] = [before && PLACES[before], PLACES[actor.state]];

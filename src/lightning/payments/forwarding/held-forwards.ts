@@ -11,7 +11,10 @@ import type { LiveCircuit } from './live-circuit.ts';
 
 /** The longest time that we hold an HTLC while it waits for a just-in-time channel (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
-/** There is no `channel_update` for the reserved short channel id of a just-in-time channel. */
+/**
+ * The empty `channel_update` for failure messages. The short channel id reserved for a just-in-time channel has no real
+ * update.
+ */
 const NO_UPDATE = new Uint8Array();
 
 /**
@@ -21,7 +24,10 @@ const NO_UPDATE = new Uint8Array();
 export interface ForwardHolder {
   /** Returns true if this id is reserved for a just-in-time channel. Forwards to such an id must be held. */
   isReserved(shortChannelId: bigint): boolean;
-  /** Returns whether a channel's opening fee is still unpaid. Such a channel must not carry ordinary forwards. */
+  /**
+   * Returns true if the opening fee of a just-in-time channel is still unpaid. Until the fee is paid, the channel must
+   * not carry ordinary forwards.
+   */
   isUnpaid(channelIndex: number): boolean;
   partHeld(): void;
   /** Called when the outgoing HTLC of a forward over this channel is resolved, or is rejected by the channel. */
@@ -74,15 +80,16 @@ export class HeldForwards {
   }
 
   /**
-   * Returns the held parts, oldest first. After a restart, a part is listed only once we have decoded its onion again.
+   * Returns the forwards that are waiting for a just-in-time channel, oldest first. After a restart, a forward is
+   * omitted until we have decoded its onion again.
    */
   parts(): HeldPart[] {
     return [...this.#circuits.values()].flatMap(({ key, actor, request }) => (request ? [{ key, ...actor.data }] : []));
   }
 
   /**
-   * Forwards a held part. We charge no routing fee, since the invoice's route hint specifies a fee of zero (bLIP 52,
-   * "3. Invoice Generation").
+   * Forwards an HTLC that was waiting for a just-in-time channel. We charge no routing fee, since the invoice's route
+   * hint specifies a fee of zero (bLIP 52, "3. Invoice Generation").
    */
   release(key: string, { channelIndex, cltvExpiryDelta, extraFeeMsat }: Release): void {
     const circuit = this.#circuits.get(key);
@@ -91,7 +98,8 @@ export class HeldForwards {
     circuit.lane = this.#queue.laneOf(request.channelIndex, channelIndex);
     const isUnpaid = this.holder?.isUnpaid(channelIndex) === true;
     const admission = isUnpaid ? 'pass' : this.#queue.admission(circuit, channelIndex);
-    // These limits always pass. The channel checks its real limits when we ask it to offer the HTLC.
+    // Use placeholder limits that the HTLC always satisfies. The channel checks its real limits when we ask it to offer
+    // the HTLC.
     const limits = { htlcMinimumMsat: 0n, htlcMaximumMsat: request.next.amountMsat };
     const policy = { feeBaseMsat: 0, feeProportionalMillionths: 0, cltvExpiryDelta, ...limits };
     const isUsable = this.#mayForward(circuit, channelIndex);
@@ -111,7 +119,10 @@ export class HeldForwards {
     if (circuit !== undefined) this.#send(circuit, { type: 'noChannel', failure });
   }
 
-  /** Must be called when a circuit was loaded or got an event. */
+  /**
+   * Updates the set of held circuits, and notifies the `ForwardHolder`. Must be called whenever a circuit is loaded or
+   * has processed an event.
+   */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { key, actor, createdAtMs } = circuit;
     if (actor.state === 'held') {

@@ -10,7 +10,7 @@ import type { Clock } from '../../../common/runtime/clock.ts';
 import type { PaymentsNotice } from '../records.ts';
 import type { ChannelDirectory } from '../switch/directory.ts';
 
-/** The fields of a forward that a lane uses. */
+/** The fields of a forward that `Lane` needs in order to track an incoming peer's use of an outgoing channel. */
 export interface LaneForward {
   readonly createdAtMs: number;
   readonly amountMsat: Msat;
@@ -70,15 +70,20 @@ export class Lane<Forward extends LaneForward> implements PeerUse {
 
 const laneKey = (peer: NodeId, channelIndex: number): string => `${peer}/${channelIndex}`;
 
-/** `passing`: the forward has an outgoing HTLC. `waiting`: it is queued. Undefined in all other states. */
+/**
+ * The stage of a forward, for the purpose of jamming limits:
+ * - `passing`: the forward has an outgoing HTLC, or has requested one.
+ * - `waiting`: the forward is queued.
+ * - undefined: any other state.
+ */
 export type Place = 'passing' | 'waiting' | undefined;
 
-/** The numbers for the node's metrics. */
+/** Counts of queued, stuck and rejected forwards, for the node's jamming metrics. */
 export interface LaneCounts {
   readonly waiting: number;
   readonly heldCount: number;
   readonly heldMsat: Msat;
-  /** The number of forwards rejected since startup, by the limit that they exceeded. */
+  /** The number of forwards rejected since startup, counted separately for each jamming limit. */
   readonly refused: Readonly<Record<ShareLimit, number>>;
 }
 

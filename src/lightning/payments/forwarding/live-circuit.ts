@@ -1,4 +1,7 @@
-/** A circuit in memory: its actor, and the data needed to store and queue it. */
+/**
+ * The in-memory form of a circuit, which pairs the incoming and outgoing HTLCs of a forward. Includes the circuit's
+ * actor, and the data needed to store and queue the circuit.
+ */
 import {
   createCircuit,
   restoreCircuit,
@@ -20,17 +23,20 @@ export interface LiveCircuit extends Omit<StoredCircuit, 'state' | 'data'>, Lane
   readonly key: string;
   readonly actor: LiveActor<CircuitEvent, CircuitEffect, CircuitState, CircuitData>;
   /**
-   * The lane changes if we choose another outgoing channel. Undefined if the incoming or outgoing channel is unknown.
+   * The lane (incoming peer and outgoing channel) whose jamming limits apply to this forward. The lane changes if we
+   * choose another outgoing channel. Undefined if the incoming or outgoing channel is unknown.
    */
   lane: Lane<LiveCircuit> | undefined;
   /**
-   * The decoded request, kept so that a delayed forward can proceed later. It is not persisted. After a restart, we
-   * therefore fail queued forwards. For a forward that waits for a just-in-time channel, we decode the onion again.
+   * The incoming HTLC and its decoded onion, kept so that a delayed forward can proceed later. This field is not
+   * persisted, which has two consequences after a restart:
+   * - We fail any forward that was queued.
+   * - If a forward is waiting for a just-in-time channel, we decode its onion again.
    */
   request: ForwardRequest | undefined;
   /**
-   * Decodes the onion of a circuit that was restored from disk. Available once the incoming channel has reported the
-   * HTLC again.
+   * Decodes the incoming onion again, for a circuit that was restored from disk. This function is set when the incoming
+   * channel repeats its `htlcReceived` notice after the restart.
    */
   readAgain?: () => ForwardRequest | undefined;
   /** True if the outgoing HTLC was dropped because the node restarted before signing it into a commitment. */

@@ -4,8 +4,9 @@ import type { LiveCircuit } from './live-circuit.ts';
 /**
  * Lets a circuit retry its outgoing HTLC, if a restart dropped that HTLC before we signed it into a commitment.
  *
- * Our database might be stale, in which case the HTLC may really have been sent or failed long ago. To rule that out,
- * we retry only after both channels are reestablished, and only over the original outgoing channel.
+ * Our database might be stale, in which case we may in fact have forwarded or failed the HTLC long ago. To rule that
+ * out, we wait until both the incoming and the outgoing channel are reestablished. We also retry only over the original
+ * outgoing channel.
  */
 export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory): void {
   const { incoming, outgoing } = circuit.actor.data;
@@ -14,8 +15,8 @@ export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory):
     channels.some(({ channelIndex, isOffline }) => channelIndex === index && isOffline !== true);
   if (!isOnline(incoming.channelIndex) || !isOnline(outgoing.channelIndex)) return;
   const request = circuit.readAgain?.();
-  // If the onion's amount differs from the stored amount, we had deducted an LSP fee. Do not retry such a forward,
-  // since the new HTLC would not declare the deduction.
+  // If the amount in the onion differs from the stored outgoing amount, then we deducted an LSP fee from this forward.
+  // Do not retry such a forward, since the new HTLC would not declare the deduction.
   if (request?.next.amountMsat !== outgoing.amountMsat) return;
   circuit.request = request;
   for (const { channelIndex } of channels)

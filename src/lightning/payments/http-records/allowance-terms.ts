@@ -1,7 +1,10 @@
-/** Types and constants for allowances. Both the node and paying clients use them, including clients in a browser. */
+/**
+ * Types and constants for allowances, which reserve part of a daily budget for stream channel payments. This file is
+ * shared by the node and by paying clients, including clients in a browser.
+ */
 import type { Msat } from '../../../../protocols/units.ts';
 
-/** A client's running totals in a stream channel. */
+/** The running totals of a client's payments over a stream channel. */
 export interface Standing {
   readonly totalMsat: Msat;
   readonly spentMsat: Msat;
@@ -9,5 +12,8 @@ export interface Standing {
   readonly unservedMsat: Msat;
 }
 
-/** An allowance is valid for this long after the client first requested it. */
+/**
+ * How long an allowance stays valid, counted from the client's first request for it. An allowance reserves part of the
+ * daily budget for stream channel payments.
+ */
 export const ALLOWANCE_MS = 600_000;

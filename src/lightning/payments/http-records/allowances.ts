@@ -16,8 +16,8 @@ export interface AllowanceRecord extends Buyer {
 
 /**
  * Stores allowances: the amounts that clients may spend through stream channels. The node does not see the individual
- * payments. For the daily limits, it therefore assumes that each allowance is spent in full, at the moment of its
- * expiry.
+ * payments in those channels. To enforce the daily limits, we therefore treat each allowance as if its full amount were
+ * spent at its expiry time.
  */
 export class Allowances {
   readonly #database: Database;
@@ -33,8 +33,8 @@ export class Allowances {
   }
 
   /**
-   * Returns the total of a token's allowances with an expiry later than `sinceMs`. Pass `host` to restrict the total to
-   * one host.
+   * Returns the total that an API token has reserved for stream channels. Only allowances that expire after `sinceMs`
+   * are included. Pass `host` to restrict the total to one host.
    */
   since(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ amount_msat: Msat }>(
@@ -48,8 +48,8 @@ export class Allowances {
   }
 
   /**
-   * Returns the highest running totals that were reported for `channel` by any client using this token. Returns
-   * undefined if there is no report.
+   * Returns the running totals of the stream channel `channel`, or undefined if no client has reported any. Of all
+   * reports made with this API token, we use the one with the highest `totalMsat`.
    */
   standingOf(tokenId: number | undefined, channel: string): Standing | undefined {
     const row = this.#database.get<{ total_msat: Msat; spent_msat: Msat; unserved_msat: Msat }>(
@@ -61,7 +61,10 @@ export class Allowances {
     return row && { totalMsat: row.total_msat, spentMsat: row.spent_msat, unservedMsat: row.unserved_msat };
   }
 
-  /** Inserts or updates an allowance. An update does not change its host, channel or expiry. */
+  /**
+   * Inserts or updates an allowance (a budget reservation for stream channels). An existing allowance keeps its host,
+   * channel and expiry.
+   */
   set({ tokenId, id, host, amountMsat, channel, standing }: AllowanceRecord, nowMs: number): void {
     this.#database.run(
       `INSERT INTO allowances (token_id, id, host, channel, amount_msat, until_ms, total_msat, spent_msat, unserved_msat)
@@ -81,7 +84,7 @@ export class Allowances {
     );
   }
 
-  /** Deletes the allowances that expired at or before `sinceMs`. */
+  /** Deletes the allowances (budget reservations for stream channels) that expired at or before `sinceMs`. */
   forget(sinceMs: number): void {
     this.#database.run('DELETE FROM allowances WHERE until_ms <= ?', sinceMs);
   }

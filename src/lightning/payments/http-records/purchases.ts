@@ -22,7 +22,9 @@ export interface PurchaseTerms {
   readonly perHostDayMsat?: Msat;
 }
 
-/** Identifies the daily limits that apply to a purchase: the paying token, and the host that is paid. */
+/**
+ * The API token that pays for a purchase, and the host being paid. Together they determine which daily limits apply.
+ */
 export interface Buyer {
   /** The restricted token that pays, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
@@ -38,7 +40,7 @@ export interface Usage {
 
 export interface PurchaseRecord extends Buyer, Usage {
   readonly paymentHash: Uint8Array;
-  /** Origin and path. */
+  /** The origin and path of the purchased resource's URL. */
   readonly url: string;
   readonly status: PaymentStatus;
   readonly amountMsat: Msat;
@@ -109,7 +111,7 @@ export class Purchases {
   readonly #database: Database;
   /** The purchases that began in this turn and are not on disk yet, by payment hash. */
   readonly #begun = new Map<string, Buyer & Pick<PurchaseTerms, 'url' | 'challenge'>>();
-  /** The buyer of each purchase whose payment is in memory. */
+  /** For each in-memory payment that pays for an HTTP resource: the paying API token, and the host being paid. */
   readonly #buyers = new WeakMap<LivePayment, Buyer>();
 
   constructor(database: Database) {
@@ -125,13 +127,16 @@ export class Purchases {
     this.#begun.set(payment.key, { ...buyer, challenge: terms.challenge });
   }
 
-  /** Restores a payment's buyer when the payment resumes after a restart, or is retried without `PurchaseTerms`. */
+  /**
+   * Restores the link between a payment and its `Buyer` (the paying API token and the host being paid). Called when the
+   * payment resumes after a restart, or is retried without `PurchaseTerms`.
+   */
   resume(payment: LivePayment): void {
     const buyer = this.#begun.get(payment.key) ?? this.get(payment.actor.data.paymentHash);
     if (buyer !== undefined) this.#buyers.set(payment, buyer);
   }
 
-  /** Returns the payment's buyer, or undefined if the payment is not for a purchase. */
+  /** Returns the paying API token and the host being paid, or undefined if the payment is not for an HTTP resource. */
   buyerOf(payment: LivePayment): Buyer | undefined {
     return this.#buyers.get(payment);
   }
@@ -251,8 +256,9 @@ export class Purchases {
   }
 
   /**
-   * Stores the payer's usage report. Concurrent reports may arrive out of order, so we ignore a report that has fewer
-   * requests than the stored report. Amounts are capped at the amount of the purchase.
+   * Stores the payer's report on how much prepaid credit it has used. Concurrent reports may arrive out of order, so we
+   * ignore a report if its `requests` count is lower than the stored count. Amounts are capped at the amount of the
+   * purchase.
    */
   update(paymentHash: Uint8Array, { requests, spentMsat, leftMsat }: Usage, isClosed: boolean | undefined): void {
     this.#database.run(

@@ -6,7 +6,7 @@ import { readPage, type Condition } from '../storage/list-page.ts';
 import { tradeMigrations } from './schema.ts';
 import { readDays, readSums, type PageOfSums } from './sums.ts';
 
-/** A number of requests sold, and their total price. */
+/** How many HTTP requests a paywall sold, and their total price. */
 export interface Sold {
   readonly requests: number;
   readonly amountMsat: Msat;
@@ -75,8 +75,8 @@ const QUARTER_MS = 900_000;
 const MAX_SOLD_MSAT = toMsat(MAX_SATOSHIS);
 
 /**
- * Stores the sales of the owner's paywalls, by route and 15-minute interval. A busy route adds about 35,000 rows a
- * year.
+ * Stores the sales of the owner's paywalls, with one row per HTTP route and 15-minute interval. A busy route adds about
+ * 35,000 rows a year.
  */
 export class Sales {
   readonly #database: Database;

@@ -4,7 +4,7 @@ import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
 import { all, parametersOf, within, type Condition } from '../storage/list-page.ts';
 
 export interface PageOfSums<Row> {
-  /** The number of groups, on all pages. */
+  /** The total number of groups across all pages. */
   readonly total: number;
   readonly rows: readonly Row[];
   /** The `cursor` of the next page; undefined on the last page. */

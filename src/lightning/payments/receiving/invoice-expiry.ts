@@ -27,7 +27,7 @@ export class InvoiceExpiry {
     this.#options = options;
   }
 
-  /** Called for a newly opened invoice. Resets the timer only if this invoice is the next to expire. */
+  /** Called when an invoice becomes open. Resets the expiry timer only if this invoice is the next to expire. */
   opened(expiresAtMs = Infinity): void {
     if (expiresAtMs < (this.#options.timers.timeOf('expiry') ?? Infinity)) this.watch();
   }

@@ -48,7 +48,10 @@ export interface InvoiceRequest {
    */
   readonly hiding?: Hiding;
   readonly jit?: JitHint;
-  /** A custom encoder for an invoice with blinded paths, such as BOLT 12. If it throws, no invoice is created. */
+  /**
+   * A custom encoder for an invoice with blinded paths, for example a BOLT 12 invoice. If the encoder throws, no
+   * invoice is created.
+   */
   readonly write?: (terms: BlindedTerms) => string;
 }
 
@@ -76,7 +79,8 @@ export interface BlindedTerms {
 
 export interface HoldTerms {
   /**
-   * The payment hash, if the node's owner keeps the preimage. If left out, this node generates and stores the preimage.
+   * Set this payment hash if the node's owner keeps the preimage outside the node. If the hash is omitted, the node
+   * generates and stores the preimage itself.
    */
   readonly paymentHash?: Uint8Array;
   /** The owner gets at least this many blocks to settle or cancel the payment. The default is one day's worth. */
@@ -116,8 +120,8 @@ export const DEFAULT_HOLD_BLOCKS = 144;
 /** BOLT 11, "Feature Bits": this node accepts multi-part payments (MPP). */
 const FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required', basic_mpp: 'optional' });
 /**
- * The invoice features without MPP, for a just-in-time channel (bLIP 52). We use them if the LSP does not know the
- * payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
+ * Invoice features that disallow MPP. We use these features for a just-in-time channel (bLIP 52) if the LSP does not
+ * know the payment's amount. Without the amount, the LSP could not tell when all parts have arrived.
  */
 const ONE_PART_FEATURES = encodeFeatures({ var_onion_optin: 'required', payment_secret: 'required' });
 /** bLIP 52: extra CLTV delta for blocks that are mined while the LSP opens the channel. */
@@ -161,12 +165,12 @@ export function makeInvoice(options: InvoiceMakerOptions, request: InvoiceReques
     encodeInvoice({ blindedPaths: paths, features: BLINDED_INVOICE_FEATURES, ...fields }, (hash) =>
       secp256k1.signRecoverable(hash, randomBytes(32)),
     );
-  // The payment secret is derived from the `path_id`, and payers never learn it. A payer therefore cannot test whether
-  // we are the payee by paying us directly, outside the blinded paths.
+  // Payers never learn the payment secret, because we derive it from the encrypted `path_id`. Without the secret, a
+  // payer cannot bypass the blinded paths and pay us directly to test whether we are the payee.
   return { text, paymentSecret: secretOfPath(secret), isHidden, ...made };
 }
 
-/** Encodes an unblinded invoice again, with up-to-date route hints. */
+/** Re-encodes an invoice with up-to-date route hints. Only for invoices without blinded paths. */
 export function rewriteInvoice(options: InvoiceMakerOptions, stored: StoredInvoice, jit: JitHint | undefined): string {
   const { paymentSecret = new Uint8Array(), expiresAtMs = 0, minFinalCltvExpiryDelta } = stored.data;
   const timestamp = Math.floor(stored.createdAtMs / 1_000);

@@ -16,8 +16,8 @@ const STATUS: Readonly<Record<InvoiceState, InvoiceStatus>> = {
 };
 
 /**
- * Returns the invoice status that the API reports. A hold invoice stays `open` until all MPP parts have arrived,
- * because the owner may deliver the goods as soon as the status is `accepted`.
+ * Returns the invoice status that the API reports. A partly paid hold invoice is reported as `open`. Reporting it as
+ * `accepted` would be unsafe, because that status may prompt the owner to deliver the goods.
  */
 export const statusOf = ({ state, data }: Pick<StoredInvoice, 'state' | 'data'>): InvoiceStatus =>
   state === 'collecting' && data.isHold ? 'open' : STATUS[state];

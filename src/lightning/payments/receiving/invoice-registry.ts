@@ -148,8 +148,8 @@ export class InvoiceRegistry {
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
-      // Settling obliges the invoice's creator to deliver the goods. A restricted token may therefore settle somebody
-      // else's invoice only by providing the preimage.
+      // Settling obliges the invoice's creator to deliver the goods. A caller with a restricted API token must
+      // therefore provide the preimage to settle somebody else's invoice.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
         throw new PaymentError(
           'invoice_of_another',
@@ -159,8 +159,8 @@ export class InvoiceRegistry {
       invoice.preimage = preimage;
       const [blockHeight, nowMs] = [directory.blockHeight(), clock.now()];
       this.#send(invoice, { type: 'settle', blockHeight, nowMs, isLost: isLost(invoice, directory) });
-      // If a part was lost on chain or is too close to its expiry, the statechart has canceled the invoice instead of
-      // settling it.
+      // The `settle` event may have canceled the invoice instead of settling it. That happens if a part was lost on
+      // chain or is too close to its expiry.
       if (!isPaid(invoice)) throw notAccepted(storedInvoice(invoice));
     }
     return invoiceRecord(storedInvoice(invoice));
@@ -201,9 +201,10 @@ export class InvoiceRegistry {
       : store.archived.invoice(htlc.paymentHash)?.substituteHash;
     const known = substitute === undefined ? named : this.#find(substitute);
     const made = known ?? spontaneousInvoice(htlc.paymentHash, payload, clock.now(), substitute);
-    // Fail the HTLC if it matches no invoice and is not a valid keysend payment. Also fail it if its hash belongs to an
-    // archived invoice. The preimage of an archived invoice is public, so anybody could reuse that preimage in a
-    // keysend payment.
+    // Fail the HTLC in either of these cases:
+    // - It matches no invoice, and is not a valid keysend payment.
+    // - Its hash belongs to an archived invoice. The preimage of such an invoice is public, so anybody could reuse that
+    //   preimage in a keysend payment.
     if (made === undefined || (known === undefined && store.archived.invoice(substitute ?? htlc.paymentHash)))
       return upstream.fail(part, sharedSecret, unknownDetails(part, blockHeight));
     const invoice = known ?? this.#add(made);

@@ -6,11 +6,11 @@ import type { Msat } from '../../../../protocols/units.ts';
 /** Implemented by the LSP client, which decides what may be received over just-in-time channels (bLIP 52). */
 export interface JitGate {
   /**
-   * Returns a promise if we must look for the channel's funding transaction before we process the HTLC. The promise
-   * resolves when the lookup is done, and never rejects.
+   * Looks up the channel's funding transaction, if that is necessary before we process the HTLC. Returns undefined if
+   * no lookup is needed. Otherwise returns a promise that resolves when the lookup is done. The promise never rejects.
    */
   fundingCheck(channelIndex: number, htlc: HtlcDetails): Promise<void> | undefined;
-  /** Returns whether the HTLC is within the owner's limit on funds entrusted to LSPs. */
+  /** Returns whether we may accept the HTLC, given the owner's limit on how much money we entrust to LSPs. */
   admits(channelIndex: number, htlc: HtlcDetails, isForward: boolean): boolean;
   /**
    * Returns whether we may receive a payment with this hash over the channel. Over a new just-in-time channel, we

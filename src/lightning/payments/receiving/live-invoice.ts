@@ -24,7 +24,7 @@ export interface LiveInvoice extends Omit<StoredInvoice, 'state' | 'data' | 'pre
   /** May be undefined for a hold invoice, since the owner can withhold the preimage until settlement. */
   preimage: Uint8Array | undefined;
   readonly partSecrets: Map<string, Uint8Array>;
-  /** The parts as they are on disk. Undefined if the invoice is not stored yet. */
+  /** The invoice's HTLCs as last saved to disk. Undefined if the invoice is not stored yet. */
   savedParts: readonly InvoicePart[] | undefined;
 }
 
@@ -93,11 +93,11 @@ export function spontaneousInvoice(
 }
 
 /**
- * Returns a secret substitute for the payment hash if an HTLC matches a blinded invoice but bypassed the invoice's
- * blinded paths. The caller looks up and records the HTLC under the substitute hash, so we behave as if the invoice did
- * not exist.
+ * Hides a blinded invoice from an HTLC that has the right payment hash but did not arrive over the invoice's blinded
+ * paths. For such an HTLC, returns a secret substitute for the payment hash. The caller looks up and records the HTLC
+ * under the substitute hash, so we behave as if the invoice did not exist.
  *
- * This protects our identity. After paying the invoice, a payer could reuse its preimage in keysend payments to many
+ * This protects our identity. After paying the invoice, a payer could reuse the preimage in keysend payments to many
  * nodes. Without the substitute, we would be the only node to reject the keysend payment, and the payer would learn
  * that the invoice was ours.
  */

@@ -17,8 +17,8 @@ export const orderMigrations: readonly Migration[] = [
 /** An invoice with a checkout page. An order stores no status, because its status is always the invoice's status. */
 export interface Order {
   /**
-   * The secret in the checkout URL. The payment hash cannot serve as this secret, since every node on the route learns
-   * it.
+   * The secret in the checkout URL. The payment hash cannot serve as this secret, since every node on the payment's
+   * route learns the hash.
    */
   readonly orderId: string;
   readonly paymentHash: Uint8Array;

@@ -52,7 +52,7 @@ const WHY: Readonly<Record<InvoiceStatus, string>> = {
     'it is canceled, and any held payment was returned to the payer or was lost in a force close: do not deliver',
 };
 
-/** Creates the error for an invoice without an accepted payment to settle. */
+/** Creates the error for an attempt to settle an invoice that has no accepted payment. */
 export function notAccepted(invoice: StoredInvoice): PaymentError {
   const status = statusOf(invoice);
   const paymentHash = hashKey(invoice.data.paymentHash);
@@ -63,9 +63,9 @@ export function notAccepted(invoice: StoredInvoice): PaymentError {
 }
 
 /**
- * Creates the error with which we refuse to settle a hold invoice while our chain tip is stale. The HTLC may already
- * have expired. If we settled, the payer could learn the preimage and still take the funds back through the HTLC's
- * timeout.
+ * Creates the error for an attempt to settle a hold invoice while our chain tip is stale. We refuse because the HTLC
+ * may already have expired. If we settled, the payer could learn the preimage and still take the funds back through the
+ * HTLC's timeout.
  */
 export const chainOld = (): PaymentError =>
   new PaymentError('chain_old', 'this node lacks the latest blocks, so the payment may have expired already');
