@@ -4,8 +4,8 @@ import type { StreamTerms, Voucher } from './terms.ts';
 import { CLOSING_SEQUENCE, VoucherHashes } from './voucher-hash.ts';
 
 /**
- * Returns the claim with which the payee closes the channel and collects the total signed by the payer. The on-chain
- * fee comes out of that total. The payee's key is derived from `payeeSalt`.
+ * Returns the payee's claim on the funding output. This claim closes the channel and collects the total that the payer
+ * signed. The on-chain fee comes out of that total. The payee's key is derived from `payeeSalt`.
  */
 export function closingClaim(
   terms: StreamTerms,

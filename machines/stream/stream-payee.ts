@@ -11,7 +11,7 @@ import { streamPayeeMachine, type StreamPayeeState } from './stream-payee.machin
  */
 export type ClosingReason = 'asked' | 'idle' | 'usedUp' | 'expiring';
 
-/** The data that the payee's chart stores in addition to its state. */
+/** The data that the payee's statechart stores in addition to its state. */
 export interface StreamPayeeData {
   /** Undefined while the channel is open. */
   readonly reason: ClosingReason | undefined;
@@ -44,7 +44,7 @@ export type StreamPayeeEffect =
 
 export type StreamPayeeStep = Stepped<StreamPayeeState, StreamPayeeData, StreamPayeeEffect>;
 
-/** Applies one event to a stream channel, using its payee's chart. */
+/** Applies one event to a stream channel, using the payee's statechart. */
 export const stepStreamPayee = (
   state: StreamPayeeState,
   data: StreamPayeeData,

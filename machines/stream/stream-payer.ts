@@ -9,11 +9,11 @@ export interface ReturnedOutput {
   readonly amountSat: Sat;
 }
 
-/** The data that the payer's chart stores in addition to its state. */
+/** The data that the payer's statechart stores in addition to its state. */
 export interface StreamPayerData {
   /** The block height at which the funding output was spent. Undefined while the output is unspent. */
   readonly spentHeight: number | undefined;
-  /** Undefined unless the payee has closed. */
+  /** Our change output in the closing transaction. Undefined unless the payee has closed the channel. */
   readonly returned: ReturnedOutput | undefined;
   /** True once the payee has announced that it will close. A reorg does not reset this. */
   readonly isAnnounced?: true;
@@ -46,7 +46,7 @@ export type StreamPayerEffect = Unexpected;
 
 export type StreamPayerStep = Stepped<StreamPayerState, StreamPayerData, StreamPayerEffect>;
 
-/** Applies one event to a stream channel, using its payer's chart. */
+/** Applies one event to a stream channel, using the payer's statechart. */
 export const stepStreamPayer = (
   state: StreamPayerState,
   data: StreamPayerData,

@@ -31,8 +31,8 @@ export interface Voucher {
 }
 
 /**
- * The part of the capacity that the payer cannot spend. It guarantees that every closing transaction has a change
- * output for the payer. The amount meets the dust limit of every segwit output type (BOLT 3, "Dust Limits").
+ * The part of the capacity that the payer cannot spend. This reserve guarantees that every closing transaction has a
+ * change output for the payer. The amount meets the dust limit of every segwit output type (BOLT 3, "Dust Limits").
  */
 export const MIN_RETURN_SAT: Sat = 354n;
 

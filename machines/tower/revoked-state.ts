@@ -99,7 +99,8 @@ function statesOn(data: NegotiatedChannel, htlcs: HtlcRows): StateAtStake[] {
 }
 
 /**
- * Returns the net amount that the peer has spliced in. Subtracting it makes balances comparable across funding outputs.
+ * Returns the net amount that the peer has spliced in. We subtract this amount from the peer's balance, so that
+ * balances from before and after a splice can be compared.
  */
 const splicedInSat = ({ formerFundings = [] }: ChannelData): Sat =>
   sumOf(formerFundings.map(({ remoteContributionSat }) => remoteContributionSat));
@@ -113,8 +114,9 @@ export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
   splicedInSat(data);
 
 /**
- * Returns the signed justice kit for a revoked state. It omits `to_remote`. That output is ours anyway, and its static
- * key would let the watchtower link the channel's states.
+ * Returns the signed justice kit for a revoked state. The kit omits the `to_remote` output, since that output is ours
+ * anyway. Including it would also reveal its static key, and the watchtower could use that key to link the channel's
+ * states.
  */
 export function signedKit(
   data: ChannelData,

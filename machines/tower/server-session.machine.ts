@@ -8,12 +8,15 @@ import {
 } from '../../protocols/watchtower/lnd-messages.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
-/** The data that a watchtower stores for a session of lnd's protocol, apart from its blobs. */
+/**
+ * The data that a watchtower stores for one client session in lnd's protocol. The session's encrypted blobs are not
+ * included.
+ */
 export interface ServerSessionData {
   readonly blobType: number;
   readonly feeratePerKw: number;
   readonly maxUpdates: number;
-  /** The number of the last update that the tower has stored. */
+  /** The sequence number of the last update that the tower has stored. */
   readonly lastApplied: number;
   /** The breach hint of the last stored update, truncated by `shortHint`. */
   readonly lastHint: number;
@@ -31,7 +34,10 @@ export const NO_SESSION: ServerSessionData = {
 };
 
 type Create = LndMessageOf<'create_session'> & {
-  /** How many updates are left in the quota of the tower URI through which the client connected. */
+  /**
+   * The number of updates left in the client's quota. The quota belongs to the tower URI that the client used to
+   * connect.
+   */
   readonly updatesLeft: number;
 };
 type Update = LndMessageOf<'state_update'> & {

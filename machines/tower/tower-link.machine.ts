@@ -26,8 +26,8 @@ export type TowerLinkEvent =
   | { readonly type: 'lost'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   /**
-   * We have compared the watchtower's channel states with ours. If the watchtower has a later state of a channel, we
-   * have told that channel that its data is outdated.
+   * We have compared the watchtower's channel states with ours. Any channel for which the watchtower has a later state
+   * has been notified that our data is stale.
    */
   | { readonly type: 'compared' }
   /** A channel has changed on disk, and the watchtower does not have the change yet. */
@@ -81,8 +81,8 @@ export const towerLinkMachine = setup({
       return { retryMs: Math.min(2 * context.retryMs, LONGEST_RETRY_MS) };
     }),
     // Postpones drills (tests of the watchtower) until the watchtower acknowledges a `cover` message on the new
-    // connection. The watchtower may have lost its data while disconnected. A drill would then have no channels to
-    // test, and would pass without proving anything.
+    // connection. That message uploads our channel states, which the watchtower may have lost while disconnected. If a
+    // drill ran before the upload, it might find no channels to test, and would pass without proving anything.
     forgetCover: assign({ hasRevocation: false }),
     noteProblem: assign(({ event }) =>
       'problem' in event ? { problem: event.problem, isRefused: event.type === 'refused' } : {},

@@ -17,8 +17,8 @@ import {
 } from './watched-spend.ts';
 
 /**
- * The data that a watchtower stores for a channel of its owner's node. A spliced channel has one record per funding
- * output.
+ * The data that a watchtower stores for one channel, when the tower and the node have the same owner. A spliced channel
+ * has one record per funding output.
  */
 export interface WatchedChannelData {
   readonly funding: Outpoint;
@@ -34,11 +34,14 @@ export type WatchedChannelEvent =
       /** Blocks up to this height are considered safe from reorgs. */
       readonly irrevocableHeight: number;
       readonly spendOf: SpendFinder;
-      /** Returns whether this channel's node has asked the tower to watch a funding output in transaction `txid`. */
+      /**
+       * Returns whether the client node that owns this channel has asked the tower to watch a funding output in
+       * transaction `txid`.
+       */
       readonly isFunding: (txid: Txid) => boolean;
     }
   | { readonly type: 'blockDisconnected'; readonly height: number }
-  /** The node has sent more revocations. */
+  /** The client node has sent more revocations to the tower. */
   | { readonly type: 'covered' };
 
 type Context = ActorContext<WatchedChannelData, Unexpected>;

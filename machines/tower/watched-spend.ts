@@ -39,14 +39,14 @@ export interface WatchedSpend {
   /** Undefined for a mutual close or a splice. */
   readonly commitmentNumber: number | undefined;
   /**
-   * Set if the transaction is a splice. The watchtower recognizes a splice because the same node has asked it to watch
-   * one of the transaction's outputs as a funding output.
+   * Set if the transaction is a splice. The watchtower treats a transaction as a splice if the client node has
+   * registered one of the transaction's outputs as a funding output to watch.
    */
   readonly isSplice?: true | undefined;
   /**
-   * Set if the peer has revoked its commitment with this number. That alone does not prove a breach, because the
-   * transaction could be the node's own commitment with the same number. In that case, no output matches
-   * `witnessScript`.
+   * Set if the peer has revoked its commitment for `commitmentNumber`. This does not prove a breach, because the
+   * confirmed transaction could be the client node's own commitment with the same number. If it is the client's
+   * commitment, none of its outputs matches `witnessScript`.
    */
   readonly revoked?: { readonly perCommitmentSecret: Uint8Array; readonly witnessScript: Uint8Array };
   readonly outputs: readonly WatchedOutput[];
@@ -64,8 +64,8 @@ export function watchedSpendOf(
 }
 
 /**
- * If the peer has revoked the confirmed commitment's number, returns `ending` with the per-commitment secret and the
- * `to_local` script added.
+ * Checks whether the peer has revoked its commitment for `ending.commitmentNumber`. If so, returns a copy of `ending`
+ * that includes the per-commitment secret and the `to_local` script.
  */
 export function withSecret(ending: WatchedSpend, terms: WatchTerms, revocations: Revocations): WatchedSpend {
   if (ending.revoked !== undefined || ending.commitmentNumber === undefined) return ending;
@@ -111,8 +111,8 @@ export function withoutBlock(ending: WatchedSpend, height: number): WatchedSpend
 }
 
 /**
- * Returns all outputs with the revoked `to_local` script, including spent outputs. This script pays the cheater after
- * the CSV delay.
+ * Returns all outputs with the revoked `to_local` script, including spent outputs. The cheating peer can spend such an
+ * output after the CSV delay.
  */
 export function cheatersOutputs({ revoked, outputs }: WatchedSpend): WatchedOutput[] {
   if (revoked === undefined) return [];

@@ -6,12 +6,15 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { Sat, Txid } from '../../../protocols/units.ts';
 import type { Stream } from './stream.ts';
 
-/** A transaction that spends a stream channel. */
+/** A transaction that spends a stream channel's funding output. */
 export interface StreamSpend {
   readonly txid: Txid;
   /** True for the payer's refund after the expiry, and false for the payee's closing transaction. */
   readonly isRefund: boolean;
-  /** The index of the payer's change output in a closing transaction. It equals the index of the channel's input. */
+  /**
+   * The index of the payer's change output in a closing transaction. This is also the index of the input that spends
+   * the funding output.
+   */
   readonly outputIndex: number;
   readonly returnedSat: Sat;
 }
@@ -24,8 +27,8 @@ export interface StreamBlockEvents {
   sweepTxid?: Txid;
   /**
    * Set if the block contains the payer's refund or the sweep of the payer's change. `outpoint` is the output being
-   * claimed. `numInputs` is the transaction's number of inputs, which we need to compute this channel's share of the
-   * fee.
+   * claimed. `numInputs` is the number of inputs in the claiming transaction. We use that number to compute this
+   * channel's share of the fee.
    */
   taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }

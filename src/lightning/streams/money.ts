@@ -3,8 +3,8 @@ import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../protocols/un
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
- * Returns the total paid over a channel. If the payee is an HTTP server, client programs sign the payments without
- * involving the payer's node. That node then learns the total only when the server closes the channel.
+ * Returns the total paid over a channel. If we are the payer and the payee is an HTTP server, client programs sign the
+ * payments without involving this node. In that case, we learn the total only when the server closes the channel.
  */
 export function paidMsat(stream: Stream): Msat {
   if (stream.role === 'payee') return receivedMsat(stream);
@@ -13,9 +13,10 @@ export function paidMsat(stream: Stream): Msat {
 }
 
 /**
- * Returns the total that we have received as payee. Until our closing transaction confirms, we leave out `lateMsat`,
- * which we may be unable to claim in time. After confirmation, we count the signed total, capped at the amount that the
- * transaction actually claimed.
+ * Returns the total that we have received as payee.
+ * - Until our closing transaction confirms, we subtract `lateMsat`. The payer sent that amount so late that its refund
+ *   may confirm before we can claim the amount.
+ * - After confirmation, we count the signed total, capped at the amount that the closing transaction actually claimed.
  */
 function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
   const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
@@ -51,7 +52,10 @@ export function chargeOf(stream: PayerStream, sinceMs: number): Msat {
 export const costSat = ({ state, terms, spend, funding }: PayerStream): Sat =>
   state === 'abandoned' ? 0n : (funding?.feeSat ?? 0n) + terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
 
-/** Returns our funds that are still locked in the channel, or in its unswept change output. */
+/**
+ * Returns the amount of our funds that is still locked, either in the channel or in our unswept change output from the
+ * closing transaction.
+ */
 function lockedSat({ terms, spend, sweptHeight, data }: PayerStream): Sat {
   const isRefunded = spend !== undefined && data.returned === undefined;
   if (isRefunded) return 0n;

@@ -28,12 +28,12 @@ export function payeeConnected(
   if (news.spend !== undefined && stream.spend === undefined) {
     const { txid, isRefund, returnedSat } = news.spend;
     // After a reorg, the funding output can be spent before the funding transaction has regained its required depth.
-    // Treat the channel as confirmed anyway, so that the statechart can record the spend. We must keep tracking the
+    // Treat the channel as confirmed anyway, so that the statechart can record the spend. We cannot simply drop the
     // channel, because another reorg may undo the spend.
     if (stream.state === 'funding') stream = confirmed(stream, steps);
     stream = { ...stream, spend: { txid, returnedSat } };
-    // A closing transaction can confirm while we still consider the channel open, if another instance of this node
-    // broadcast it. Move to `closing` first in that case.
+    // Another instance of this node may have broadcast the closing transaction, so the close can confirm while we still
+    // consider the channel open. In that case, move to `closing` first.
     if (!isRefund && stream.state === 'open') stream = stepPayee(stream, { type: 'close', reason: 'asked' }, steps);
     stream = stepPayee(stream, { type: isRefund ? 'refunded' : 'closed', height }, steps);
   }
@@ -56,7 +56,8 @@ export function payeeReverted(before: PayeeStream, height: number, steps: Steps)
 }
 
 /**
- * Opens the channel once it has enough confirmations. If a close was requested meanwhile, the close starts immediately.
+ * Opens the channel once it has enough confirmations. If a close was requested while we were waiting for confirmations,
+ * the channel starts closing immediately.
  */
 export function opened(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const { state, confirmedHeight } = stream;
@@ -70,7 +71,7 @@ const confirmed = (stream: PayeeStream, steps: Steps): PayeeStream => ({
   wasOpen: true,
 });
 
-/** Records a close request from the payer or the owner. */
+/** Records a close request from the payer or from this node's owner. */
 export function askedToClose(stream: PayeeStream, steps: Steps): PayeeStream {
   const isClosable = stream.state === 'open' || stream.state === 'funding';
   return isClosable ? stepPayee(stream, { type: 'close', reason: 'asked' }, steps) : stream;
@@ -81,8 +82,9 @@ export const raised = (stream: PayeeStream, voucher: Voucher, height: number, st
   closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
 
 /**
- * Returns whether the given voucher has a higher total than we have stored, and we could still claim that total on
- * chain. Our stored total can be too low after a restore from a stale database.
+ * Returns true if both conditions hold:
+ * - The given voucher has a higher total than we have stored. This can happen after a restore from a stale database.
+ * - We could still claim that total on chain.
  */
 export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
   wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
@@ -104,8 +106,8 @@ function reasonToClose(stream: PayeeStream, height: number, { margins }: Steps):
   const { data, terms, paidAtHeight } = stream;
   if (data.reason !== undefined) return data.reason;
   if (height >= terms.expiryHeight - margins.closingBlocks) return 'expiring';
-  // Treat the channel as used up if less than 0.1 % of its funds remain, because that would hardly pay for another
-  // request.
+  // Treat the channel as used up if less than 0.1 % of its funds remain. Such a small balance is unlikely to pay for
+  // another request.
   if (leftMsat(stream) * 1_000n < spendableMsat(terms)) return 'usedUp';
   return height - paidAtHeight >= margins.idleBlocks ? 'idle' : undefined;
 }

@@ -61,8 +61,8 @@ export interface Costs {
 }
 
 /**
- * Records when the funding output was spent, and the fee of our refund or sweep transaction. If an API token funded the
- * channel, we need both values to compute how much of the token's budget is used.
+ * Records two values if the channel was opened with an API token: the time at which the funding output was spent, and
+ * the fee of our refund or sweep transaction. We need both to compute how much of the token's budget is used.
  */
 export function withCosts(
   before: PayerStream,
@@ -76,7 +76,8 @@ export function withCosts(
   const wholeSat = costs.feeSatOf(taken.outpoint);
   const shares = BigInt(taken.numInputs);
   // Each input pays an equal share of the transaction's fee. After a restore from a stale database, we may not know
-  // that fee. We then keep any share recorded earlier, or else assume the highest fee that we allow for this claim.
+  // that fee. In that case, we use the share that we recorded earlier. If none is recorded, we assume the highest fee
+  // that we allow for this claim.
   const feeSat =
     wholeSat === undefined
       ? (after.returnFee?.feeSat ?? budgetSat(after.spend.returnedSat, false))

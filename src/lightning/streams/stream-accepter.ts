@@ -25,11 +25,14 @@ export interface StreamOffer {
   readonly terms: Omit<StreamTerms, 'payeeKey'>;
   readonly payeeSalt: Uint8Array;
   readonly voucher: Voucher;
-  /** The name of the shop that receives the payments, or the node id of the paying peer. */
+  /**
+   * The name of the paywall that receives the payments. If a Lightning peer pays us directly, this is the peer's node
+   * id.
+   */
   readonly shop: string;
   /**
-   * Whether the paywall or peer that sent the offer claims that the channel has already carried payments. If the claim
-   * is true and we do not know the channel, we have lost our record of it.
+   * Whether the channel has already carried payments, according to the paywall or peer that sent the offer. If a
+   * channel really has carried payments but is not in our database, we have suffered data loss.
    */
   readonly isServed?: boolean;
 }
@@ -52,8 +55,8 @@ export interface StreamAccepterOptions {
 
 /**
  * The maximum number of incoming channels with an unconfirmed funding transaction. At the limit, we drop the oldest
- * such channel. The limit is low because unconfirmed channels are cheap for an attacker, who can still double-spend the
- * funding transactions. Every confirmed channel costs the attacker an on-chain fee.
+ * such channel. The limit is low because an attacker can create unconfirmed channels cheaply, and later double-spend
+ * their funding transactions. By contrast, every confirmed channel costs the attacker an on-chain fee.
  */
 const MAX_UNCONFIRMED = 100;
 const MAX_CHANNELS = 10_000;
@@ -90,11 +93,11 @@ export class StreamAccepter {
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
     if (stream.shop === offer.shop) return stream;
-    // The channel already belongs to another shop or peer, so we reject the offer. Each shop tracks spending
-    // separately. If two shops shared a channel, the payer could spend the same signed total at both.
+    // Reject the offer, because the channel is already assigned to another paywall or peer. Each paywall tracks
+    // spending separately. If two paywalls shared a channel, the payer could spend the same signed total at both.
     //
-    // After data loss, a channel can be recorded as a peer's channel even though a paywall has accepted payments over
-    // it. In that case, we store the paywall's total before rejecting the offer, so that we can still claim those
+    // After data loss, a channel may be assigned to a peer even though a paywall had already accepted payments over the
+    // channel. In that case, we store the paywall's total before rejecting the offer, so that we can still claim those
     // earnings.
     if (offer.isServed === true && isNodeId(stream.shop) && !isNodeId(offer.shop))
       await this.recover(stream, offer.voucher);
@@ -160,12 +163,13 @@ export class StreamAccepter {
   }
 
   /**
-   * Validates an offer for a channel that has supposedly carried payments, although we have no record of it. We require
-   * no minimum remaining lifetime, because we have already earned the funds and want to claim them.
+   * Validates an offer for a channel that has supposedly carried payments, but is not in our database. We accept such a
+   * channel even if it is about to expire, because we have already earned the funds and want to claim them.
    *
-   * If the offer comes from a paywall, we trust it. If it comes from a peer, we check that we could have accepted the
-   * channel earlier: the channel must have enough confirmations, and must have had our minimum lifetime left when it
-   * confirmed.
+   * We trust a paywall that reports such payments. If the offer comes from a peer, we check that we could have accepted
+   * the channel earlier:
+   * - The channel must have enough confirmations.
+   * - It must have confirmed at least `leastBlocks` blocks before its expiry.
    */
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;

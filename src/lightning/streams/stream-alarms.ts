@@ -24,7 +24,7 @@ export class StreamAlarms {
 
   /** Must be called when all blocks up to `height` are processed. */
   update(height: number): void {
-    // We start closing at the latest `closingBlocks` blocks before the expiry. Raise the alarm if the close is still
+    // We start closing no later than `closingBlocks` blocks before the expiry. Raise the alarm if the close is still
     // unconfirmed when only a quarter of those blocks remain.
     const lateBlocks = this.#streams.steps.margins.closingBlocks / 4;
     for (const stream of this.#streams.all()) {

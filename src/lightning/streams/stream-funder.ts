@@ -50,11 +50,11 @@ export interface StreamFunderOptions {
   readonly currentHeight: () => number;
   /** Broadcasts a wallet transaction. If that fails, rejects with the chain backend's error. */
   readonly broadcast: (transaction: Transaction) => Promise<void>;
-  /** Throws if locking `neededMsat` would exceed the token's budget. */
+  /** Throws if locking `neededMsat` in a channel would exceed the API token's budget. */
   readonly checkLock: (tokenId: number, neededMsat: Msat) => void;
 }
 
-/** The funding transaction should confirm within an hour. */
+/** The confirmation target for the funding transaction: about an hour. */
 const TARGET_BLOCKS = 6;
 
 /**
@@ -69,8 +69,8 @@ export class StreamFunder {
   }
 
   /**
-   * Opens a channel, or returns the existing channel with this payee key. Rejects with `StreamError`, `WalletError` or
-   * `BroadcastRejectedError`, in which case no funds are locked.
+   * Opens a channel. If we already have a channel with the requested payee key, returns that channel instead. May
+   * reject with `StreamError`, `WalletError` or `BroadcastRejectedError`, in which case no funds are locked.
    */
   async fund(request: StreamRequest): Promise<PayerStream> {
     const { chain, dispatcher, wallet } = this.#options;

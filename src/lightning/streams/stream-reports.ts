@@ -17,10 +17,10 @@ export interface StreamReport {
   readonly voucher: Voucher;
   /**
    * The total price of the requests that the paywall has served. The node stores this amount so that the paywall can
-   * recover it after a restore from stale data.
+   * read it back if the paywall is restored from stale data.
    */
   readonly spentMsat?: Msat | undefined;
-  /** Whether the payer requests a close. The voucher's total is then the amount actually spent. */
+  /** Whether the payer requests a close. If so, the voucher's total is the amount that the payer actually spent. */
   readonly close: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface StreamReportsOptions {
   readonly schedule: (run: () => void) => void;
 }
 
-/** We yield to the event loop after this many signature checks, which take roughly ten milliseconds. */
+/** We yield to the event loop after this many signature checks. Such a batch takes roughly ten milliseconds. */
 const CHECKS_AT_ONCE = 64;
 
 /**
@@ -46,7 +46,10 @@ export class StreamReports {
     this.#options = options;
   }
 
-  /** Applies the reports, and returns the updated channels. A channel is skipped unless it pays one of our shops. */
+  /**
+   * Applies the paywall's reports, and returns the updated channels. Ignores reports for unknown channels and for
+   * channels from Lightning peers.
+   */
   async take(reports: readonly StreamReport[]): Promise<PayeeStream[]> {
     const { streams, dispatcher, schedule } = this.#options;
     const good: StreamReport[] = [];
@@ -79,7 +82,10 @@ export class StreamReports {
     });
   }
 
-  /** Records that the server is closing one of our outgoing channels at this total. Rejects with `StreamError`. */
+  /**
+   * Records that the payee, an HTTP server, is closing one of our outgoing channels with `totalMsat` as the final
+   * total. Rejects with `StreamError`.
+   */
   serverCloses({ channelIndex, terms }: PayerStream, totalMsat: Msat): Promise<PayerStream> {
     const { streams, dispatcher } = this.#options;
     return dispatcher.inTurn(() => {
@@ -97,8 +103,8 @@ export class StreamReports {
   }
 
   /**
-   * Finds an incoming channel that pays one of our shops. Returns undefined for a channel from a Lightning peer,
-   * because paywalls must not access those channels.
+   * Finds an incoming channel that pays one of our paywalls. Returns undefined for a channel from a Lightning peer,
+   * because paywalls must not access such a channel.
    */
   #ofShop(channel: string): PayeeStream | undefined {
     const stream = this.#options.streams.payeeOf(channel);
@@ -110,9 +116,9 @@ export class StreamReports {
     const stream = this.#ofShop(report.channel);
     if (stream === undefined || !isNews(stream, report)) return;
     const { close } = report;
-    // Keep our stored voucher if the reported total is too low. Normally the total must not decrease. On a close it may
-    // decrease, but not below the amount that the payer has already spent. A paywall with stale data could otherwise
-    // agree to close for less than we have earned.
+    // Keep our stored voucher if the reported total is too low. Normally the total must not decrease. A close request
+    // may lower the total, but not below the amount that the payer has already spent. Without this lower bound, a
+    // paywall with stale data could agree to close for less than we have earned.
     const isLower = report.voucher.totalMsat < (close ? (stream.spentMsat ?? 0n) : stream.voucher.totalMsat);
     const voucher = isLower ? stream.voucher : report.voucher;
     const hasPaid = voucher.totalMsat > stream.voucher.totalMsat;
@@ -136,11 +142,12 @@ export class StreamReports {
 }
 
 /**
- * Returns whether a report changes our record of the channel. Normally that requires a higher signed total or a higher
- * amount spent.
+ * Returns whether a paywall's report changes our record of the channel. Normally, the report must raise either the
+ * signed total or the amount spent.
  *
- * A close request counts even if its total is lower. The payer may have signed for more than it spent, and the paywall
- * then agrees to close at the amount spent. That agreed total is final, so we ignore all later reports.
+ * A close request changes the record even if its total is lower than ours. A lower total is expected if the payer has
+ * signed for more than it spent, because the paywall agrees to close at the amount spent. The agreed total is final, so
+ * we ignore all later reports.
  */
 function isNews(stream: PayeeStream, report: StreamReport): boolean {
   const { voucher, spentMsat = 0n, isAgreed, state } = stream;
@@ -150,8 +157,8 @@ function isNews(stream: PayeeStream, report: StreamReport): boolean {
 }
 
 /**
- * Returns the amount spent after applying a report. The reported amount is capped at the report's signed total, and the
- * result is never lower than the stored amount.
+ * Returns how much the payer has spent at the paywall, taking `report` into account. The reported amount is capped at
+ * the report's signed total, and the result is never lower than the stored amount.
  */
 const spentAfter = ({ spentMsat = 0n }: PayeeStream, report: StreamReport): Msat =>
   maxOf(spentMsat, minOf(report.spentMsat ?? 0n, report.voucher.totalMsat));

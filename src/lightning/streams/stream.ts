@@ -5,7 +5,10 @@ import type { StreamPayerData } from '../../../machines/stream/stream-payer.ts';
 import type { StreamTerms, Voucher } from '../../../machines/stream/terms.ts';
 import type { Msat, Sat, Txid } from '../../../protocols/units.ts';
 
-/** The fields that both payer and payee store for a stream channel, which is a unidirectional (Spilman) channel. */
+/**
+ * The fields that both payer and payee store for a stream channel. A stream channel is a unidirectional (Spilman)
+ * channel.
+ */
 interface CommonStream {
   /** The index from which the payer's keys are derived. Lightning and stream channels share one index sequence. */
   readonly channelIndex: number;
@@ -64,7 +67,10 @@ export interface PayeeStream extends CommonStream {
   readonly role: 'payee';
   readonly state: StreamPayeeState;
   readonly data: StreamPayeeData;
-  /** The name of the shop that receives the payments, or the node id of the paying peer. */
+  /**
+   * The name of the paywall that receives the payments. If a Lightning peer pays us directly, this is the peer's node
+   * id.
+   */
   readonly shop: string;
   /** The highest signed total that the paywall or the paying peer has reported to us. */
   readonly voucher: Voucher;
@@ -74,10 +80,14 @@ export interface PayeeStream extends CommonStream {
    * transaction confirms.
    */
   readonly lateMsat?: Msat;
-  /** The total price of the requests that the paywall has reported as served. The payer may have signed for more. */
+  /**
+   * The total price of the requests that the paywall has served, according to its reports. The payer may have signed a
+   * higher total.
+   */
   readonly spentMsat?: Msat;
   /**
-   * The block height at the time of the latest payment, or of the channel's acceptance if there has been no payment.
+   * The block height at the time of the latest payment. Until the first payment, this is the height at which we
+   * accepted the channel.
    */
   readonly paidAtHeight: number;
   /** Whether the funding transaction ever had enough confirmations for us to accept payments. */

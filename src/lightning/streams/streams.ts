@@ -22,7 +22,7 @@ export interface StreamsOptions extends Steps {
 export class Streams {
   readonly #options: StreamsOptions;
   readonly #live = new Map<number, Stream>();
-  /** The indexes of the channels that pay this node, by their outpoints. */
+  /** Maps the funding outpoint of each incoming stream channel to its channel index. */
   readonly #payees = new Map<string, number>();
   /** The previous state of each channel that this turn has changed. */
   readonly #before = new Map<number, Stream | undefined>();
@@ -97,7 +97,10 @@ export class Streams {
     });
   }
 
-  /** Returns how much of an API token's budget its stream channels have used since `sinceMs`. */
+  /**
+   * Returns how much of an API token's budget has been used since `sinceMs` by the stream channels opened with that
+   * token.
+   */
   lockedSince(tokenId: number, sinceMs: number): Msat {
     let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
     for (const stream of this.#live.values())

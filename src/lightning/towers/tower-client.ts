@@ -34,7 +34,8 @@ export interface TowerGaps {
   readonly earlierStates: number;
   readonly earlierChannels: number;
   /**
-   * The number of channels with missing states from after the tower was added, for example because the tower lost data.
+   * The number of channels for which the tower is missing states, for example because the tower lost data. Only states
+   * that were revoked after the tower was added are considered here.
    */
   readonly lostChannels: number;
 }
@@ -43,12 +44,13 @@ export interface TowerGaps {
 export interface TowerClient {
   readonly status: LinkStatus;
   /**
-   * Undefined for our own tower. It has no permanent gaps, because we can send it all revocation secrets at any time.
+   * The revoked states that the tower is permanently missing. Undefined for our own tower, because we can send that
+   * tower all revocation secrets at any time.
    */
   readonly gaps?: TowerGaps;
   /**
-   * Whether the tower could punish every commitment that the peer has revoked in this channel. States that we are still
-   * in the process of sending count as covered.
+   * Whether the tower could punish every commitment that the peer has revoked in this channel. A state counts as
+   * covered even if its upload is still in progress.
    */
   covers(channel: LiveChannel): boolean;
   /** Must be called after a change to the channel has been committed to disk. */

@@ -34,7 +34,7 @@ export interface TowerCheck {
   readonly atMs: number;
   /** The number of channels tested. A channel without a revoked commitment cannot be tested. */
   readonly channels: number;
-  /** Undefined if the tower passed. */
+  /** The reason why the tower failed the test, or undefined if it passed. */
   readonly failure: string | undefined;
 }
 

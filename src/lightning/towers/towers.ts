@@ -60,8 +60,8 @@ export class Towers {
   readonly #store: TowerStore;
   readonly #linked = new Map<number, Linked>();
   /**
-   * The ids of the third-party towers. They are tracked separately from `#linked`, because we must store revoked states
-   * for these towers even before the tower clients have started.
+   * The ids of the third-party towers. We cannot take the ids from `#linked`, because we must store revoked states for
+   * these towers even before the tower clients have started.
    */
   readonly #thirdPartyIds: Set<number>;
 
@@ -77,8 +77,8 @@ export class Towers {
   }
 
   /**
-   * Connects to all towers. Resolves once each of our own towers has been compared with our database or found
-   * unreachable (see `compare`).
+   * Connects to all towers, and compares the channel states at our own towers with our database. Resolves once each of
+   * our own towers has been checked or found unreachable (see `compare`).
    */
   start(): Promise<void> {
     for (const tower of this.#store.all()) this.#link(tower);
@@ -87,9 +87,12 @@ export class Towers {
   }
 
   /**
-   * Resolves once each of our own towers has been compared with our database or found unreachable. If a tower has a
-   * later state of a channel, an `outdated` event is already queued for that channel when the promise resolves. The
-   * channel therefore learns that it is stale before it handles any event submitted later.
+   * Compares the channel states at each of our own towers with our database. Resolves once every such tower has been
+   * checked or found unreachable.
+   *
+   * If a tower has a later state of a channel, an `outdated` event is queued for that channel before the promise
+   * resolves. The channel therefore learns that its state is stale before it handles any event that is submitted
+   * afterwards.
    */
   async compare(): Promise<void> {
     await Promise.all([...this.#linked.values()].flatMap(({ tower, link }) => (tower.isOwn ? link.reach() : [])));
@@ -138,8 +141,8 @@ export class Towers {
     await linked.link.reach();
     const { status } = linked.link;
     if (status.state === 'covering') return this.#standingOf(linked);
-    // If our own tower refused us, it may already have received the revocation keys of some channels. Ask it to delete
-    // those keys.
+    // Even though our own tower refused us, it may already have received the revocation keys of some channels. Ask the
+    // tower to delete those keys.
     await (isOwn && status.state === 'refused' ? linked.link.leave() : linked.link.stop());
     this.#forget(linked);
     throw notTaken(status);
@@ -163,8 +166,8 @@ export class Towers {
   }
 
   /**
-   * Changes a tower's address. We keep the tower's sessions, because we can no longer resend old states to a
-   * third-party tower. If the tower does not accept us at the new address, we go back to the old address.
+   * Changes a tower's address. We keep our existing sessions with a third-party tower, because they hold old states
+   * that we can no longer resend. If the tower does not accept us at the new address, we go back to the old address.
    */
   async #move(tower: TowerRecord, address: TowerAddress): Promise<TowerStanding> {
     const linked = await this.#relink({ ...tower, address });
@@ -239,7 +242,7 @@ const CODES = ['tower_away', 'tower_behind', 'tower_refused', 'tower_check_faile
 
 type Code = (typeof CODES)[number];
 
-/** Raises and clears the alarms about one tower of a node. */
+/** Raises and clears the alarms for one of our towers. */
 class TowerAlarms {
   readonly #tower: TowerRecord;
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;

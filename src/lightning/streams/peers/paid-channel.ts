@@ -153,8 +153,8 @@ export class PaidChannel {
   }
 
   /**
-   * Retransmits the payments that the peer missed. After a restart we know only the signed total, so we send that total
-   * as a single payment.
+   * Retransmits the payments that the peer missed. After our node restarts, we know only the signed total and not the
+   * individual payments. In that case, we send a single `stream_payment` with that total.
    */
   #sendAgain(signedMsat: Msat): void {
     const { link, terms } = this.#options;

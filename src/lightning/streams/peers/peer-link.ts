@@ -35,12 +35,12 @@ export class PeerLink {
 const MAX_REASON_CHARACTERS = 500;
 
 /**
- * The all-zero outpoint. A `stream_refused` with this outpoint rejects an `ask_stream_terms` request, for which no
- * channel exists yet.
+ * The all-zero outpoint. A `stream_refused` message uses this placeholder when it rejects `ask_stream_terms`, since no
+ * channel exists at that point.
  */
 export const NO_CHANNEL: Outpoint = { txid: new Uint8Array(32), outputIndex: 0 };
 
 const NODE_ID = /^0[23][0-9a-f]{64}$/;
 
-/** Whether `peer` is a node id, as opposed to a server's URL or a shop's name. */
+/** Whether `peer` is a node id, as opposed to a server's URL or a paywall's name. */
 export const isNodeId = (peer: string): peer is NodeId => NODE_ID.test(peer);

@@ -65,7 +65,7 @@ export class PeerPayee {
   readonly #options: PeerPayeeOptions;
   readonly #questions: RateLimiter;
   readonly #inboxes = new Map<string, PaymentInbox>();
-  /** The offered channels that are being verified, as a map from outpoint to payer. */
+  /** The offered channels that we are currently verifying. Maps each funding outpoint to the payer's node id. */
   readonly #offered = new Map<string, NodeId>();
 
   constructor(options: PeerPayeeOptions) {
@@ -93,8 +93,8 @@ export class PeerPayee {
     const voucher = { totalMsat, signature };
     if (known?.shop === nodeId) {
       // The offer may carry a higher total than we have stored. We adopt that total only if the channel is closing. If
-      // the channel is open, the payer will retransmit the missing payments, and we then also receive the text attached
-      // to each payment.
+      // the channel is open, we instead wait for the payer to retransmit the missing payments, so that we also receive
+      // the text attached to each payment.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
       // Let the payer raise the total of a closing channel only once (`lateMsat` records that it has done so). Each
       // increase can cost us the fee of a new closing transaction.
@@ -109,8 +109,8 @@ export class PeerPayee {
     this.#offered.set(channel, nodeId);
     try {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
-      // We do not know this channel, so its total should be zero. With a higher total, the payer claims that we
-      // accepted the channel earlier and have since lost our record of it.
+      // We do not know this channel, so the offer should have a total of zero. By offering a higher total, the payer
+      // implies that we accepted the channel earlier and have since lost our record of it.
       const isServed = totalMsat > 0n;
       this.sendTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
@@ -155,7 +155,10 @@ export class PeerPayee {
     this.#inboxes.delete(outpointKey(terms.outpoint));
   }
 
-  /** Processes a batch of payments. Totals are cumulative, so only the highest one is verified and stored. */
+  /**
+   * Processes a batch of payments. Each payment carries the channel's cumulative total, so we only need to verify and
+   * store the highest total.
+   */
   async #take(channel: string, nodeId: NodeId, batch: readonly Arrived[]): Promise<void> {
     const { streams, dispatcher, link, peerLog, blockHeight } = this.#options;
     const before = streams.payeeOf(channel);
@@ -163,8 +166,8 @@ export class PeerPayee {
     const close = batch.some((payment) => payment.close);
     const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
     const voucher = { totalMsat, signature };
-    // The total in `close_stream` follows the same rules as a payment. We accept a total only if it is higher than our
-    // stored total and the channel still accepts payments.
+    // We apply the same rule to the total in `close_stream` as to the total in a payment. The total must be higher than
+    // our stored total, and the channel must still accept payments.
     const pays = (stream: PayeeStream): boolean =>
       this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
     const isPayment = pays(before);
@@ -185,8 +188,8 @@ export class PeerPayee {
       });
       if (after === undefined) return;
       if (raisedFromMsat !== undefined) this.#announce(channel, nodeId, batch, raisedFromMsat);
-      // Prefer the channel's current state to `after`, because another component may have closed the channel later in
-      // the same turn.
+      // Look up the channel again instead of relying on `after`, because another component may have closed the channel
+      // later in the same turn.
       this.sendTotal(streams.payeeOf(channel) ?? after);
     } catch (error) {
       // Nothing was stored, but the payments are not lost. The payer retransmits them after a reconnect. Totals are
@@ -230,8 +233,8 @@ export interface Arrived extends Voucher {
 }
 
 /**
- * The maximum number of queued payments per channel. A payer that follows the protocol never has more payments awaiting
- * acknowledgment.
+ * The maximum number of queued payments per channel. A payer that follows the protocol never has more than this many
+ * unacknowledged payments.
  */
 const MAX_WAITING = 1_000;
 

@@ -102,9 +102,11 @@ export class PeerPayer {
   }
 
   /**
-   * Called when a peer connects. Resets the status of our channels to that peer, and sends `offer_stream` for them
-   * again. The disconnect already reset the status, but a late response from the old connection may have marked a
-   * channel as open since then.
+   * Called when a peer connects. Resets the status of our channels to that peer, and sends `offer_stream` for each
+   * channel again.
+   *
+   * We already reset the status when the peer disconnected. We must do so again, because a late response from the old
+   * connection may have marked a channel as open in the meantime.
    */
   connected(nodeId: NodeId): void {
     for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();

@@ -45,8 +45,8 @@ export class PeerStreams {
   }
 
   /**
-   * Sends `offer_stream` again for the channels that a peer has not accepted. The peer may have been behind on the
-   * chain when it rejected the last offer.
+   * Sends `offer_stream` again for each channel that its payee has not accepted yet. The payee may have rejected the
+   * last offer only because it had not seen the latest blocks.
    */
   blockConnected(): void {
     const { payer } = this.#options;

@@ -14,7 +14,7 @@ export class PendingRequests<T> {
     this.#clock = clock;
   }
 
-  /** Resolves with the response, or rejects with the error of `onTimeout`. */
+  /** Resolves with the response. After `timeoutMs`, rejects with the error that `onTimeout` returns. */
   next(timeoutMs: number, onTimeout: () => Error): Promise<T> {
     return new Promise((resolve, reject) => {
       const cancel = this.#clock.setTimer(timeoutMs, () => request.reject(onTimeout()));

@@ -24,8 +24,8 @@ interface QueryResult {
 }
 
 /**
- * Checks and deletes closed sessions, which are sessions that we no longer send updates to. The tasks run one at a
- * time, because a tower allows only one connection per session.
+ * Checks and deletes closed tower sessions. A session is closed once we no longer send updates to it. Checks and
+ * deletions run one at a time, because a tower allows only one connection per session.
  */
 export class ClosedSessions {
   readonly #options: LndOptions;
@@ -45,8 +45,9 @@ export class ClosedSessions {
   }
 
   /**
-   * Queries the closed sessions that are marked as unverified. We mark them when the tower turns out to have lost a
-   * session, because it may have lost more. Gives up if the tower does not respond.
+   * Asks the tower whether it still has the closed sessions that are marked as unverified. We set this mark when we
+   * find that the tower has lost a session, because the tower may have lost other sessions too. Gives up if the tower
+   * does not respond.
    */
   checkUnverified(): void {
     if (this.#isQueryingUnverified) return;
@@ -74,8 +75,8 @@ export class ClosedSessions {
   }
 
   /**
-   * Aborts all tasks, which fail with `problem` as their reason. Once the promise resolves, no task will write to the
-   * database.
+   * Aborts all pending checks and deletions, giving `problem` as the failure reason. Once the promise resolves, none of
+   * them will write to the database.
    */
   async stop(problem: string): Promise<void> {
     this.#stopped ??= { type: 'lost', problem };
@@ -84,8 +85,8 @@ export class ClosedSessions {
   }
 
   /**
-   * Queries the unverified sessions in batches. Each batch is queued as a separate task, so that checking or removing
-   * the tower does not have to wait for all batches.
+   * Asks the tower whether it still has the sessions that are marked as unverified. We ask in batches, and queue each
+   * batch as a separate task. That way, a request to check or remove the tower does not have to wait for all batches.
    */
   async #queryUnverified(): Promise<void> {
     for (;;) {
@@ -101,15 +102,15 @@ export class ClosedSessions {
     const { sessions, clock, onLoss } = this.#options;
     let refusal: string | undefined;
     for (const session of asked) {
-      // Record the attempt before sending the query, which moves this session to the back of the queue. Otherwise a
-      // session whose query always fails would stay at the front and block the other sessions.
+      // Record the attempt before sending the query. Recording it moves this session to the back of the queue.
+      // Otherwise a session whose query always fails would stay at the front and block the other sessions.
       sessions.noteAsked(session, clock.now());
       const reply = await this.#request(session, createSession(session), (message) =>
         message.type === 'create_session_reply' ? message : outOfTurn(message),
       );
       if ('problem' in reply) return reply;
-      // Treat a refusal as an update count of 0. A tower checks quota and terms only for new sessions, so it can refuse
-      // this session only if it has lost the session.
+      // Treat a refusal as an update count of 0. A tower checks its quota and the session parameters only when it
+      // creates a new session. A refusal therefore means that the tower has lost this session.
       const answer = appliedOf(reply);
       const applied = typeof answer === 'number' ? answer : 0;
       if (applied < session.applied) sessions.noteLoss(session, applied);
@@ -173,8 +174,8 @@ export class ClosedSessions {
 }
 
 /**
- * Interprets the reply to `delete_session`. Of the tower's error codes, only `temporaryFailure` is worth a retry and is
- * returned as a failure. With any other code, including "session not found", we consider the session deleted.
+ * Interprets the reply to `delete_session`. If the tower's code is `temporaryFailure`, returns a failure, since the
+ * request is worth retrying. For any other code, including "session not found", we consider the session deleted.
  */
 function deletionFailure(reply: LndMessage): Failure | undefined {
   if (reply.type !== 'delete_session_reply') return outOfTurn(reply);

@@ -79,8 +79,9 @@ export class LndTowerClient implements TowerClient {
   }
 
   changed({ isEnded, data }: LiveChannel): void {
-    // Once a channel has closed, delete the sessions that we no longer need. `deleteEnded` skips open sessions, so call
-    // `reach` first. When the tower responds, we close each open session that contains only states of closed channels.
+    // Once a channel has closed, delete the tower sessions that we no longer need. This takes two steps:
+    // 1. `reach` contacts the tower. When the tower responds, we close each session whose channels have all closed.
+    // 2. `deleteEnded` deletes those sessions. It would skip them if they were still open.
     if (isEnded && data.remoteRevocations > 0) void this.reach().then(() => this.#closed.deleteEnded());
   }
 
@@ -135,10 +136,13 @@ export class LndTowerClient implements TowerClient {
   }
 
   /**
-   * Describes how far the tower is lagging, or returns undefined if it is keeping up. `behindMs` is how long the oldest
-   * unacknowledged state has been queued. That time can understate the lag, because states deferred by `minGainSat` may
-   * still be waiting to enter the queue. We therefore also check the queue's length and look for overdue deferred
-   * states.
+   * Describes how far the tower is lagging, or returns undefined if the tower is keeping up.
+   *
+   * `behindMs` is how long the oldest unacknowledged state has been in the upload queue. This time can understate the
+   * lag, because states that we deferred under `minGainSat` enter the queue late. The tower therefore also counts as
+   * lagging if:
+   * - more than one batch of states is queued, or
+   * - a deferred state is due for upload but is not queued yet.
    */
   #lagText(behindMs: number): string | undefined {
     if (behindMs >= LAG_MS) return `it lacks states of the last ${Math.round(behindMs / 1_000)} s`;

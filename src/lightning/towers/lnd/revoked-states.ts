@@ -31,15 +31,15 @@ export class RevokedStates {
   readonly store: StateStore;
   readonly #options: RevokedStatesOptions;
   /**
-   * The states captured by `revoking` in this turn, by channel and commitment number. A state is stored only if its
-   * `revoke_and_ack` turns out to be valid.
+   * The states that `revoking()` captured in this turn, by channel and commitment number. We write a state to the
+   * database only if the corresponding `revoke_and_ack` turns out to be valid.
    */
   readonly #noted = new Map<LiveChannel, Map<number, StateAtStake[]>>();
-  /** For each channel, the first commitment number for which `revoking` hit an error in this turn. */
+  /** For each channel, the first commitment number whose state `revoking()` failed to capture in this turn. */
   readonly #missed = new Map<LiveChannel, number>();
   /**
-   * The indexes of the channels that await cleanup. A cleanup queues a channel's deferred states if they are due, or
-   * deletes its states if no tower needs them.
+   * The indexes of the channels that await cleanup. If no tower needs a channel's revoked states, the cleanup deletes
+   * them. Otherwise, the cleanup queues any states whose upload was deferred and is now due.
    */
   readonly #awaitingCleanup = new Set<number>();
   #cancelCleanup: (() => void) | undefined;
@@ -50,8 +50,8 @@ export class RevokedStates {
   }
 
   /**
-   * Captures the states that an incoming `revoke_and_ack` will revoke if it is valid. Must be called before the channel
-   * processes the message.
+   * Captures the states that an incoming `revoke_and_ack` will revoke, assuming that the message is valid. Must be
+   * called before the channel processes the message.
    *
    * An exception from this method would freeze the channel. We therefore catch any error, and record that third-party
    * towers no longer protect the channel.
@@ -106,15 +106,19 @@ export class RevokedStates {
   }
 
   /**
-   * Whether a state that we deferred because of `minGainSat` is now due for upload, but has not been queued yet. Only
-   * the channels in `#awaitingCleanup` can have such a state.
+   * Whether any deferred state is due for upload but has not been queued yet. We defer the upload of a revoked state
+   * until the peer could gain at least `minGainSat` by broadcasting it. Only the channels in `#awaitingCleanup` can
+   * have an overdue state.
    */
   get hasOverdue(): boolean {
     const channels = [...this.#awaitingCleanup].flatMap((index) => this.#options.channels.get(index) ?? []);
     return channels.some((channel) => this.#isOverdue(channel));
   }
 
-  /** Runs one last cleanup batch. If that queues any states, the tower clients can still send them before shutdown. */
+  /**
+   * Runs one last cleanup batch. If the batch queues any revoked states for upload, the tower clients can still send
+   * those states before shutdown.
+   */
   stop(): void {
     if (this.#awaitingCleanup.size > 0) this.#cleanUpBatch();
     this.#cancelCleanup?.();
@@ -130,8 +134,9 @@ export class RevokedStates {
   }
 
   /**
-   * Returns the threshold for uploading the channel's deferred states. A state is due for upload once its value to the
-   * peer (`worthSat`) reaches the threshold. If `minGainSat` has been changed to 0, all deferred states are due.
+   * Returns the threshold for uploading the revoked states that we deferred because of `minGainSat`. A state is due for
+   * upload once its value to the peer (`worthSat`) reaches the threshold. If `minGainSat` has been changed to 0, all
+   * deferred states are due.
    */
   #dueWorthSat({ data, htlcs }: LiveChannel): Sat {
     const { minGainSat } = this.#options;

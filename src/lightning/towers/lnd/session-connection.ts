@@ -103,9 +103,9 @@ export const outOfTurn = ({ type }: LndMessage): Failure => ({
 });
 
 /**
- * Builds a `create_session` message. We use it both to create a session and to query the update count of an existing
- * session. A query must repeat the original terms, because lnd's tower overwrites the terms if the session has no
- * updates yet.
+ * Builds a `create_session` message. We use this message both to create a session and to query the update count of an
+ * existing session. A query must repeat the session's original parameters, because lnd's tower overwrites the stored
+ * parameters if the session has no updates yet.
  */
 export const createSession = ({ feeratePerKw }: Session): LndMessage => ({
   type: 'create_session',

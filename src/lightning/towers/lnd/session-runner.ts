@@ -66,7 +66,7 @@ export class SessionRunner {
     return states.next(this.feeratePerKw, sessions.cursor(this.feeratePerKw), limit);
   }
 
-  /** Whether the backlog exceeds one batch. */
+  /** Whether more than one batch of revoked states is waiting to be uploaded. */
   get isBehind(): boolean {
     const { states, sessions } = this.#options;
     return states.exceeds(this.feeratePerKw, sessions.cursor(this.feeratePerKw), BATCH_SIZE);
@@ -85,8 +85,8 @@ export class SessionRunner {
   }
 
   /**
-   * Contacts the tower, and resolves after the next valid response or failure. Returns immediately if this runner
-   * neither has a session nor needs one.
+   * Contacts the tower, and resolves once the tower sends a valid response or the attempt fails. Returns immediately if
+   * this runner has no session and does not need one.
    */
   async reach(): Promise<void> {
     const { context } = this.#actor.getSnapshot();
@@ -128,8 +128,8 @@ export class SessionRunner {
   }
 
   /**
-   * Runs `work`, and treats any error as a lost connection. Otherwise a failed database write in a timer callback would
-   * crash the node. The next attempt resumes the session from its stored state.
+   * Runs `work`, and treats any error as a lost connection. The next connection attempt resumes the session from its
+   * stored state. If we did not catch errors here, a failed database write in a timer callback would crash the node.
    */
   #guarded(work: () => void): void {
     try {

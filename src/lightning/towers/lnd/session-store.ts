@@ -26,7 +26,8 @@ export interface Gap {
   /** The number of commitments that the peer had already revoked when the tower was added. */
   readonly earlierStates: number;
   /**
-   * Whether the tower is missing a state from after it was added, and we no longer have the data to send that state.
+   * True if the tower is missing a state that we can no longer send. This flag covers only states that were revoked
+   * after the tower was added.
    */
   readonly hasLost: boolean;
 }
@@ -40,8 +41,8 @@ interface SessionRow {
 }
 
 /**
- * Stores our sessions with one tower. Also stores the tower's cursors: each feerate has a queue of revoked states, and
- * a cursor marks the last state in the queue that the tower has acknowledged.
+ * Stores our sessions with one tower, and the tower's cursors. There is one upload queue of revoked states per feerate.
+ * In each queue, a cursor marks the last state that the tower has acknowledged.
  */
 export class SessionStore {
   readonly #database: Database;
@@ -63,7 +64,10 @@ export class SessionStore {
     });
   }
 
-  /** Returns the id of the last state that the tower has acknowledged in this feerate's queue. */
+  /**
+   * Returns the tower's position in the upload queue for `feeratePerKw`. This is the id of the last state that the
+   * tower has acknowledged.
+   */
   cursor(feeratePerKw: number): number {
     const sql = 'SELECT state_id FROM tower_cursors WHERE tower_id = ? AND feerate_per_kw = ?';
     return this.#database.get<{ state_id: number }>(sql, this.#towerId, feeratePerKw)?.state_id ?? 0;
@@ -105,8 +109,8 @@ export class SessionStore {
   }
 
   /**
-   * Returns the closed sessions that can be deleted, given that `channelIndexes` lists the channels that still need
-   * protection. A session qualifies if it is empty or contains only states of other channels.
+   * Returns the closed sessions that can be deleted. `channelIndexes` lists the channels that still need protection. A
+   * session can be deleted only if it contains no states of those channels.
    */
   without(channelIndexes: readonly number[], limit: number): Session[] {
     const where = `is_open = 0 AND is_ahead = 0 AND (applied = 0 OR NOT EXISTS (
@@ -126,7 +130,9 @@ export class SessionStore {
     return { id: lastRowId(this.#database), feeratePerKw, secretKey, applied: 0, pendingIds: [] };
   }
 
-  /** Assigns the session's next sequence numbers to these states. Must be called before they are sent. */
+  /**
+   * Assigns the session's next sequence numbers to `states`. Must be called before the states are sent to the tower.
+   */
   number(session: Session, states: readonly QueuedState[]): Session {
     const pendingIds = states.map(({ id }) => id);
     this.#database.transaction(() => {
@@ -149,8 +155,8 @@ export class SessionStore {
     this.#database.transaction(() => {
       this.#database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]' WHERE id = ?", applied, id);
       const lastId = pendingIds[applied - session.applied - 1];
-      // `noteLoss` may have rewound the cursor while this batch was in flight. If so, leave the cursor where it is,
-      // because advancing it would skip states that must be sent again.
+      // `noteLoss` may have rewound the upload queue's cursor while this batch was in flight. If so, leave the cursor
+      // where it is, because advancing it would skip states that must be sent again.
       const [first] = this.#states.next(feeratePerKw, this.cursor(feeratePerKw), 1);
       if (lastId === undefined || first === undefined || first.id < (pendingIds[0] ?? 0)) return;
       this.#moveCursor(feeratePerKw, lastId);
@@ -172,13 +178,15 @@ export class SessionStore {
       const sql = 'SELECT first_state_id AS first, is_doubted FROM tower_sessions WHERE id = ?';
       const row = database.get<{ first: number | null; is_doubted: number }>(sql, id);
       const firstId = row?.first ?? 0;
-      // Mark all closed sessions for verification, unless this session is already marked. An existing mark means that
-      // this loss is part of a known incident, for which we have already marked the other sessions.
+      // The tower may have lost other sessions too, so mark all closed sessions as unverified. Skip this step if
+      // `session` is already marked. In that case, we already knew about the tower's data loss and have marked the
+      // other sessions.
       if (row?.is_doubted === 0)
         database.run('UPDATE tower_sessions SET is_doubted = 1 WHERE tower_id = ? AND is_open = 0', this.#towerId);
       this.#moveCursor(feeratePerKw, Math.min(this.cursor(feeratePerKw), firstId - 1));
-      // Record a gap unless we can resend all of the session's states. It is enough to look for the session's first
-      // state, because states are deleted in id order.
+      // If we have already deleted any of the session's states, we cannot resend them, so record that the tower is
+      // permanently missing states. We only need to check the session's first state, because states are deleted in id
+      // order.
       if (this.#states.next(feeratePerKw, firstId - 1, 1)[0]?.id !== firstId) this.noteGaps(this.channelsOf(session));
       database.run("UPDATE tower_sessions SET applied = ?, pending_ids = '[]', is_open = 0 WHERE id = ?", applied, id);
     });
@@ -209,7 +217,10 @@ export class SessionStore {
     this.#database.run('DELETE FROM tower_sessions WHERE id = ?', id);
   }
 
-  /** Records that the tower permanently lacks states of these channels. Call this in a transaction. */
+  /**
+   * Records that the tower is permanently missing some revoked states of these channels. Call this in a database
+   * transaction.
+   */
   noteGaps(channelIndexes: readonly number[]): void {
     const sql =
       'INSERT INTO tower_gaps (tower_id, channel_index, has_lost) VALUES (?, ?, 1) ON CONFLICT DO UPDATE SET has_lost = 1';

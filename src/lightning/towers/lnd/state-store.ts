@@ -62,8 +62,8 @@ export class StateStore {
   }
 
   /**
-   * Moves a batch of deferred states into the upload queue. It takes the states that are worth at least `minWorthSat`
-   * to the peer, starting with the most valuable. Call this in a transaction.
+   * Moves a batch of deferred states into the upload queue, most valuable first. A state is moved only if its value to
+   * the peer is at least `minWorthSat`. Call this in a database transaction.
    */
   release(channelIndex: number, minWorthSat: Sat, nowMs: number): void {
     const rows = this.#database.all<StateRow & { worth_sat: Sat }>(
@@ -99,8 +99,8 @@ export class StateStore {
   }
 
   /**
-   * Returns the indexes of the channels that have queued or deferred states. The queries skip from one channel index to
-   * the next instead of scanning every row.
+   * Returns the indexes of the channels that have stored revoked states, whether their upload is queued or deferred.
+   * The queries skip from one channel index to the next instead of scanning every row.
    */
   channels(): Set<number> {
     const found = new Set<number>();

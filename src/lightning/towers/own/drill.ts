@@ -20,8 +20,8 @@ export const LAG_BLOCKS = 2;
 type DrillOptions = Pick<TowerClientOptions, 'randomBytes' | 'wallet' | 'blockHeight' | 'loadScriptVerifier'>;
 
 /**
- * Builds a dummy revoked commitment for testing the tower. Its commitment number is chosen at random from the first
- * `revocations` commitments.
+ * Builds a dummy revoked commitment for testing the tower. The commitment number is random, and less than
+ * `revocations`.
  */
 export function drillCommitment(
   { data }: LiveChannel,

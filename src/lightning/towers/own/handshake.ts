@@ -1,6 +1,6 @@
 /**
  * The handshake with our own tower. We authenticate with the node key and send `hello`. The tower replies with
- * `standing` messages, which list its latest state of each of our channels.
+ * `standing` messages. For each of our channels, these messages give the latest state that the tower knows.
  */
 import { fromString } from 'uint8arrays';
 import type { StaticKey } from '../../../../protocols/noise/handshake.ts';

@@ -36,7 +36,7 @@ export interface TowerComparison {
   readonly outdated: readonly LiveChannel[];
   /** The channels whose state at the tower matches ours. */
   readonly agreed: LiveChannel[];
-  /** Open channels that the tower watches but that our database does not know. */
+  /** The open channels that are watched by the tower but missing from our database. */
   readonly unknown: readonly Funding[];
 }
 
@@ -134,8 +134,9 @@ export class TowerKnowledge {
   }
 
   /**
-   * Returns a `forget` message for each funding output, followed by an empty `cover` message for the tower to
-   * acknowledge. We skip the channels for which the tower has a later state than our database.
+   * Returns the messages that ask the tower to delete our data: one `forget` per funding output, and then an empty
+   * `cover` message so that the tower sends an acknowledgment. We skip a channel if the tower has a later state of it
+   * than our database has.
    */
   farewell(): OwnMessage[] {
     const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
@@ -143,8 +144,8 @@ export class TowerKnowledge {
   }
 
   /**
-   * Returns the funding outputs that the tower should watch. Once the channel has closed on chain, we keep the outputs
-   * that the tower already watches, and add no others.
+   * Returns the funding outputs that the tower should watch. Once the channel has closed on chain, returns only the
+   * outputs that the tower is already watching.
    */
   #fundingOutputsOf({ index, data }: LiveChannel): Funding[] {
     if (isWatchable(data)) return fundingOutputsToCover(data, this.#options.blockHeight());
@@ -215,8 +216,8 @@ type Counts = Omit<Progress, 'funding'>;
 const NOTHING: Counts = { revocations: 0, ownRevocations: 0 };
 
 /**
- * Returns how many commitments each side has revoked. Commitment numbers start at 0, so our own count equals our
- * current commitment number.
+ * Returns how many commitments each side has revoked. Commitment numbers start at 0, so the number of commitments that
+ * we have revoked equals our current commitment number.
  */
 const progressOf = ({ remoteRevocations, localCommitmentNumber }: ChannelData): Counts => ({
   revocations: remoteRevocations,
@@ -227,9 +228,10 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
   one.revocations > other.revocations || one.ownRevocations > other.ownRevocations;
 
 /**
- * Returns whether `funding` is, or may once have been, a funding output of the channel. For a channel that has been
- * spliced or closed, we always return true. Its data may no longer list every funding output, because we do not keep
- * replaced RBF attempts or splices undone by a reorg.
+ * Returns whether `funding` is, or may once have been, a funding output of the channel.
+ *
+ * If the channel has been spliced or closed, we always return true, because `data` may no longer list every funding
+ * output. We drop the outputs of replaced RBF attempts, and of splices that a reorg has undone.
  */
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
