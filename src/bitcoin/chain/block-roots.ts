@@ -32,8 +32,8 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   const root = rootOf(txids);
   if (first === undefined || root === undefined) return undefined;
   if (!equals(root, raw.subarray(MERKLE_ROOT_AT, MERKLE_ROOT_AT + root.length))) return undefined;
-  // Check that the coinbase's witness is a single item (BIP 141, "Commitment structure"). No hash covers the number of
-  // items, so the hash checks would not detect extra ones.
+  // Check that the coinbase's witness has exactly one item (BIP 141, "Commitment structure"). None of the block's
+  // hashes commits to the number of items, so the hash checks alone would not detect extra items.
   if (first.witnessesAt !== undefined && first.numWitnessItems !== 1) return undefined;
   const coinbase = Transaction.fromBuffer(first.bytes);
   // A forged block could pass off a pair of Merkle hashes as a 64-byte transaction. Such a pair never parses as a

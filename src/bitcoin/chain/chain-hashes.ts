@@ -10,14 +10,14 @@ export const CHAIN_HASHES = {
 } as const;
 
 /**
- * The challenge of the default signet, which is the script that each block must satisfy (BIP 325). All signets share
- * the same genesis block, so we tell them apart by their challenge.
+ * The default signet's challenge. A challenge is the script that each block of a signet must satisfy (BIP 325). All
+ * signets share the same genesis block, so we tell them apart by their challenge.
  */
 export const DEFAULT_SIGNET_CHALLENGE =
   '512103ad5e0edad18cb1f0fc0d28a3d4f1f3e445640337489abb10404f2d1e086be430' +
   '210359ef5021964fe22d6f8e05b2463c9540ce96883fe3b278760f048f5189f2e6c452ae';
 
-/** Returns the network with this hash, or undefined if it is not known here. */
+/** Returns the name of the network that `chainHash` identifies, or undefined if the hash is not in `CHAIN_HASHES`. */
 export function networkOf(chainHash: Uint8Array): string | undefined {
   const text = hexOf(chainHash);
   return Object.entries(CHAIN_HASHES).find(([, hash]) => hash === text)?.[0];

@@ -71,7 +71,7 @@ export interface LightBackend {
    */
   fateOf(txid: DisplayTxid): Promise<'relayed' | 'unknown'>;
   peers(): readonly BitcoinPeerInfo[];
-  /** True on a custom signet. The block heights that we know for the default signet do not apply to a custom signet. */
+  /** True on a custom signet, where our hard-coded block heights for the default signet do not apply. */
   readonly isCustomSignet?: boolean;
 }
 
@@ -156,9 +156,10 @@ export interface Chain {
   /**
    * Returns the mempool transactions that spend any of `outputs`, without duplicates.
    *
-   * A light backend starts watching an output the first time we query it, and misses any spend that was announced
-   * earlier. It also asks its peers directly for the txids in `likely`. A light backend cannot validate transactions,
-   * so its results may have been forged by a misbehaving peer.
+   * A light backend behaves differently:
+   * - It starts watching an output the first time we query that output, and so misses any spend announced earlier.
+   * - It asks its Bitcoin peers directly for the transactions in `likely`.
+   * - It cannot validate transactions, so the results may have been forged by a misbehaving peer.
    */
   mempoolSpends(
     outputs: readonly { readonly txid: DisplayTxid; readonly outputIndex: number }[],

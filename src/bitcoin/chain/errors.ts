@@ -24,7 +24,7 @@ export class WithheldError extends ChainUnavailableError {}
 /** Thrown when bitcoind responds, but rejects this node's user and password. */
 export class ChainLoginError extends ChainUnavailableError {}
 
-/** Thrown when bitcoind responds, but does not allow this node's address or this call. */
+/** Thrown when bitcoind responds, but forbids this RPC call or any access from our IP address. */
 export class ChainForbiddenError extends ChainUnavailableError {}
 
 /** Thrown when bitcoind responds, but is still loading its data from disk. */
@@ -44,7 +44,7 @@ export class ChainBehindError extends ChainUnavailableError {
   }
 }
 
-/** Thrown when the backend is on another network than the node. */
+/** Thrown when the backend and the node are on different networks. */
 export class WrongNetworkError extends RunnelError {
   constructor(expected: string, actual: string) {
     super('chain_wrong_network', `expected bitcoind to be on ${expected}, but it is on ${actual}`, {

@@ -6,13 +6,14 @@ import type { Block, BlockRef, ChainEvent, ChainRpc } from './chain.ts';
 import { BlockPrunedError, ChainBehindError, ChainRpcError, ReorgTooDeepError, UnknownBlockError } from './errors.ts';
 
 /**
- * The maximum reorg depth, one day of blocks. A deeper reorg suggests that the backend is on another chain, so we stop
- * following it and leave the operator to investigate.
+ * The maximum reorg depth, one day of blocks. A deeper reorg suggests that the backend is on a different chain, so we
+ * stop processing blocks and let the operator investigate.
  */
 export const MAX_REORG_DEPTH = 144;
 /**
- * The maximum time between polls, unless the configured interval is longer. We never stop polling, because a block
- * notification can get lost, and because we must notice when an unreachable backend comes back.
+ * The maximum time between polls, unless the configured interval is longer. We never stop polling, for two reasons:
+ * - A block notification can get lost.
+ * - We must notice when an unreachable backend comes back.
  */
 const MAX_INTERVAL_MS = 30_000;
 const BLOCK_NOT_FOUND = -5;
@@ -26,7 +27,7 @@ export interface FollowerOptions {
    * Called with undefined once polling succeeds again.
    */
   readonly onAvailability: (problem: Error | undefined) => void;
-  /** Called whenever the handler has processed all of the backend's blocks. */
+  /** Called whenever `onEvent` has processed all of the backend's blocks. */
   readonly onCaughtUp: () => void;
   /** The backend's block notifications, if it supports them. */
   readonly notices?: BlockNotices | undefined;
@@ -70,7 +71,10 @@ class Follower {
   readonly #options: FollowerOptions;
   readonly #onEvent: (event: ChainEvent) => Promise<void>;
   readonly #onError: (error: Error) => void;
-  /** The last block that the handler was given. */
+  /**
+   * Our position in the chain: the tip after the last event that `onEvent` handled, or the starting block if there has
+   * been no event yet.
+   */
   #current: BlockRef | undefined;
   readonly #tasks: Tasks;
   #problem: Error | undefined;
@@ -121,7 +125,7 @@ class Follower {
     this.#poll();
   }
 
-  /** Gives the handler all blocks up to the tip, then sets the timer for the next poll. */
+  /** Passes all blocks up to the tip to `onEvent`, then sets the timer for the next poll. */
   #poll(): void {
     if (this.#tasks.isStopped) return;
     if (this.#isPolling) {
@@ -174,10 +178,10 @@ class Follower {
     let header = await this.#rewind();
     while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
-      // `header` is the header of this block's parent. The parent of the tip has exactly two confirmations, so more
-      // than two means that later blocks exist.
+      // The block is buried if the backend already has later blocks. We can tell from `header`, which belongs to the
+      // block's parent. If the block were the tip, its parent would have exactly two confirmations.
       await this.#notify({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
-      // A reorg may have happened while the block was handled.
+      // Check for a reorg again, since the best chain may have changed while `onEvent` was handling the block.
       header = await this.#rewind();
     }
   }

@@ -53,8 +53,9 @@ export async function checkIdentity(
       'correct chain.signet_challenge, or signetchallenge in bitcoin.conf',
     );
 
-  // `getdeploymentinfo` reveals a fork right away, whereas the block checks below may have to wait days for the backend
-  // to sync. If `rpcwhitelist` forbids the call, we rely on the block checks alone.
+  // Use `getdeploymentinfo` to detect right away whether the backend follows a fork. The block checks below work only
+  // once the backend has synced far enough, which can take days. If `rpcwhitelist` forbids the call, we rely on the
+  // block checks alone.
   if (network !== 'regtest' && /knots|bip-?110/i.test(subversion)) {
     const { blake2b, deployments } = await ask(rpc, answers.deployments, 'getdeploymentinfo').catch(
       (error: unknown): z.infer<typeof answers.deployments> => {

@@ -11,15 +11,16 @@ type Waiting = ReadonlyMap<string, Transaction>;
  * Returns a package for `submitpackage`: the transaction's unconfirmed parents, followed by the transaction itself.
  * Including the parents helps if one of them was evicted from the mempool, or pays too little to be accepted alone.
  *
- * The parents in a package must not depend on each other. If they do, the result contains only `transaction`.
+ * The parents in a package must not depend on each other. If one parent spends another, the result contains only
+ * `transaction`.
  */
 export function packageOf(transaction: Transaction, waiting: readonly Transaction[]): Transaction[] {
   return packageIn(transaction, byId(waiting));
 }
 
 /**
- * Groups all unconfirmed transactions into packages, each with the parents first. A transaction that is included as a
- * parent does not also get a single-transaction package.
+ * Groups all unconfirmed transactions into packages. In each package, the parents come before the child. If a
+ * transaction is already a parent in some package, we do not also return it as a single-transaction package.
  */
 export function packagesOf(waiting: readonly Transaction[]): Transaction[][] {
   const known = byId(waiting);

@@ -61,20 +61,20 @@ export interface RpcChainOptions {
    * other test networks. Mainnet has no default.
    */
   readonly fallbackFeeratePerKw?: number;
-  /** Estimates above this feerate are lowered to it. */
+  /** The cap on fee estimates. Any higher estimate is reduced to this feerate. */
   readonly maxFeeratePerKw?: number;
   /**
    * Called with the error when `follow` is temporarily unable to continue, and again whenever the class of the error
    * changes. Called with undefined once `follow` has recovered.
    */
   readonly onAvailability?: (problem: Error | undefined) => void;
-  /** The backend's block notifications. With them, `follow` polls less often. */
+  /** Subscribes to the backend's block notifications. If notifications are available, `follow` polls less often. */
   readonly notices?: BlockNotices | undefined;
   /** Called on each `refresh`. */
   readonly onRefresh?: () => void;
 }
 
-/** Implements `Chain` over any `ChainRpc`: bitcoind, or the embedded chain. */
+/** Implements `Chain` on top of any `ChainRpc`. The backend can be bitcoind or Runnel's embedded regtest chain. */
 export class RpcChain implements Chain {
   readonly #options: RpcChainOptions;
   /** Caches the txids of recently requested blocks, since gossip validation looks up many outputs in the same block. */
@@ -133,8 +133,8 @@ export class RpcChain implements Chain {
       const { rpcCode, message } = error;
       if (rpcCode === ALREADY_IN_UTXO_SET) return;
       if (rpcCode === TRANSACTION_REJECTED && saysAlreadyThere(message)) return;
-      // The transaction may already be confirmed, so look it up. Once all outputs of a confirmed transaction are spent,
-      // `sendrawtransaction` no longer recognizes it and reports missing inputs instead.
+      // The transaction may already be confirmed, so look it up. If a transaction is confirmed and all its outputs are
+      // spent, `sendrawtransaction` reports missing inputs instead of saying that the transaction is already confirmed.
       if (rpcCode === TRANSACTION_ERROR && (await this.#isKnown(txid))) return;
       throw new BroadcastRejectedError(txid, message, { cause: error });
     }

@@ -10,7 +10,10 @@ const MINUTE_MS = 60_000;
  * years, so an older tip almost certainly means that bitcoind has missed a block.
  */
 export const OLDEST_TIP_MS = 120 * MINUTE_MS;
-/** The shorter age limit that applies while bitcoind has no peers or does not respond to us. */
+/**
+ * The age at which we consider the tip stale if bitcoind has no peers or does not respond to us. This limit is shorter
+ * than `OLDEST_TIP_MS`.
+ */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const POLL_INTERVAL_MS = MINUTE_MS;
 /**

@@ -17,11 +17,11 @@ export interface Rejection {
   /** True if the fee is too low to replace a conflicting mempool transaction, which may be ours or somebody else's. */
   readonly isOutbid: boolean;
   /**
-   * True if this CPFP transaction uses a wallet UTXO that another mempool transaction already spends. No fee is enough
-   * to replace that transaction, because the replacement would add an unconfirmed input (BIP 125, rule 2).
+   * True if the rejected CPFP transaction conflicts with a mempool transaction that spends the same wallet UTXO.
+   * Raising the fee cannot help, because a replacement may not add a new unconfirmed input (BIP 125, rule 2).
    */
   readonly hasUtxoConflict?: boolean;
-  /** The reason, in bitcoind's words if it gave one. */
+  /** The reason for the rejection. If bitcoind gave a reason, we use bitcoind's text. */
   readonly reason: string;
   /** The height at which the transaction was first rejected. */
   readonly sinceHeight: number;
@@ -84,8 +84,9 @@ export class Broadcaster {
       else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
-      // A `WithheldError` affects only one commitment, so report the backend as available. Returning false would delay
-      // the claims of other channels, and those claims have deadlines.
+      // A `WithheldError` means that our node refused to broadcast one particular commitment, so we still report the
+      // backend as available. Returning false would delay the claims of other channels, and those claims have
+      // deadlines.
       if (error instanceof ChainUnavailableError) return error instanceof WithheldError;
       this.#reject(offers, error, height);
       return true;
@@ -93,9 +94,10 @@ export class Broadcaster {
   }
 
   /**
-   * Returns true if the light client is still announcing this transaction to its peers. We then skip the rebroadcast,
-   * because it would restart the propagation check. Near a deadline, we retry a claim so often that the check would
-   * never finish.
+   * Returns true if the light client is still announcing the last transaction in `offers` to its Bitcoin peers. In that
+   * case we skip the rebroadcast, because rebroadcasting would restart the check of whether the transaction has
+   * propagated. Near a deadline we retry a claim very often, so constant restarts would keep the check from ever
+   * finishing.
    */
   #isUnderWay(offers: readonly Offer[], height: number): boolean {
     const last = offers.at(-1);

@@ -9,7 +9,10 @@ import type { BuiltSweep } from './sweep-builder.ts';
 import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey } from './sweep.ts';
 
-/** The most that the wallet spends per day on subsidizing closes, across all channels (see `EmptyCloses`). */
+/**
+ * The daily limit, across all channels, on the force close fees that the wallet pays because our channel balance is too
+ * small to cover them (see `EmptyCloses`).
+ */
 const DAILY_SUBSIDY_SAT = 5_000n;
 
 interface Subsidy {
@@ -21,10 +24,10 @@ interface Subsidy {
 /**
  * Limits what we spend on force closing zero-fee channels in which we have little or no balance.
  *
- * If our balance is too small to cover the fee for the commitment, the wallet pays the difference. We grant this
- * subsidy because a peer that has lost data has no other way to recover its funds. However, anybody could drain our
- * wallet by opening such channels and failing them. The subsidy therefore has a daily limit, and uses only UTXOs that
- * the wallet can spare.
+ * If our channel balance is too small to cover the fee for the commitment, the wallet pays the difference. We call this
+ * difference a subsidy. We pay it for the peer's sake: after data loss, the peer has no other way to recover its funds.
+ * However, anybody could drain our wallet by opening such channels and failing them. Subsidies therefore have a daily
+ * limit, and use only UTXOs that the wallet can spare.
  *
  * Each row of the `subsidies` table is written in the same database transaction as the subsidized sweep.
  */
@@ -40,8 +43,9 @@ export class EmptyCloses {
   }
 
   /**
-   * Expires old subsidies. A subsidy counts towards the daily limit while the subsidized transaction is in the mempool,
-   * and for one day afterwards. Must be called before each round of the sweeper.
+   * Expires old subsidies. A subsidy is the part of a force close's fee that the wallet pays because our channel
+   * balance is too small. Each subsidy counts towards the daily limit while the subsidized transaction is in the
+   * mempool, and for one day afterwards. Must be called before each run of the sweeper.
    */
   advanceTo(height: number): void {
     for (const { anchor, height: lastHeight } of this.#all()) {
@@ -53,9 +57,11 @@ export class EmptyCloses {
   }
 
   /**
-   * Records the subsidy for the transaction that was built for `job`. Call this before marking the transaction's UTXOs
-   * as spent. Throws `BudgetExceededError` if the subsidy would exceed the daily limit, or if the wallet cannot spare
-   * the UTXOs.
+   * Records the subsidy for a sweep transaction, meaning the part of its fee that exceeds the sweep job's own budget.
+   * Call this before marking the transaction's UTXOs as spent. Throws `BudgetExceededError` in any of these cases:
+   * - The subsidy would exceed the daily limit.
+   * - Another subsidized transaction is still in the mempool.
+   * - The wallet cannot spare the UTXOs.
    */
   charge(job: Job, { transaction, feeSat }: BuiltSweep, height: number): void {
     const [first] = job.claims;
@@ -76,8 +82,8 @@ export class EmptyCloses {
   }
 
   /**
-   * Returns true if the wallet can spare `utxos`. Its other confirmed UTXOs must cover the fee reserve, and must be
-   * worth at least as much as `utxos`.
+   * Returns true if the wallet can spare `utxos`. The wallet's remaining confirmed UTXOs must cover the fee reserve,
+   * and must also be worth at least as much as `utxos`.
    */
   #canSpare(utxos: ReturnType<typeof walletInputsOf>): boolean {
     const wallet = this.#wallet;

@@ -34,9 +34,10 @@ const UTXO_AND_CHANGE_WEIGHT = 396;
 /** The maximum weight of a version 3 (TRUC) transaction that has an unconfirmed parent (BIP 431, rule 5). */
 export const MAX_TRUC_CHILD_WEIGHT = 4_000;
 /**
- * If a peer pads our commitment with tiny HTLCs, we are willing to pay this much in extra fees, even if the HTLCs at
- * stake are worth less. Otherwise a peer could steal low-value HTLCs for free, by padding the commitment until we give
- * up on it. This amount pays for a fully padded anchor commitment at 12 sat/vB.
+ * The minimum budget for the extra fees that a peer causes by padding our commitment with tiny HTLCs. We are willing to
+ * pay this much even if the HTLCs at stake are worth less. Otherwise a peer could steal low-value HTLCs for free, by
+ * padding the commitment until it is no longer worth confirming. This amount pays for a fully padded anchor commitment
+ * at 12 sat/vB.
  */
 const MIN_PADDING_BUDGET_SAT = 250_000n;
 
@@ -51,8 +52,8 @@ export interface ChannelOutputs {
 }
 
 /**
- * An HTLC whose amount we could lose. To be safe, we must be able to enforce it on chain in every channel listed in
- * `channels`. A forward lists both its incoming and its outgoing channel.
+ * An HTLC whose amount we could lose. To protect that amount, we must be able to enforce the HTLC on chain in every
+ * channel listed in `channels`. For a forwarded HTLC, `channels` lists both the incoming and the outgoing channel.
  */
 export interface HtlcAtStake {
   readonly amountMsat: Msat;
@@ -63,7 +64,7 @@ export interface HtlcAtStake {
 
 export interface EnforcementTerms {
   readonly htlcs: readonly HtlcAtStake[];
-  /** The wallet's confirmed UTXOs that no other transaction spends. */
+  /** The wallet's confirmed UTXOs, excluding any that another transaction already spends. */
   readonly utxos: readonly { readonly amountSat: Sat }[];
   readonly feeratePerKw: number;
   /**
@@ -72,43 +73,55 @@ export interface EnforcementTerms {
    */
   readonly maxUnbackedMsat: Msat;
   /**
-   * The channels that get wallet funds last, because they were already unbacked when the node accepted its latest HTLC.
+   * The indexes of the channels that have the lowest priority for wallet funds. These channels were already unbacked
+   * when the node accepted its latest HTLC: the wallet could not pay their worst-case fees.
    *
-   * Channels are otherwise ranked by the amount at stake, which a peer can change by settling HTLCs. Without this set,
-   * a channel that is expensive to enforce could move up the ranking and take the funds that back several cheaper
-   * channels.
+   * Priority normally depends on the amount at stake, and a peer can change that amount by settling HTLCs. Without this
+   * set, a channel that is expensive to enforce could gain priority, and take away the funds set aside for several
+   * cheaper channels.
    */
   readonly last?: ReadonlySet<number> | undefined;
   readonly heldSat?: HeldSat | undefined;
 }
 
 /**
- * Maps a channel index to the value of the wallet UTXOs that are tied up in the channel's unconfirmed transactions. The
- * channel can pay for further fee bumps from these UTXOs, so it needs that much less from the rest of the wallet.
+ * For each channel index, the total value of the wallet UTXOs that the channel's unconfirmed transactions already
+ * spend. These UTXOs can also pay for the channel's further fee bumps, so we deduct their value from the amount that
+ * the channel needs from the rest of the wallet.
  */
 export type HeldSat = ReadonlyMap<number, Sat>;
 
 /**
- * For one channel with HTLCs at stake: the cost of enforcing those HTLCs on chain, and the wallet funds set aside for
- * that cost.
+ * Describes what it would cost to enforce one channel's HTLCs on chain, and how much of the wallet's funds we set aside
+ * for that cost. Only a channel with HTLCs at stake has a share.
  */
 export interface ChannelShare {
   readonly stakeMsat: Msat;
-  /** The fees for a commitment with one HTLC output, and for all HTLC transactions. */
+  /**
+   * The minimum cost of enforcing the HTLCs: the fee for a commitment with a single HTLC output, plus the fees for all
+   * the HTLC transactions.
+   */
   readonly baseSat: Sat;
   /**
-   * The extra fees for the commitment's HTLC outputs beyond the first. `presentPaddingSat` is for the current
-   * commitment, and `worstPaddingSat` is for the worst case.
+   * The fees for the commitment's additional HTLC outputs, on top of the single output that `baseSat` covers.
+   * `presentPaddingSat` applies to the current commitment. `worstPaddingSat` applies to the worst case, in which the
+   * peer adds as many HTLCs as it can and, in a zero-fee channel, also pins the commitment.
    */
   readonly presentPaddingSat: Sat;
   readonly worstPaddingSat: Sat;
   /** True if the wallet can pay this channel's worst-case fees, on top of the funds reserved for other channels. */
   readonly isBacked: boolean;
-  /** True if the wallet can pay the worst-case fees of this channel and of all higher-ranked channels. */
+  /**
+   * True if the wallet can pay the worst-case fees of this channel, plus those of every channel that has a higher
+   * priority for wallet funds.
+   */
   readonly fits: boolean;
-  /** True if the channel must be backed to keep the total of unbacked HTLCs within `maxUnbackedMsat`. */
+  /**
+   * True if the wallet must be able to pay this channel's worst-case fees. Without those funds, the total value of
+   * unbacked HTLCs would exceed `maxUnbackedMsat`.
+   */
   readonly isRequired: boolean;
-  /** The wallet must keep this much for the channel. */
+  /** The amount that the wallet must keep available for this channel's on-chain fees. */
   readonly neededSat: Sat;
   /** The part of `neededSat` that must be available in a single UTXO. */
   readonly singleSat: Sat;
@@ -116,22 +129,25 @@ export interface ChannelShare {
 
 export interface Enforcement {
   /**
-   * The share of each channel, keyed by channel index. The map is ordered by rank: earlier channels get wallet funds
-   * first.
+   * Each channel's enforcement costs and its share of the wallet's funds, keyed by channel index. The map is in order
+   * of priority: earlier channels get wallet funds first.
    */
   readonly shares: ReadonlyMap<number, ChannelShare>;
   /**
-   * True if the wallet could pay the fees of all channels without padding, that is, if each commitment contained only
-   * the HTLCs at stake.
+   * True if the wallet could pay the fees of all channels, assuming that no peer pads our commitment. An unpadded
+   * commitment contains only the HTLCs at stake.
    */
   readonly coversUnpadded: boolean;
-  /** The total value of the HTLCs that involve at least one unbacked channel. */
+  /**
+   * The total value of the unbacked HTLCs. An HTLC is unbacked if it involves a channel whose worst-case fees the
+   * wallet cannot pay.
+   */
   readonly unbackedMsat: Msat;
-  /** The sum of the shares' `neededSat`. */
+  /** The total that the wallet must keep available for fees: the sum of `neededSat` over all `shares`. */
   readonly neededSat: Sat;
   /**
-   * The worst-case fees of each zero-fee channel that must be backed. Each of these amounts must be available in a
-   * single UTXO.
+   * Lists amounts that must each be available in a single wallet UTXO. The list has one entry for each zero-fee channel
+   * with `isRequired` set and no confirmed commitment. Each entry is that channel's worst-case fees.
    */
   readonly singlesSat: readonly Sat[];
   /** The sum of all channels' worst-case fees. */
@@ -140,8 +156,8 @@ export interface Enforcement {
 
 /**
  * Allocates the wallet's funds to the channels, in two passes:
- * 1. Every channel gets its base fees (`baseSat`). This way, a peer that pads our commitment cannot use up the funds
- *    needed to close a channel with an honest peer.
+ * 1. Every channel gets its base fees (`baseSat`). This way, a peer cannot use padding in one channel to drain the
+ *    funds that we need to close our channels with honest peers.
  * 2. The remaining funds cover each channel's worst-case fees, starting with the channel that has the most at stake.
  *
  * The second pass stops at the first channel whose worst case cannot be fully covered. That channel gets the leftover
@@ -189,33 +205,39 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
 }
 
 /**
- * Returns the cost of overcoming a peer's pin on a zero-fee commitment, expressed as extra weight to pay for. We take
- * the more expensive of two kinds of pin:
+ * Returns the extra weight that we must pay for if the peer pins a zero-fee commitment of the given `weight`. We budget
+ * for the more expensive of two kinds of pin:
  * - The peer attaches the largest CPFP transaction that nodes will relay.
- * - The peer attaches a tiny CPFP transaction that pays almost enough to confirm the commitment. Our replacement must
- *   exceed the feerate of that tiny transaction alone (Bitcoin Core's "Mempool Replacements", rule 6). Our transaction
- *   is 151 vB and the peer's is 92 vB, so we pay 1.64 times the peer's fee. This assumes that we spend one wallet UTXO.
- *   A second UTXO would usually add more in fees than it is worth.
+ * - The peer attaches a tiny CPFP transaction that pays almost enough to confirm the commitment. To replace it, our
+ *   CPFP transaction must exceed that transaction's individual feerate (Bitcoin Core's "Mempool Replacements", rule 6).
+ *   Our transaction is 151 vB and the peer's is 92 vB, so we pay 1.64 times the peer's fee.
+ *
+ * The size of 151 vB assumes that we spend one wallet UTXO. A second UTXO would usually add more in fees than it is
+ * worth.
  */
 const pinWeight = (weight: number): number => Math.max(MAX_TRUC_CHILD_WEIGHT, Math.ceil((2 * weight) / 3));
 
 /**
- * Returns the total weight of a commitment with `numOutputs` HTLC outputs, its CPFP transaction, and `numClaims` HTLC
- * transactions.
+ * Returns the total weight of a force close, which consists of:
+ * - a commitment with `numOutputs` HTLC outputs
+ * - the commitment's CPFP transaction
+ * - `numClaims` HTLC transactions
  */
 export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numClaims: number): number =>
   commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
 
 /**
- * Returns the most that we will pay for the extra weight that the peer can force on us. The extra weight consists of
- * every HTLC output beyond the first. For a zero-fee commitment, it also includes `pinWeight`. `weight` is the
- * commitment's weight.
+ * Returns our fee budget for the extra weight that the peer can force us to pay for. The extra weight consists of:
+ * - all but one of the commitment's HTLC outputs
+ * - for a zero-fee commitment, the allowance for overcoming a pin (see `pinWeight`)
+ *
+ * `weight` is the commitment's total weight.
  */
 export function paddingBudgetSat(format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat {
   return paddingSat(format, weight + (format === 'zero_fee' ? pinWeight(weight) : 0), stakeSat, feeratePerKw);
 }
 
-/** Like `paddingBudgetSat`, but without the cost of a pin. */
+/** Like `paddingBudgetSat`, but without the cost of overcoming a pinning attack. */
 export const paddingSat = (format: ChannelFormat, weight: number, stakeSat: Sat, feeratePerKw: number): Sat =>
   minOf(
     feeOf(Math.max(weight - commitmentWeight(format, 1), 0), feeratePerKw),
@@ -244,7 +266,8 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
   return Array.from(sums.values(), ({ channel, stakeMsat, numClaims }): ChannelCost => {
     const { format, outputs } = channel;
     const stakeSat = toSatFloor(stakeMsat);
-    // The fees are capped at the value of the HTLCs: half for the commitment, and half for the HTLC transactions.
+    // Cap the total fees at the value of the HTLCs. We are willing to spend up to half of that value on the commitment,
+    // and the other half on the HTLC transactions.
     const feesSat = (numOutputs: number): Sat => {
       const weight = outputs ? forceCloseWeight(format, numOutputs, numClaims) : claimsWeight(format, numClaims);
       return minOf(feeOf(weight, feeratePerKw), stakeSat);
@@ -262,11 +285,16 @@ function channelCosts(htlcs: readonly HtlcAtStake[], feeratePerKw: number): Chan
   });
 }
 
-/** Returns how many of the top-ranked channels must be backed to keep the unbacked HTLCs within their limit. */
+/**
+ * Returns the number of channels whose worst-case fees the wallet must cover, in order to keep the unbacked HTLCs
+ * within `maxUnbackedMsat`. We count from the start of `costs`, which is sorted with the highest-priority channel
+ * first.
+ */
 function countRequired(costs: readonly ChannelCost[], htlcs: readonly HtlcAtStake[], maxUnbackedMsat: Msat): number {
   const ranks = new Map(costs.map(({ channelIndex }, rank) => [channelIndex, rank]));
-  // A forward needs both of its channels to be backed. Channels are backed in order of rank, so attribute each forward
-  // to its lower-ranked channel.
+  // A forward is backed only if the wallet can pay the worst-case fees of both its channels. Wallet funds go to the
+  // channels in order of priority, so the outcome depends on the lower-priority channel. We therefore count the
+  // forward's amount under that channel.
   const dependingMsat = costs.map(() => 0n);
   for (const { amountMsat, channels } of htlcs) {
     const rank = Math.max(...channels.map(({ channelIndex }) => ranks.get(channelIndex) ?? 0));

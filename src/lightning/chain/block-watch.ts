@@ -30,8 +30,8 @@ export class BlockWatch {
   /** The funding outputs that we watch for spends, including the outputs of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
   /**
-   * Outputs that may be a channel's new funding output, after a splice of which we have no record. We find out whether
-   * a candidate is the funding output only when it is spent, by inspecting the witness.
+   * Candidates for a channel's new funding output. They are outputs of a splice that we found on chain but have no
+   * record of. Only when a candidate is spent does the witness tell us whether it was the funding output.
    */
   readonly #possible = new Map<string, LiveChannel[]>();
   /**
@@ -49,9 +49,9 @@ export class BlockWatch {
       const { outputs } = channel.data;
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
       const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
-      // Leave a channel out of `#fundingOutputs` while it is still searching for its funding output, because its
-      // current candidate may change within this block. `fundingOutputsFoundIn` reports each candidate for such a
-      // channel.
+      // Leave a channel out of `#fundingOutputs` while we are still searching for its funding output after data loss.
+      // The stored outpoint is only a candidate, and a transaction in this block may replace it with a better
+      // candidate. For such a channel, `fundingOutputsFoundIn` reports each candidate instead.
       for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
         if (funding !== undefined) add(this.#fundingOutputs, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingOutputsToWatch(channel.data))
@@ -87,8 +87,8 @@ export class BlockWatch {
   }
 
   /**
-   * Watches the given outputs as candidates for the channel's new funding output. `txid` is a splice of which the
-   * channel has no record.
+   * Watches the given outputs of transaction `txid` as candidates for the channel's new funding output. The transaction
+   * is a splice that is missing from the channel's stored state.
    */
   follow(txid: Txid, outputIndexes: readonly number[], channel: LiveChannel): void {
     for (const outputIndex of outputIndexes) add(this.#possible, keyOf(txid, outputIndex), channel);
@@ -108,9 +108,11 @@ export class BlockWatch {
   }
 
   /**
-   * If the transaction spends an output that a channel is watching, records the transaction as relevant to that
-   * channel. The channel then watches the transaction's outputs too. `closing` lists the channels that this transaction
-   * closes.
+   * Records `transaction` as relevant to each channel that watches one of the outputs being spent. Those channels then
+   * watch the transaction's own outputs too.
+   *
+   * `closing` lists the channels that `transaction` closes. For these channels, we only start watching the
+   * transaction's outputs.
    */
   noteSpends(transaction: Transaction, closing: readonly LiveChannel[]): void {
     for (const channel of closing) {
@@ -126,7 +128,7 @@ export class BlockWatch {
     }
   }
 
-  /** The channels whose funding output the transaction creates. */
+  /** Returns the channels that `transaction` funds, each with its funding output. */
   channelsFundedBy(
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly output: Transaction['outs'][number] }[] {
@@ -138,8 +140,9 @@ export class BlockWatch {
   }
 
   /**
-   * Some channels are still searching for their funding output. Returns the outputs that pay to the funding script of
-   * such a channel, and starts watching these outputs.
+   * Returns the outputs of `transaction` that may be a channel's funding output, and starts watching them for spends.
+   * We match the outputs by funding script. This finds the funding output even if data loss has left the channel with
+   * the wrong outpoint.
    */
   fundingOutputsFoundIn(
     transaction: Transaction,

@@ -22,13 +22,14 @@ export function fundingBump(channel: LiveChannel, expiryOf: UpstreamExpiryOf): F
 
 interface Evicted {
   /**
-   * The peer's commitment, as we last saw it in the mempool. It spends the locked funding output rather than a pending
-   * splice.
+   * Our stored copy of the peer's commitment, from when we last saw it in the mempool. This commitment spends the
+   * channel's current funding output, not the output of a pending splice.
    */
   readonly evicted: Transaction | undefined;
   /**
-   * Returns true if the wallet cannot fee-bump our own commitment. To replace a splice in the mempool, we then use the
-   * peer's commitment instead, because our balance in that commitment can pay the CPFP fee.
+   * Returns true if the wallet cannot pay the CPFP fee, so that the fee must come from our channel balance. The result
+   * decides which commitment we use to replace a splice in the mempool. If it is true, we use the peer's commitment
+   * instead of ours, because our balance output in the peer's commitment can pay the CPFP fee.
    */
   readonly needsBalance: (bump: CommitmentBump) => boolean;
 }
@@ -36,16 +37,18 @@ interface Evicted {
 /**
  * Returns the ways to get a commitment confirmed. The sweeper chooses between them.
  *
- * `bump` builds on what is in the mempool, where possible. It is the first of these that is available:
- * 1. a commitment that spends a splice in the mempool
- * 2. the peer's commitment in the mempool
- * 3. the peer's commitment that we stored before it was evicted from the mempool
+ * The result's `bump` field avoids conflicts with the mempool where possible. It fee-bumps the first available
+ * commitment from this list:
+ * 1. a commitment that spends the output of a splice, if that splice is in the mempool
+ * 2. the peer's commitment, if it is in the mempool
+ * 3. our stored copy of the peer's commitment, if that commitment was evicted from the mempool
  * 4. our own commitment
  *
- * `replacement` spends the locked funding output, and would replace the transactions in the mempool. It is our own
- * commitment, unless `needsBalance` applies.
+ * The result's `replacement` field is a commitment that spends the current funding output, and would replace the
+ * transactions in the mempool. This is normally our own commitment (see `needsBalance` for the exception).
  *
- * Only a light node passes `turn`. It is the block height, and selects which commitment to try in this block.
+ * Only a light node passes `turn`, which is the current block height. The height selects which commitment to try in
+ * this block.
  */
 export function commitmentBump(
   channel: LiveChannel,
@@ -78,9 +81,9 @@ export function commitmentBump(
     const bump = bumpOn(splice, shown);
     return withReplacement(bump, bump.isInMempool);
   }
-  // A light node cannot know which commitment is in the miners' mempools, or whether they accepted our CPFP
-  // transaction. We therefore rotate through the peer's commitments and our own, one per block, and broadcast each
-  // commitment in a package with its CPFP transaction.
+  // A light node cannot know which commitment is in the miners' mempools, or whether the miners accepted our CPFP
+  // transaction. We therefore try a different commitment in each block, rotating through the peer's commitments and our
+  // own. We broadcast each commitment in a package with its CPFP transaction.
   const turns = (splice === undefined ? [undefined] : [splice, undefined]).flatMap((on) => {
     const spends = mempool.closingSpends(channel, on?.splice);
     const rivals = spends.length > 0 ? channel.rivalTxids : [];
@@ -92,8 +95,9 @@ export function commitmentBump(
 }
 
 /**
- * Removes the commitments that the node refuses to broadcast. Otherwise the sweeper would tie up a UTXO in a CPFP
- * transaction that never reaches a mempool, and would raise that transaction's fee with every block.
+ * Filters a channel's fee bump options, removing any commitment that our node refuses to broadcast. A CPFP transaction
+ * for such a commitment would never reach a mempool. The sweeper would nevertheless tie up a UTXO in that CPFP
+ * transaction, and raise its fee with every block.
  */
 export function withoutWithheld(
   { channelIndex, bump, other, replacement }: ChannelBump,

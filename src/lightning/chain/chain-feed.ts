@@ -271,8 +271,8 @@ export class ChainFeed {
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') notify(channel, { type: 'blockDisconnected', height }, turn);
-      // Undo the spend of the funding output before undoing that output's confirmation. Undoing the confirmation may
-      // switch the channel back to an earlier funding output.
+      // The order matters: first undo the spend of the funding output, and only then undo the confirmation of the
+      // funding transaction. Undoing the confirmation may switch the channel back to an earlier funding output.
       if (fundingSpend !== undefined && fundingSpend.blockHeight >= height) {
         notify(channel, { type: 'fundingSpent', ...fundingSpend, depth: 0 }, turn);
       }
@@ -295,8 +295,8 @@ export class ChainFeed {
     // out as 0, which the channel would mistake for a reorg.
     const splice = spliceAt(channel.data, height);
     if (splice !== undefined && splice.depth > 1) notify(channel, splice, turn);
-    // Stop here if a splice has confirmed. The event above may lock that splice, and it would then be wrong to report
-    // the depth of the old funding output.
+    // If a splice has confirmed, do not report the depth of the old funding output. The `spliceDepth` event above may
+    // have locked the splice, in which case the old output is no longer the channel's funding output.
     if (confirmedSplice(channel.data) !== undefined) return;
     if (confirmation === undefined) {
       this.#timeOut(channel, height, turn);
@@ -309,8 +309,8 @@ export class ChainFeed {
 
   #timeOut(channel: LiveChannel, height: number, turn: Turn): void {
     const { openedAtHeight, shortChannelId } = channel.data;
-    // A `shortChannelId` here means that the funding transaction confirmed and was then reorged out. Such a transaction
-    // never times out.
+    // If this unconfirmed channel has a `shortChannelId`, its funding transaction confirmed earlier and was then
+    // reorged out. We never apply the funding timeout to such a channel.
     if (channel.lifecycle === 'opening' || hasOwnFunds(channel.data) || shortChannelId !== undefined) return;
     if (height - openedAtHeight < FUNDING_TIMEOUT_BLOCKS) return;
     notify(channel, { type: 'fundingTimedOut' }, turn);

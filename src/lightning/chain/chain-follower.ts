@@ -37,8 +37,8 @@ export interface BlockHandlers {
 }
 
 /**
- * The maximum number of attempts to process a block. If a channel causes an attempt to fail, that channel is frozen
- * immediately, so a retry should succeed. Repeated failures indicate a persistent fault.
+ * The maximum number of attempts to process a block. If an error in one channel makes an attempt fail, we immediately
+ * freeze that channel, so the next attempt should succeed. Repeated failures indicate a persistent fault.
  */
 const MAX_ATTEMPTS = 10;
 /** A status query waits this long for the chain backend. */
@@ -67,8 +67,9 @@ export class ChainFollower {
   }
 
   /**
-   * Starts following the chain, and resolves when the node has caught up. The node must wait for this: at a stale
-   * height, it would accept HTLCs that have already expired, and lose funds by forwarding them.
+   * Starts following the chain, and resolves when the node has caught up. The node must not handle HTLCs before then.
+   * With a stale block height, the node would accept HTLCs that have already expired, and lose funds by forwarding
+   * them.
    */
   async start(handlers: BlockHandlers): Promise<void> {
     const { chain, startChain, dispatcher, feed, watchedScripts } = this.#options;
@@ -143,8 +144,8 @@ export class ChainFollower {
   }
 
   /**
-   * Runs `work` in a turn, and retries if the turn is discarded because an actor failed. By the time of the retry, the
-   * faulty actor is frozen. Without the retry, all other actors would miss the block.
+   * Runs `work` in a turn. If an actor fails, the whole turn is discarded, so we retry. Otherwise all the other actors
+   * would miss the block. The retry should succeed, because by then the faulty actor has been frozen.
    */
   async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
     for (let attempt = 1; ; attempt++) {

@@ -34,8 +34,9 @@ export const coldPayout = (parts: PayoutParts, channel: LiveChannel): Uint8Array
   parts.wallet.cold.isSet && !lacksReserve(parts, channel) ? coldScriptOf(parts.wallet, channel) : undefined;
 
 /**
- * Returns true if the wallet's fee reserve is too low and some channel may still need that reserve. The funds from a
- * close then go to the wallet to refill the reserve, because funds in cold storage cannot pay for fee bumps.
+ * Returns true if the wallet's fee reserve is too low and some channel may still need that reserve. In that case we
+ * send the funds from a close to the wallet, to refill the reserve. If we sent the funds to cold storage, they could
+ * not pay for fee bumps.
  */
 function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): boolean {
   const { confirmedSat, unconfirmedSat } = wallet.balance();
@@ -46,10 +47,11 @@ function lacksReserve({ wallet, channels }: PayoutParts, channel: LiveChannel): 
 }
 
 /**
- * Returns the cold storage script for a cooperative close. Returns undefined if:
- * - the peer could reject the script,
- * - we committed to an upfront shutdown script (BOLT 2, "Closing Initiation: shutdown"), or
- * - our output would be dust.
+ * Returns the cold storage script for a cooperative close. Returns undefined in any of these cases:
+ * - The peer could reject the script.
+ * - We committed to an upfront shutdown script (BOLT 2, "Closing Initiation: shutdown").
+ * - Our output would be dust.
+ * - The funds should go to the wallet (see `coldPayout`).
  */
 export function coldClosingScript(parts: ClosingParts, channel: LiveChannel): Uint8Array | undefined {
   const { data, nodeId } = channel;

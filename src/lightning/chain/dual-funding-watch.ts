@@ -24,9 +24,15 @@ import type { Funding } from './funding.ts';
 import { nameOf } from './onchain-resolver.ts';
 import { raiseReclaim, reclaimFees, recordReclaim } from './reclaiming.ts';
 
-/** A funding transaction with inputs from the peer must reach our mempool within this many blocks. */
+/**
+ * If a funding transaction has inputs from the peer and is not in our mempool after this many blocks, we reclaim our
+ * UTXOs by double-spending the transaction.
+ */
 export const MISSING_BLOCKS = 6;
-/** A funding transaction with inputs from the peer must confirm within this many blocks. */
+/**
+ * If a funding transaction has inputs from the peer and is still unconfirmed after this many blocks, we reclaim our
+ * UTXOs by double-spending the transaction.
+ */
 export const STALLED_BLOCKS = 144;
 
 /**
@@ -57,8 +63,8 @@ export interface DualFundingWatchOptions {
 export class DualFundingWatch {
   readonly #options: DualFundingWatchOptions;
   /**
-   * Has an entry for each dual-funded channel whose funding transaction is not locked yet. The value is the channel's
-   * current phase in `PHASES`, if any.
+   * The current phase (see `PHASES`) of each dual-funded open, keyed by channel index. A channel has an entry until its
+   * funding transaction is locked in. The value is undefined while the channel is in none of the phases.
    */
   readonly #phases = new Map<number, (typeof PHASES)[number] | undefined>();
 
@@ -141,9 +147,9 @@ export class DualFundingWatch {
     const rival = spender && attemptWithTxid(channel.data, spender.getHash());
     const waiting = this.#waitingReclaim(utxo);
     if (waiting !== undefined) {
-      // Raise the fee of our double spend once it has waited long enough. Its lock time is the height at which we
-      // created it. A light node cannot tell whether the delay is due to pinning or to full blocks, so it always
-      // assumes pinning.
+      // Fee-bump our double spend once it has been unconfirmed for long enough. We derive its age from its lock time,
+      // which we set to the current height when we created the transaction. A light node cannot tell whether the delay
+      // is due to pinning or to full blocks, and always assumes pinning.
       const isDue = height - waiting.locktime >= CLOSING_TARGET_BLOCKS;
       return isDue ? raiseReclaim(reclaim, waiting, isLight || rival !== undefined) : undefined;
     }
@@ -151,16 +157,18 @@ export class DualFundingWatch {
     const utxos = this.#unspentInputs(channel, attempt);
     if (reason === undefined || utxos.length === 0) return;
     const wasInBlock = this.#removedAttempt(channel) !== undefined;
-    // Outbid the funding attempt that is actually in the mempool, which is not always the latest one. The peer could
-    // propose an attempt with an arbitrary fee and never sign it.
+    // Outbid the funding attempt that is actually in the mempool, which is not always the latest attempt. If we always
+    // outbid the latest attempt, the peer could make us overpay by proposing an attempt with a high fee and never
+    // signing it.
     const first = recordReclaim(reclaim, isInMempool ? (rival ?? attempt).feeSat : undefined);
     const txid = first.getId();
     logger.warn(
       { txid },
       `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
     );
-    // If the funding transaction confirmed and was then reorged out, reserve our other inputs again, because it may
-    // confirm a second time. Their original reservation ended with the first confirmation.
+    // Our double spend uses only the first of our funding inputs. If the funding transaction confirmed and was then
+    // reorged out, reserve the remaining inputs again. Their reservation ended when the funding transaction confirmed,
+    // but that transaction may still confirm a second time.
     if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
@@ -170,8 +178,8 @@ export class DualFundingWatch {
   }
 
   /**
-   * Returns our unconfirmed double spend of `utxo`, if any. We recognize it as a wallet transaction with `utxo` as its
-   * only input and with a single output.
+   * Returns our unconfirmed double spend of `utxo`, if any. We recognize the double spend by its shape: it is a wallet
+   * transaction that spends only `utxo` and has a single output.
    */
   #waitingReclaim(utxo: Outpoint): Transaction | undefined {
     const { wallet } = this.#options;
@@ -219,6 +227,6 @@ const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
 export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
   [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
 
-/** Returns our UTXOs in the attempt, the largest first. */
+/** Returns the UTXOs that we contributed to a funding attempt, largest first. */
 const utxosIn = ({ contribution: { inputs } }: Splice): Outpoint[] =>
   largestFirst(inputs).map(({ txid, outputIndex }) => ({ txid: displayTxid(txid), outputIndex }));

@@ -13,13 +13,14 @@ export interface Excerpt {
 }
 
 /**
- * Scans old blocks for the history of the given funding outputs. It collects:
+ * Scans old blocks for the history of the given funding outputs. The scan collects:
  * 1. the funding transactions
  * 2. the transactions that spend a funding output
- * 3. the children of those spending transactions
+ * 3. the children of the transactions in (2)
  *
- * If a child's witness contains one of our funding keys, its parent was a splice, so we treat the child as another
- * spend of a funding output. Deeper descendants do not matter, because a restored channel has no HTLCs.
+ * If a child's witness contains one of our funding keys, then the child's parent was a splice. We treat such a child as
+ * another spend of a funding output. We ignore deeper descendants, because a channel restored from a backup has no
+ * HTLCs to resolve.
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;
@@ -33,9 +34,11 @@ export class FundingHistory {
   #tip: BlockRef;
 
   /**
-   * `scripts` lists the funding scripts and our `to_remote` scripts. `fundingKeys` lists our funding key for each
-   * Lightning channel. If an output pays to one of the scripts in `sought`, we treat it as an additional funding
-   * output.
+   * The parameters say what to look for in each block:
+   * - `scripts` lists the funding scripts and our `to_remote` scripts.
+   * - `fundingKeys` lists our funding key for each Lightning channel.
+   * - `sought` lists the scripts of funding outputs that we have yet to find. We treat any output that pays to one of
+   *   these scripts as an additional funding output.
    */
   constructor(
     fundingOutputs: readonly Funding[],
@@ -63,8 +66,8 @@ export class FundingHistory {
   }
 
   /**
-   * Returns an excerpt of each block that has relevant transactions, oldest first. The tip is always included, even
-   * without such transactions, because confirmations are counted up to the tip.
+   * Returns the relevant transactions grouped by block, oldest block first. The result always has an entry for the tip,
+   * even if that entry is empty, because the tip's height is needed to count confirmations.
    */
   get excerpts(): readonly Excerpt[] {
     const { height } = this.#tip;
@@ -92,9 +95,9 @@ export class FundingHistory {
       const spent = transaction.ins.map((input) => ({ txid: hexOf(input.hash), input }));
       if (spent.some((each) => this.#spendsFunding(each.txid, each.input))) {
         this.#fundingSpends.add(txid);
-        // Watch only the P2WSH outputs. Apart from `to_remote`, which is watched already, channels claim no other type
-        // of output. Another output could pay to a heavily used address, and its script would then match the filter of
-        // every block.
+        // Watch only this transaction's P2WSH outputs. The only other type of output that a channel claims is
+        // `to_remote`, which we already watch. We avoid watching the remaining outputs because one of them could pay to
+        // a heavily used address, whose script would match the compact filter of every block.
         this.#scripts.push(...transaction.outs.map(({ script }) => Uint8Array.from(script)).filter(isP2wsh));
       }
       for (const [outputIndex, { script }] of this.#sought.size === 0 ? [] : transaction.outs.entries()) {

@@ -31,8 +31,8 @@ export interface FundingOptions {
  * The number of blocks for which we keep rebroadcasting a rejected transaction. After that, we give up until the node
  * restarts.
  *
- * There is no limit for a transaction that is in the mempool or was rejected only for its low fee, since it can take
- * longer than this for feerates to fall.
+ * The limit does not apply if the transaction is in the mempool, or if it was rejected only for its low fee. Such a
+ * transaction may have to wait for more blocks than this before feerates fall.
  */
 const MAX_OFFERS = 144;
 
@@ -41,8 +41,9 @@ interface PendingBroadcast {
   readonly transaction: Transaction;
   offersLeft: number;
   /**
-   * True if a fee bump could help the transaction confirm: it was either accepted or rejected only for its low fee. A
-   * fee bump would be useless if, for example, the transaction spends a funding output that an attacker made up.
+   * True if a fee bump could help the transaction confirm. That is the case if the mempool accepted the transaction, or
+   * if a low fee was the only reason for rejecting it. A fee bump would be useless if, for example, the transaction
+   * spends a funding output that an attacker made up.
    */
   isPayable: boolean;
   /**
@@ -144,9 +145,9 @@ export class Funding {
   }
 
   /**
-   * Releases stale UTXO reservations at startup. Unfinished withdrawals and unfinished v1 opens do not survive a
-   * restart, so their reservations are stale. Dual-funded opens do survive, as do splices in the signing phase, so both
-   * keep their reservations.
+   * Releases stale UTXO reservations at startup. Unfinished withdrawals and unfinished v1 channel opens do not survive
+   * a restart, so their reservations are stale. We keep the reservations of dual-funded opens and of splices in the
+   * signing phase, because these operations do survive a restart.
    */
   releaseAllBut(isLive: (channelIndex: number) => boolean): void {
     const signing = [...this.#options.channels.all()].filter(reservesUtxos).map(({ index }) => spliceReference(index));
@@ -156,8 +157,9 @@ export class Funding {
   }
 
   /**
-   * Records our funding transaction in the wallet and broadcasts it, now and with each block. Does nothing if the
-   * transaction is unsigned, which means that an external wallet has to sign it (see `PsbtOpens`).
+   * Records our funding transaction in the wallet, broadcasts it, and rebroadcasts it after each block. Does nothing if
+   * the transaction is unsigned. An unsigned transaction still needs signatures from an external wallet (see
+   * `PsbtOpens`).
    */
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
@@ -177,10 +179,10 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a mutual close or a commitment, now and with each block until it confirms.
+   * Broadcasts a mutual close or a commitment, and rebroadcasts it after each block until it confirms.
    *
    * We do not record the unconfirmed transaction in the wallet. A peer can name any outpoint as the funding output,
-   * even one of our own UTXOs, and the wallet would then mark that UTXO as spent.
+   * even one of our own UTXOs. If we recorded the transaction, the wallet would mark that UTXO as spent.
    *
    * Zero-fee commitments are broadcast by the sweeper instead, since mempools accept them only together with the
    * sweeper's CPFP transaction.
@@ -215,16 +217,16 @@ export class Funding {
   }
 
   /**
-   * Broadcasts a dual-funded funding transaction without recording it in the wallet. If the transaction stays
-   * unconfirmed, we raise an alarm only if we contributed inputs.
+   * Broadcasts the funding transaction of a dual-funded channel, without recording the transaction in the wallet. We
+   * raise an alarm if the transaction stays unconfirmed, but only if it has inputs of ours.
    */
   broadcastDualFunding(transaction: Transaction, { contribution }: Pick<Splice, 'contribution'>): void {
     this.broadcastChannelTx(transaction, contribution.inputs.length === 0);
   }
 
   /**
-   * Called when `taken` has been accepted into the mempool. Forgets any earlier transactions that conflict with it, so
-   * that we stop rebroadcasting them and raising alarms for them.
+   * Called when the transaction `taken` has been accepted into the mempool. Forgets any earlier transactions that
+   * conflict with `taken`, so that we stop rebroadcasting them and raising alarms for them.
    */
   #forgetReplaced(taken: Transaction): void {
     const spent = new Set(taken.ins.map(outpointOf));
@@ -244,8 +246,9 @@ export class Funding {
 
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
-    // Call `watch` again with the previous height, to register any transactions created since the last call. Their
-    // waiting time then counts from that height, and is correct even if many blocks arrive at once.
+    // Call `watch` again with the previous height, to register any transactions created since the last call. We thus
+    // count their waiting time from the previous height. If we registered them only after catching up, and many blocks
+    // arrived at once, those blocks would not count as waiting time.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
@@ -264,8 +267,8 @@ export class Funding {
    * processed.
    */
   watch(height: number): void {
-    // If a channel has several conflicting closing transactions, track only the newest. A light node may never learn
-    // which of them the mempools have accepted.
+    // If a channel has several conflicting closing transactions, track only the newest transaction. A light node may
+    // never learn which of the transactions other nodes have accepted into their mempools.
     const newest = new Map<string, Transaction>();
     const isOnSplice = ({ ins }: Transaction): boolean =>
       ins.some(({ hash }) => this.#pendingBroadcasts.get(displayTxid(hash))?.isSplice);
@@ -329,11 +332,11 @@ export class Funding {
   }
 
   /**
-   * Follows up on a broadcast in light mode. Bitcoin peers do not report rejections, so we use our own channel data to
-   * decide whether a closing transaction spends a real funding output.
+   * Follows up on a broadcast in light mode. Bitcoin peers do not report rejections, so the broadcast does not tell us
+   * whether a closing transaction spends a real funding output. We use our own channel data to decide that.
    *
-   * We raise no alarm here if a closing transaction fails to propagate, since it may simply conflict with the channel
-   * peer's closing transaction.
+   * We raise no alarm here if our closing transaction fails to propagate. The cause may simply be that our Lightning
+   * peer has broadcast a conflicting closing transaction.
    */
   #announced(transactions: readonly Transaction[], unrelayed: UnrelayedWatch): void {
     const fundingOutputs = [...this.#options.channels.all()].flatMap(({ isConfirmed, data: { funding, isOpener } }) =>

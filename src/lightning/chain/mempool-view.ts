@@ -18,8 +18,8 @@ export function watchedInMempool({ awaitsCommitment, data }: LiveChannel): Outpo
 }
 
 /**
- * Returns the txids of the channel peer's commitments and of the pending splices. A light backend should ask its
- * Bitcoin peers for these transactions.
+ * Returns the txids that a light backend should request from its Bitcoin peers. These are the txids of our Lightning
+ * peer's commitments and of the channel's pending splices.
  */
 export function likelyInMempool({ awaitsCommitment, rivalTxids, data }: LiveChannel): DisplayTxid[] {
   return awaitsCommitment ? [...rivalTxids, ...splicesOf(data).map(({ funding }) => displayTxid(funding.txid))] : [];

@@ -36,17 +36,18 @@ import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.t
 import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.ts';
 
 /**
- * An alarm is raised if a reorged funding transaction stays unconfirmed for this many blocks. Most reorgs are over by
- * then.
+ * We raise an alarm if a funding transaction was reorged out, and is still unconfirmed this many blocks after its
+ * original confirmation height. Most reorgs resolve within that time.
  */
 const PATIENCE_BLOCKS = 6;
 
 /**
- * The interval for polling the mempool and rebroadcasting claims. We poll as long as a claim has a deadline or an HTLC
- * that we offered is unresolved.
+ * The interval for polling the mempool and rebroadcasting claims. We keep polling while either of these is true:
+ * - One of our claims has a deadline.
+ * - One of our offered HTLCs is unresolved.
  *
- * This defends against replacement cycling. After each rebroadcast, the peer has to evict our claim again. Each
- * eviction costs the peer a fee and exposes its preimage in the mempool.
+ * Frequent rebroadcasting defends against replacement cycling. After each rebroadcast, the peer has to evict our claim
+ * again. Each eviction costs the peer a fee and exposes the peer's preimage in the mempool.
  */
 const POLL_INTERVAL_MS = 30_000;
 
@@ -147,9 +148,9 @@ const HALTED =
   'an internal error has frozen the channel, and its state cannot be stored: it ignores blocks until the next start';
 
 /**
- * Drives on-chain resolution by handing the sweeper all claims, unconfirmed commitments and unconfirmed funding
- * transactions. This happens after each block, and after each turn that changes a closing channel. The lists are
- * derived entirely from the stored channels and the mempool.
+ * Drives on-chain resolution by giving the sweeper three lists: the outputs to claim, the unconfirmed commitments and
+ * the unconfirmed funding transactions. We update the lists after each block, and after each turn that changes a
+ * closing channel. The lists are derived entirely from the stored channels and the mempool.
  */
 export class OnchainResolver {
   readonly #options: OnchainResolverOptions;
@@ -223,7 +224,8 @@ export class OnchainResolver {
     if (poll < this.#lastAnswered || !isCurrent()) return;
     this.#lastAnswered = poll;
     try {
-      // Skip this in light mode, where Bitcoin peers can send forged transactions.
+      // Store the peers' commitments that we saw in the mempool. Do not store them in light mode, where Bitcoin peers
+      // can send us forged transactions.
       if (chain.light === undefined) seen.update([...channels.all()], mempool);
     } catch (error) {
       logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
@@ -281,8 +283,9 @@ export class OnchainResolver {
   }
 
   /**
-   * Removes our balance output from the CPFP transaction if the balance should go to cold storage, because the CPFP
-   * transaction would send it to the hot wallet. We keep the output if it is needed to pay the fee.
+   * Stops the CPFP transaction from spending our balance output in the commitment, if that balance is meant for cold
+   * storage. The CPFP transaction would otherwise send the balance to the hot wallet. As an exception, we still spend
+   * the output if we need it to pay the CPFP fee.
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
     if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
@@ -290,11 +293,11 @@ export class OnchainResolver {
   }
 
   /**
-   * Returns true if the wallet cannot pay to fee-bump the peer's commitment, so that the fee must come from our balance
-   * output in that commitment.
+   * Returns true if the CPFP fee for the peer's commitment must come from our own balance output in that commitment,
+   * because the wallet cannot pay the fee.
    *
-   * If a CPFP transaction already exists, we stay with the source of funds that it uses. Checking the fee reserve again
-   * would be misleading, since the CPFP transaction has itself changed the wallet's balance.
+   * If a CPFP transaction already exists, we keep using the same source of funds. Checking the wallet's fee reserve
+   * again would be misleading, since the CPFP transaction has itself changed the wallet's balance.
    */
   #needsBalance({ anchor, ownTxid }: CommitmentBump): boolean {
     const { sweeper, hasFeeReserve } = this.#options;
@@ -343,8 +346,9 @@ export class OnchainResolver {
   }
 
   /**
-   * Returns true if none of the signed `option_simple_close` transactions can confirm soon. We tolerate a lock time a
-   * few blocks in the future, since the peer's chain tip may be ahead of ours.
+   * Returns true if none of the signed `option_simple_close` transactions can confirm soon. A transaction does not
+   * count as stuck merely because its lock time is a few blocks in the future, since the peer's chain tip may be ahead
+   * of ours.
    */
   #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
     if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;
@@ -352,7 +356,10 @@ export class OnchainResolver {
     return data.simpleClose?.signed?.every((close) => isStuck(data, close, height)) === true;
   }
 
-  /** Returns true if the funding transaction was reorged out and has not confirmed again within `PATIENCE_BLOCKS`. */
+  /**
+   * Returns true if the funding transaction was reorged out, and is still unconfirmed `PATIENCE_BLOCKS` blocks after
+   * its original confirmation height.
+   */
   #isOrphaned({ isConfirmed, lifecycle, data: { shortChannelId } }: LiveChannel): boolean {
     if (isConfirmed || shortChannelId === undefined || lifecycle === 'closing') return false;
     return this.#options.blockHeight() >= scidToParts(shortChannelId).blockHeight + PATIENCE_BLOCKS;

@@ -4,9 +4,8 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { coldScriptOf } from './cold-payouts.ts';
 
 /**
- * A presigned penalty goes to cold storage only if it is worth at least this amount. The penalty's fixed fee is
- * calculated for a wallet script. A cold storage script may be longer, and could turn a small penalty's output into
- * dust.
+ * The minimum amount for sending a presigned penalty to cold storage. The penalty's fee is fixed, and is calculated for
+ * an output with a wallet script. A cold storage script may be longer, so a small penalty's output could become dust.
  */
 const MIN_COLD_SAT = 10_000n;
 
@@ -14,9 +13,11 @@ const MIN_COLD_SAT = 10_000n;
  * Returns the destination script for a channel's penalty transactions, whether the node or a watchtower broadcasts
  * them. For a presigned penalty, pass its amount as `presignedSat`.
  *
- * Without cold storage, we use the channel's shutdown script. A wallet restored from the seed will find that script,
- * and using a per-channel script avoids linking our channels on chain. If the operator chose a shutdown script outside
- * the wallet, we use a wallet script instead.
+ * If the penalty does not go to cold storage, we use the channel's shutdown script, for two reasons:
+ * - A wallet restored from the seed will find that script.
+ * - Each channel has its own script, so penalties do not link our channels on chain.
+ *
+ * If the operator chose a shutdown script outside the wallet, we use a wallet script instead.
  */
 export function penaltyScript(
   wallet: Pick<Wallet, 'owns' | 'payoutScript' | 'cold'>,

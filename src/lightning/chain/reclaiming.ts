@@ -1,10 +1,11 @@
 /**
  * A *reclaim transaction* cancels a stalled dual-funded open by spending one of our inputs back to the wallet. This
- * invalidates all funding attempts (BOLT 2, "Liquidity griefing").
+ * double spend invalidates all funding attempts (BOLT 2, "Liquidity griefing").
  *
- * The reclaim transaction has to outbid the funding attempt in the mempool, together with all its descendants (BIP 125,
- * rules 3 and 4). The peer controls those descendants, so we do not know the required fee in advance. We raise our fee
- * in steps until the mempool accepts the reclaim transaction or we reach the budget.
+ * To replace a funding attempt in the mempool, the reclaim transaction must pay more than the combined fees of that
+ * attempt and its descendants (BIP 125, rules 3 and 4). The peer controls those descendants, so we do not know the
+ * required fee in advance. We raise our fee in steps until the mempool accepts the reclaim transaction or we exhaust
+ * our fee budget.
  */
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Contribution } from '../../../machines/channel/splice/splice-data.ts';
@@ -23,15 +24,15 @@ const MIN_DAILY_BUDGET_SAT = 2_000n;
 const RECLAIM_WEIGHT = 440;
 
 /**
- * Returns the highest fee that a reclaim transaction may pay to outbid conflicting transactions. This budget is the
- * larger of:
- * - 1% of our contribution;
- * - 0.1% of the value of our locked UTXOs (at least 2,000 sat) for each day that we have waited, up to 10% of that
- *   value.
+ * Returns the highest fee that we will pay to outbid conflicting transactions when we reclaim our UTXOs from a stalled
+ * dual-funded open. This budget is the larger of two amounts:
+ * - 1% of our contribution.
+ * - An amount that grows with each day that we have waited. The daily increase is 0.1% of the value of our locked
+ *   UTXOs, but at least 2,000 sat. The total is capped at 10% of the value of those UTXOs.
  *
- * The peer pays nothing for a pinning transaction that we replace, so a large budget would let it burn our funds for
- * free. The budget therefore grows slowly. To make us pay a large fee, the peer must keep its pinning transaction in
- * the mempool for days, at the risk that it confirms.
+ * If we replace the peer's pinning transaction, the peer pays no fee. A large budget would therefore let the peer burn
+ * our funds for free, which is why the budget grows slowly. To make us pay a large fee, the peer must keep its pinning
+ * transaction in the mempool for days, and risk having that transaction confirm.
  */
 export function outbiddingBudgetSat({ amountSat, inputs }: Contribution, waitedBlocks: number): Sat {
   const lockedSat = totalSat(inputs);
@@ -44,16 +45,18 @@ export interface Reclaim {
   readonly funding: Pick<Funding, 'broadcast'>;
   readonly utxo: Outpoint;
   /**
-   * The estimated feerate. The reclaim transaction pays at least this rate, even if the fee then exceeds `budgetSat`.
+   * The estimated feerate. The transaction that reclaims `utxo` pays at least this feerate, even if the resulting fee
+   * exceeds `budgetSat`.
    */
   readonly feeratePerKw: number;
   readonly budgetSat: Sat;
 }
 
 /**
- * Returns the feerate and the budget for a reclaim transaction. Both are capped, so that the fee stays within:
- * - the spendable value of our largest input, and
- * - half the total value of our inputs.
+ * Returns the feerate and the fee budget for reclaiming our UTXOs from a stalled dual-funded open. We cap both values,
+ * so that the fee exceeds neither of these limits:
+ * - the spendable value of our largest input
+ * - half the total value of our inputs
  *
  * Without the caps, a fee spike would burn small UTXOs, or make them impossible to reclaim.
  */
@@ -70,7 +73,11 @@ export function reclaimFees(
   };
 }
 
-/** Builds and records a reclaim transaction that outbids `rivalFeeSat`, as far as the budget allows. */
+/**
+ * Builds a transaction that reclaims `utxo` by spending it back to the wallet, and records the transaction in the
+ * wallet. `rivalFeeSat` is the fee of a conflicting transaction, if there is one. We raise our fee to outbid that
+ * transaction, as far as `budgetSat` allows.
+ */
 export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim, rivalFeeSat?: Sat): Transaction {
   const minFeeSat = (weight: number): Sat =>
     rivalFeeSat === undefined ? 0n : minOf(rivalFeeSat + feeFor(weight, INCREMENTAL_FEERATE_PER_KW), budgetSat);
@@ -81,9 +88,11 @@ export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim
 }
 
 /**
- * Fee-bumps a reclaim transaction by RBF, if the feerate estimate has risen or `isPinned` is set. We raise the fee in
- * steps of about 50% until a replacement is accepted, so we overpay by at most one step. A rejected replacement costs
- * nothing and is discarded. If all replacements are rejected, `waiting` stays in place.
+ * Fee-bumps `waiting` by RBF if the feerate estimate has risen or `isPinned` is set. `waiting` is our unconfirmed
+ * reclaim transaction, which cancels a dual-funded open by double-spending one of our inputs.
+ *
+ * We raise the fee in steps of about 50% until the mempool accepts a replacement, so we overpay by at most one step. A
+ * rejected replacement costs nothing and is discarded. If all replacements are rejected, we keep `waiting`.
  */
 export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPinned: boolean): Promise<void> {
   const { wallet, funding, utxo, feeratePerKw, budgetSat } = reclaim;
@@ -92,8 +101,8 @@ export async function raiseReclaim(reclaim: Reclaim, waiting: Transaction, isPin
   const maxSat = maxOf(feeFor(weight, feeratePerKw), isPinned ? budgetSat : 0n);
   const stepSat = feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   let feeSat = feeOf(waiting);
-  // Check the wallet again before each step. In the meantime, `waiting` may have confirmed, or the operator may have
-  // spent its output.
+  // Check the wallet again before each RBF attempt. While we awaited the previous broadcast, the `waiting` transaction
+  // may have confirmed, or the operator may have spent its output.
   while (feeSat + stepSat <= maxSat && wallet.expects(txid) && !wallet.isBuiltOn(txid)) {
     const next = recordReclaim({ ...reclaim, budgetSat: maxSat }, (feeSat * 3n) / 2n);
     try {

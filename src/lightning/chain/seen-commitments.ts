@@ -32,11 +32,12 @@ export function zeroFeeFundingOutputs({ data }: LiveChannel): Outpoint[] {
 }
 
 /**
- * Stores a peer's zero-fee commitment when we see it in the mempool, provided that we can fee-bump it using our balance
- * output. If our wallet has no UTXOs, fee-bumping the peer's commitment is our only way to complete a force close.
+ * Stores a peer's zero-fee commitment when we see it in the mempool, provided that the commitment has a balance output
+ * of ours to use for a fee bump. If our wallet has no UTXOs, fee-bumping the peer's commitment is our only way to
+ * complete a force close.
  *
- * We keep a copy in case the commitment is evicted from the mempool. We could not rebuild it ourselves, since it needs
- * the peer's signature.
+ * We keep a copy in case the commitment is evicted from the mempool. We could not rebuild the transaction ourselves,
+ * since we cannot produce the peer's signature.
  */
 export class SeenCommitments {
   readonly #database: Database;
@@ -47,8 +48,8 @@ export class SeenCommitments {
   }
 
   /**
-   * For each of `channels`, stores the peer's commitment if it is in the mempool. Deletes the stored commitments of all
-   * other channels.
+   * Stores any peer commitment that is in the mempool and belongs to a zero-fee channel in `channels`. Deletes the
+   * stored commitments of channels that are not in `channels`.
    */
   update(channels: readonly LiveChannel[], mempool: MempoolView): void {
     const rows = this.#database.all<{ funding: string; txid: string }>(
@@ -72,7 +73,10 @@ export class SeenCommitments {
     for (const key of stale.keys()) this.#database.run('DELETE FROM seen_commitments WHERE funding = ?', key);
   }
 
-  /** Returns the peer's commitment that we last saw spending the channel's current funding output. */
+  /**
+   * Returns our stored copy of the peer's commitment for the channel's current funding output. If we saw several such
+   * commitments in the mempool, this is the most recent.
+   */
   of(channel: LiveChannel): Transaction | undefined {
     const [funding] = zeroFeeFundingOutputs(channel);
     const sql = 'SELECT raw FROM seen_commitments WHERE funding = ?';

@@ -40,8 +40,8 @@ export interface SpliceAlarmsOptions {
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
   /**
-   * One timer for each channel whose payments are currently blocked by a splice, keyed by channel index. An entry stays
-   * in the map after its timer fires.
+   * The timers that detect a stalled splice, keyed by channel index. A channel has an entry for as long as a splice
+   * blocks its payments, even after the timer has fired.
    */
   readonly #timers = new Map<number, () => void>();
   /** The unconfirmed splice attempts, keyed by channel index. */
@@ -123,8 +123,8 @@ function whyStalled(channel: LiveChannel, wallet: SpliceAlarmsOptions['wallet'])
 }
 
 /**
- * Returns the channel's unconfirmed splice. Returns undefined if the channel has failed, because a separate alarm then
- * covers its unconfirmed commitment.
+ * Returns the channel's unconfirmed splice. Returns undefined for a failed channel, which instead gets a separate alarm
+ * about its unconfirmed commitment.
  */
 function waitingSplice(channel: LiveChannel): Splice | undefined {
   const splice = leadingSplice(channel.data);

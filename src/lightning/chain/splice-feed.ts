@@ -14,11 +14,12 @@ import type { Splice } from '../../../machines/channel/splice/splice-data.ts';
 import { isSameOutpoint } from '../../../machines/interactive/construction.ts';
 
 /**
- * Returns the funding outputs to watch for spends: the current one, and the output of each pending splice or funding
- * attempt.
+ * Returns the funding outputs to watch for spends: the current funding output, and the output of each pending splice or
+ * dual-funding attempt.
  *
- * If a reorg has removed the current funding transaction, the list also includes the channel's earlier funding outputs,
- * and the outputs of the other attempts of a dual-funded open.
+ * If a reorg has removed the current funding transaction, the list also includes:
+ * - the channel's funding outputs from before its splices
+ * - for a dual-funded channel, the outputs of the RBF attempts that were not locked in
  */
 export function fundingOutputsToWatch(data: ChannelData): Funding[] {
   const formers = data.confirmation === undefined ? (data.formerFundings ?? []) : [];
@@ -40,8 +41,8 @@ export function spliceFound(data: ChannelData, transaction: Transaction, blockHe
 }
 
 /**
- * Returns the events that undo `spliceFound` after a reorg has removed the block at `height`. There is one event for
- * each splice found at or above that height, latest first.
+ * Returns the events that undo `spliceFound` after a reorg has removed the block at `height`. We return one event for
+ * each entry of `foundSplices` that confirmed at or above that height, starting with the latest splice.
  */
 export const foundSplicesRemoved = ({ foundSplices = [] }: ChannelData, height: number): SpliceFound[] =>
   foundSplices
@@ -63,7 +64,7 @@ export function spliceConfirmed(
 }
 
 /**
- * Returns the `spliceDepth` event for a splice that has confirmed but is still pending. `height` is the height of the
+ * Returns the `spliceDepth` event for a splice that has confirmed but is not locked yet. `height` is the height of the
  * chain tip.
  */
 export function spliceAt(data: ChannelData, height: number): SpliceDepth | undefined {

@@ -11,8 +11,8 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 export const PATIENCE_BLOCKS = 36;
 
 /**
- * The advice for an unconfirmed zero-fee commitment. It does not suggest waiting: however low feerates fall, no node
- * relays such a commitment without a CPFP transaction.
+ * The advice that we give the operator about an unconfirmed zero-fee commitment. The advice does not suggest waiting
+ * for lower feerates, because no node ever relays such a commitment without a CPFP transaction.
  */
 const ZERO_FEE_ADVICE =
   'this commitment pays no fee, so it needs a CPFP transaction: if the wallet has no confirmed funds, send some to an address from `runnel newaddress`, and the node builds the CPFP transaction automatically; otherwise raise its fee with `runnel bumpfee <txid>`';
@@ -20,8 +20,8 @@ const ZERO_FEE_ADVICE =
 const isZeroFee = ({ outs }: Transaction): boolean => outs.some(({ script }) => equals(script, SHARED_ANCHOR_SCRIPT));
 
 /**
- * Raises an alarm for each transaction that stays unconfirmed, so that the owner can fee-bump it in time. The wait is
- * counted from the first update that lists the transaction.
+ * Raises an alarm for each transaction that stays unconfirmed, so that the operator can fee-bump it in time. A
+ * transaction's waiting time starts with the first `update` call that lists the transaction.
  */
 export class UnconfirmedWatch {
   readonly #alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -34,10 +34,11 @@ export class UnconfirmedWatch {
 
   /**
    * Updates the alarms. `waiting` lists all transactions that are unconfirmed at `height`. If several of them form a
-   * chain, only the first transaction in the chain gets an alarm.
+   * chain of spends, only the first transaction in that chain gets an alarm.
    *
-   * `commitments` maps the index of each force-closing channel to its commitment's txid. We count a commitment's
-   * waiting time per channel, so that the count does not restart when a splice confirms and the txid changes.
+   * `commitments` maps the index of each force-closing channel to its commitment's txid. We track a commitment's
+   * waiting time by channel rather than by txid. The commitment's txid changes when a splice confirms, and that change
+   * must not reset the waiting time.
    */
   update(waiting: readonly Transaction[], height: number, commitments: ReadonlyMap<number, string> = new Map()): void {
     this.#closingSince = new Map(

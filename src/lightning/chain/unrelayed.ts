@@ -13,8 +13,8 @@ const ADVICE =
   'raise its fee with `runnel bumpfee <txid>`, or wait: it is rebroadcast with each block; do not pay a second time, since it may still confirm';
 
 /**
- * Warns the operator of a light node about transactions that do not seem to propagate. We never abandon such a
- * transaction, since a Bitcoin peer could be holding it back and send it to a miner later.
+ * In light mode, warns the operator about transactions that do not seem to propagate. We never abandon such a
+ * transaction, since a Bitcoin peer could withhold it now and send it to a miner later.
  */
 export class UnrelayedWatch {
   readonly #options: UnrelayedWatchOptions;

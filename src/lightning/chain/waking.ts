@@ -31,8 +31,9 @@ interface Parts {
 }
 
 /**
- * We split each of the statechart's timers into steps of this length. On some systems, timers keep counting while the
- * computer sleeps, so a sleep could use up a whole timeout. With steps, a sleep uses up at most one step.
+ * We split each of the statechart's timeouts into a series of short timers of this length. On some systems, timers keep
+ * counting while the computer sleeps, so a single long timer could expire entirely during the sleep. With a series of
+ * timers, at most one short timer expires during the sleep.
  */
 const STEP_MS = 5_000;
 /** The polling interval of `awaitChain`. */
@@ -41,8 +42,9 @@ const CHAIN_POLL_MS = 250;
 /**
  * Runs the statechart that resynchronizes the node after startup, or after the computer wakes from sleep.
  *
- * A periodic timer detects sleep, but a caller may query this class after waking and before that timer fires. Every
- * query therefore first checks the clock for a sleep, so that no caller acts on stale state.
+ * A periodic timer detects that the computer has slept. However, a caller may query this class just after the computer
+ * wakes, before that timer fires. Every query therefore runs the sleep detection first, so that no caller acts on stale
+ * state.
  */
 export class Waking {
   readonly #options: Options;
@@ -116,15 +118,16 @@ export class Waking {
     if (channel === undefined || channel.hasBeenOnline || channel.lifecycle !== 'normal') return false;
     const { cause, phase } = this.#state();
     if (cause !== 'start' || !['reading', 'meeting'].includes(phase) || !channel.isFunded) return false;
-    // Wait for the peer unless the user has asked us to stay disconnected from it (`isApart`). We cannot require a
-    // connection attempt to be under way, since channels are restored before the node starts connecting to peers.
+    // Expect the peer to connect, unless the user has asked us to stay disconnected from it (`isApart`). We do not
+    // check whether a connection attempt is in progress, because at startup the node restores its channels before it
+    // makes any connection attempts.
     return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
   }
 
   /**
-   * True while we treat arriving blocks as having been mined when the node was offline (see
-   * `BlockConnected.wasMissed`). This period lasts longer after a system sleep than after startup, because the backend
-   * was offline too and may deliver such blocks late.
+   * True while we postpone force closes for HTLC deadlines. During this period, we assume that each arriving block was
+   * mined while the node was offline (see `BlockConnected.wasMissed`). The period lasts longer after a system sleep
+   * than after startup. During a sleep the backend was offline too, so it may deliver the missed blocks late.
    */
   get postponesDeadlines(): boolean {
     const { cause, phase } = this.#state();
@@ -136,7 +139,7 @@ export class Waking {
     if (this.#actor.getSnapshot().value.phase !== 'awake')
       this.#send({ type: 'caughtUp', isChainOld: this.#isBackendOld, isOverdue: this.#isOverdue });
     // The computer may have slept since the backend responded, in which case we are no longer caught up. This check
-    // detects such a sleep and resets the statechart before any caller acts on it.
+    // detects such a sleep and resets the statechart, so that no caller wrongly assumes that we are caught up.
     this.#watch.check();
   }
 
@@ -175,7 +178,8 @@ export class Waking {
       case 'dialPeers':
         peers.resume();
         discovery?.resume();
-        // Run an empty turn to resume any payments that are waiting even though their channel is already online.
+        // Some payments may still be waiting even though their channel is already online. Run a turn with no events, so
+        // that these payments resume.
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;
       case 'awaitChannels':

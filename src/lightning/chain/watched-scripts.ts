@@ -18,14 +18,14 @@ export interface WatchedScriptsOptions {
 }
 
 /**
- * Creates the `watchedScripts` callback for `Chain.follow`, which lists the node's output scripts.
+ * Creates the `watchedScripts` callback for `Chain.follow`. The callback lists the node's output scripts.
  *
- * A block's compact filter contains the scripts of the outputs that the block creates and of the outputs that it spends
- * (BIP 158, "Contents"). Watching one script therefore finds both the creation and the spend of an output. It also
- * finds our own transactions and any double spends of their inputs.
+ * A block's compact filter contains the script of every output that the block creates or spends (BIP 158, "Contents").
+ * By watching an output's script, we therefore see both the creation and the spend of that output. In the same way, we
+ * see our own transactions and any double spends of their inputs.
  *
- * The list is derived from the current state alone and includes the scripts of spent outputs, so it stays correct after
- * a reorg.
+ * The list stays correct after a reorg, because it is derived from the current state alone and includes the scripts of
+ * spent outputs.
  */
 export function watchedScripts({
   wallet,
@@ -71,8 +71,8 @@ export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
 ];
 
 /**
- * Memoizes `scriptsOf`, whose argument must be immutable. Otherwise we would derive the same scripts again for each of
- * thousands of blocks.
+ * Memoizes `scriptsOf`, so that we do not derive the same scripts again for each of thousands of blocks. The argument
+ * of `scriptsOf` is the cache key, and must therefore be immutable.
  */
 function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
   const known = new WeakMap<Key, Uint8Array[]>();

@@ -18,8 +18,9 @@ import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 /** The grace period, in blocks, for a funding transaction to reach our mempool. The opener may broadcast it late. */
 const RELAY_BLOCKS = 3;
 /**
- * A light node cannot look for a peer's funding transaction in the mempool. It assumes for this many blocks that the
- * transaction exists, and after that requires a confirmation.
+ * The number of blocks for which a light node trusts that the peer's funding transaction exists. A light node cannot
+ * look for that transaction in the mempool. If the transaction is still unconfirmed after this many blocks, we treat it
+ * as missing.
  */
 const LIGHT_TRUST_BLOCKS = 12;
 
@@ -37,8 +38,8 @@ export interface ZeroConfWatchOptions {
  * Watches the unconfirmed funding transactions of zero-conf channels. Tells each channel whether its funding
  * transaction can still confirm, and raises alarms.
  *
- * If we opened the channel, our wallet detects a double spend of the funding inputs. If the peer opened it, we do not
- * know the inputs, so all we can detect is that the transaction is missing from the mempool.
+ * If we opened the channel, our wallet detects a double spend of the funding inputs. If the peer opened the channel, we
+ * do not know the inputs. In that case we can only detect that the funding transaction is missing from the mempool.
  */
 export class ZeroConfWatch {
   readonly #options: ZeroConfWatchOptions;
@@ -59,8 +60,8 @@ export class ZeroConfWatch {
   }
 
   /**
-   * Returns true if the funding transaction was missing from the mempool when we checked after the last block. This
-   * method ignores the grace period of `RELAY_BLOCKS`.
+   * Returns true if the funding transaction was missing from the mempool at our latest check, which runs after each
+   * block. The result can be true even during the `RELAY_BLOCKS` grace period.
    */
   isAbsent(channel: LiveChannel): boolean {
     return !channel.isConfirmed && this.#absent.has(channel);
@@ -98,7 +99,8 @@ export class ZeroConfWatch {
       submit(index, { type: isFinal ? 'fundingDoubleSpent' : 'fundingMissing' });
       return;
     }
-    // For our own funding transactions, `UnconfirmedWatch` raises this alarm.
+    // Raise the alarm only if the peer funded the channel. For our own funding transactions, `UnconfirmedWatch` raises
+    // the same alarm.
     if (!data.isOpener && waited >= PATIENCE_BLOCKS) {
       const message = `channel ${nameOf(channel)}: the peer's funding transaction has been unconfirmed for ${waited} blocks`;
       const advice = 'ask the peer to raise the fee of its funding transaction, or wait until feerates fall';
@@ -112,8 +114,9 @@ export class ZeroConfWatch {
     const isThere = await hasFunding(chain, channel);
     if (isThere) this.#absent.delete(channel);
     else this.#absent.add(channel);
-    // Do not report a missing funding transaction while the channel is closing. `hasFunding` also returns false when a
-    // closing transaction in the mempool spends the funding output.
+    // Do not report a missing funding transaction while the channel is closing. A closing transaction in the mempool
+    // may have spent the funding output, in which case `hasFunding` returns false even though the funding transaction
+    // exists.
     const mayBeSpent = isResolvingOnChain(channel.lifecycle);
     if (isThere) submit(index, { type: 'fundingSeen' });
     else if (waited >= RELAY_BLOCKS && !mayBeSpent) submit(index, { type: 'fundingMissing' });
