@@ -6,8 +6,8 @@ import type { Stake, Threat } from './stakes.ts';
 /** The default node-wide limit is this multiple of the per-peer limit. */
 const PEERS_AT_LIMIT = 10n;
 /**
- * Part of the default node-wide limit is reserved for peers with small exposure. An exposure counts as small if this
- * many such peers would fit in the reserved part.
+ * Part of the default node-wide limit is reserved for peers with small exposure. A peer's exposure counts as small if
+ * it is at most the reserved amount divided by `SMALL_PEERS`.
  */
 const SMALL_PEERS = 100n;
 
@@ -15,18 +15,20 @@ export interface RiskLimit {
   readonly setting: 'channel.max_peer_risk_sat' | 'channel.max_risk_sat';
   readonly maxSat: Sat;
   /**
-   * True if the node's owner has not configured this limit. A default limit exempts one zero-conf channel per peer,
-   * provided that the owner opened, sold or allowed that channel. Such a channel may carry payments of any size, so no
-   * fixed default would be suitable.
+   * True if the node's owner has not configured this limit.
+   *
+   * Under a default limit, one zero-conf channel per peer does not count toward the limit. The owner must have opened,
+   * sold or allowed that channel. We exempt the channel because it may carry payments of any size, so any fixed default
+   * could be too low.
    */
   readonly isDefault: boolean;
   /**
-   * The maximum value of unbacked HTLCs that we accept. An HTLC is unbacked if we lack the UTXOs to pay for claiming it
-   * on chain.
+   * The maximum total value of unbacked HTLCs that we accept. An HTLC is unbacked if we lack the UTXOs to pay for
+   * claiming it on chain.
    *
-   * The total can still rise above this maximum, because accepted HTLCs become unbacked if our fee reserve falls short
-   * later. A peer can provoke such a shortfall. We do not count the excess towards `maxSat`, since the excess could
-   * otherwise use up that limit and block dust payments.
+   * The actual total can still exceed this maximum. If our fee reserve later falls short, HTLCs that we have already
+   * accepted become unbacked, and a peer can provoke such a shortfall. Unbacked HTLCs therefore count towards `maxSat`
+   * only up to `maxUnbackedSat`. Otherwise they could use up all of `maxSat`, and block dust payments.
    */
   readonly maxUnbackedSat: Sat;
 }
@@ -68,8 +70,9 @@ export function riskLimits(options: LimitOptions): RiskLimits {
 }
 
 /**
- * Returns the node-wide limit that applies to a peer whose exposure is `peerMsat`. The last 10 % of a default limit is
- * reserved for peers with small exposure, so that a few large peers cannot block all micropayments.
+ * Returns how high the node's total exposure may rise when we take on risk with one peer. `peerMsat` is our exposure to
+ * that peer. The last 10 % of the default node-wide limit is reserved for peers with small exposure, so that a few
+ * large peers cannot block all micropayments.
  */
 export function nodeCeilingMsat({ maxSat, isDefault }: RiskLimit, peerMsat: Msat): Msat {
   const keptMsat = isDefault ? toMsat(maxSat) / PEERS_AT_LIMIT : 0n;

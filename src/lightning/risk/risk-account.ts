@@ -51,7 +51,8 @@ const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a s
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
 /**
- * Lists the outgoing HTLCs that are requested but not yet offered. They belong to other forwards in the current turn.
+ * Lists the outgoing HTLCs that other forwards have requested in the current turn. Includes only HTLCs that have not
+ * been offered to the peer yet.
  */
 type Asked = () => readonly OutgoingHtlc[];
 
@@ -74,8 +75,8 @@ export interface RiskParts {
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
   /**
-   * Returns whether a channel may carry its dust HTLCs. If we sold the channel as an LSP, its dust counts towards a
-   * separate budget.
+   * Returns whether a channel's dust HTLCs are within budget. This budget applies only to channels that we sold as an
+   * LSP.
    */
   readonly mayCarryDust: Slots['soldChannels']['mayCarryDust'];
 }
@@ -100,11 +101,11 @@ export interface RiskReport extends LimitedSum {
 }
 
 /**
- * Computes how much we could lose if our peers cheated now, and enforces the limits on that exposure. Any feature must
- * ask this class before it adds risk.
+ * Computes our exposure, meaning how much we could lose if our peers cheated now, and enforces the limits on that
+ * exposure. All code must check with this class before taking on more risk.
  *
  * The exposure is not stored. We derive it from the current channels, forwards, invoices and channel purchases. An
- * amount therefore keeps counting until it is either safe or lost.
+ * amount therefore remains part of the exposure until the money is either safe or lost.
  */
 export class RiskAccount {
   readonly #options: Pick<LightningOptions, 'channelPolicy' | 'logger'>;
@@ -148,8 +149,9 @@ export class RiskAccount {
       return this.#refuse(amountMsat, 'a channel carries at most channel.max_unbacked_sat during a splice');
     if (amountMsat < dustLimitMsat(channel.data)) {
       const { mayCarryDust } = this.#parts;
-      // HTLCs can arrive in a batch. If the whole batch exceeds the dust budget, check again without the HTLCs that
-      // came after this HTLC. That way, we still accept the start of the batch.
+      // HTLCs can arrive in a batch. If the whole batch exceeds our budget for dust HTLCs, repeat the check while
+      // ignoring the HTLCs that came after this one. That way, we still accept the first HTLCs of the batch, up to the
+      // budget.
       const fits =
         mayCarryDust(channel, () => 0n) ||
         mayCarryDust(channel, (each) => (each === channel ? -laterDustMsat(channel, id) : 0n));
@@ -159,7 +161,9 @@ export class RiskAccount {
     return this.#admits(channel, { incoming, valueMsat: amountMsat }, { isForward, asked, unlistedMsat: 0n });
   }
 
-  /** Returns whether the fee reserve could cover this HTLC alone, but not together with the other HTLCs in flight. */
+  /**
+   * Returns true if our on-chain fee reserve is enough for this HTLC alone, but not for all HTLCs in flight together.
+   */
   isCrowdedOut(channel: LiveChannel, { id, amountMsat }: HtlcDetails): boolean {
     const { accepted, reserve } = this.#parts;
     if (!hasOutput(channel, amountMsat) || reserve.backsAll([])) return false;
@@ -172,8 +176,9 @@ export class RiskAccount {
   /** Returns the largest non-dust HTLC that the risk limits currently allow us to accept over a channel. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;
-    // HTLCs in the category `htlcs` count towards no risk limit. We assume here that the HTLC would be backed, because
-    // unbacked HTLCs are subject to a separate limit. By default, that limit is lower than the risk limits.
+    // Ordinary HTLCs (risk category `htlcs`) are exempt from the risk limits, so any amount is allowed. To classify the
+    // HTLC, we assume that our wallet could afford to enforce it on chain. If the wallet could not, a separate limit on
+    // unbacked HTLCs would apply. By default, that separate limit is lower than the risk limits.
     if (partOfHtlc(data, MAX_MSAT, this.#conditionsIfBacked()) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
     const stakes = this.#stakes(conditions);
@@ -219,8 +224,8 @@ export class RiskAccount {
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();
-    // Compare our exposure with and without the splice. We must override the splice state even for the case without it,
-    // because the channel data already includes the splice if the peer proposed it.
+    // Compare our exposure with and without the splice. Both cases set `isSplicing` explicitly. We cannot use the
+    // current channel data as the baseline: if the peer proposed the splice, that data already includes it.
     const stakesIf = (isSplicing: boolean): Stake[] =>
       this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));
@@ -231,8 +236,8 @@ export class RiskAccount {
    * soon as the channel opens.
    */
   mayUseUnconfirmed(peer: NodeId, amountMsat: Msat, isJit: boolean): boolean {
-    // Add 1 msat, so that the limits must leave room for at least a minimal payment. A zero-conf channel is useless if
-    // we cannot receive over it.
+    // Check the limits with 1 msat extra, to ensure that there is room for at least a minimal payment. A zero-conf
+    // channel is useless if we cannot receive over it.
     const threat = { peer, part: 'fundings', chosenIndex: isJit ? undefined : Infinity } as const;
     const fault = this.#addedFault(amountMsat + 1n, threat);
     return fault === undefined || this.#refuse(amountMsat, fault, 'a zero-conf channel');
@@ -252,16 +257,17 @@ export class RiskAccount {
   }
 
   /**
-   * Returns whether an HTLC of this amount would be exempt from the risk limits, assuming that our fee reserve can
-   * cover it.
+   * Returns whether an HTLC of this amount would be exempt from the risk limits. Assumes that our fee reserve is enough
+   * to enforce the HTLC on chain.
    */
   #isOrdinary({ data }: LiveChannel, amountMsat: Msat): boolean {
     return partOfHtlc(data, amountMsat, this.#conditionsIfBacked()) === 'htlcs';
   }
 
   /**
-   * Checks an HTLC against the fee reserve, the per-peer limit and the node-wide limit. Each check first uses a cheap
-   * upper bound from the channels' running totals, and examines individual HTLCs only if that bound is too high.
+   * Checks an HTLC against the fee reserve, the per-peer risk limit and the node-wide risk limit. For speed, each check
+   * starts with an upper bound computed from the channels' running totals. We examine individual HTLCs only if that
+   * bound exceeds the limit.
    */
   #admits(channel: LiveChannel, htlc: AcceptedHtlc, { isForward, asked, unlistedMsat }: Request): boolean {
     const { accepted, reserve } = this.#parts;
@@ -326,8 +332,8 @@ export class RiskAccount {
       return `${formatSat(toSatCeil(peerMsat))} would be at risk with this peer, and ${own.setting} is ${formatSat(own.maxSat)}`;
     const nodeMsat = countedMsat(after, node);
     if (nodeMsat <= nodeCeilingMsat(node, peerMsat) || nodeMsat <= countedMsat(before, node)) return undefined;
-    // Leave the amount out of this message. If we reject a splice, the peer receives the message, and it must not learn
-    // our exposure to other peers.
+    // Do not include the amount in this message. If we reject a splice, we send the message to the peer, and the peer
+    // must not learn our exposure to other peers.
     return `the money at risk with all peers would exceed ${node.setting}`;
   }
 

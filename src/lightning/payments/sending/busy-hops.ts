@@ -24,20 +24,25 @@ import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 
 /**
- * For each payment, we attribute at most this many failures to busy hops. We treat any further failure as a lack of
- * liquidity. This cap limits how long a malicious node can delay the payment.
+ * The maximum number of failures per payment that we blame on a busy hop (a hop without free HTLC slots). We treat any
+ * further failure as a lack of liquidity. This cap limits how long a malicious node can delay the payment.
  */
 export const MAX_BUSY_REFUSALS = 32;
 /**
- * The number of HTLCs at which we suspect that our other payments have filled a hop's slots. If they have fewer HTLCs
- * over the hop, we blame those HTLCs for a failure only if their total is at least 10 % of the failed payment's amount.
+ * The threshold for suspecting that our own payments have made a hop busy. When a payment fails at a hop, we look at
+ * the HTLCs of our other payments over that hop. We suspect those HTLCs if either of these holds:
+ * - There are at least `FEW_HTLCS` of them.
+ * - They add up to at least 10 % of the failed payment's amount.
  */
 const FEW_HTLCS = 5;
-/** A hop may stay full for this long after an HTLC settles, since the preimage is relayed before the slot is freed. */
+/**
+ * A hop's HTLC slots may stay full for this long after an HTLC settles. A forwarding node relays the preimage before it
+ * frees the HTLC's slot.
+ */
 const LINGER_MS = 2_000;
 /**
- * If none of our HTLCs gets through a busy hop for this long, the waiting payments stop avoiding the whole hop. They
- * may then try parallel channels and smaller parts.
+ * How long a waiting payment avoids all channels of a busy hop. If none of our HTLCs gets through the hop for this
+ * long, the payment may try the hop's parallel channels, or smaller parts.
  */
 const PATIENCE_MS = 5_000;
 /** The polling interval for waiting payments, and the minimum delay before retrying a hop that just failed an HTLC. */
@@ -53,7 +58,7 @@ interface Flight {
    * same timestamp.
    */
   readonly sequence: number;
-  /** Whether our earlier HTLCs may already have filled the hop when this HTLC was sent. */
+  /** Whether the hop may already have been full of our other HTLCs when we sent this HTLC. */
   readonly isCrowded: boolean;
 }
 
@@ -62,12 +67,14 @@ interface Hop {
   readonly flights: Map<string, Flight>;
   readonly waiting: Set<LivePayment>;
   lastPass?: Pick<Flight, 'amountMsat' | 'sequence'> & { readonly atMs: number; readonly paymentKey: string };
-  /** The hop's latest failure. Set only if we took that failure to mean that the hop is busy. */
+  /** The hop's latest failure. Set only if we blamed that failure on a lack of HTLC slots. */
   lastRefusal?: { readonly atMs: number; readonly sequence: number } | undefined;
   /**
-   * The sequence number of the hop's first failure since an HTLC last got through. Other HTLCs of ours may have been in
-   * flight over the hop at that moment. If all of them fail too, we conclude that the hop lacks liquidity rather than
-   * slots.
+   * The sequence number of the first failure in the hop's current run of failures. It is cleared when an HTLC gets
+   * through.
+   *
+   * We use this number to find our other HTLCs that were in flight over the hop at the first failure. If all of those
+   * HTLCs fail too, we conclude that the hop lacks liquidity rather than slots.
    */
   firstFailureSequence?: number | undefined;
   /** The number of waiting payments that may retry because slots were freed. */
@@ -79,9 +86,9 @@ interface Detour {
   readonly exclusions: Exclusions[];
   readonly sinceMs: number;
   /**
-   * Whether the payment avoids the whole hop, including parallel channels. True if the total of our other HTLCs over
-   * the hop is at least the amount of the failed part. In that case, neither a smaller part nor a parallel channel
-   * would help.
+   * Whether the payment avoids all channels of the busy hop, rather than only the channel that failed. We set this flag
+   * if our other HTLCs over the hop add up to at least the amount of the failed part. In that case, neither a smaller
+   * part nor a parallel channel would help.
    */
   avoidsHop: boolean;
 }
@@ -191,8 +198,8 @@ export class BusyHops {
   }
 
   /**
-   * Checks whether `route` crosses a hop that the payment avoids entirely (see `Detour.avoidsHop`). Returns the channel
-   * that the route uses at each such hop.
+   * Returns the channels of `route` that the payment should not use. These channels belong to busy hops that the
+   * payment avoids entirely, including any parallel channels (see `Detour.avoidsHop`).
    */
   avoidedIn(payment: LivePayment, route: Route): ChannelDirection[] {
     const detours = this.#refused.get(payment)?.detours;
@@ -265,9 +272,10 @@ export class BusyHops {
   }
 
   /**
-   * Returns whether a waiting payment may retry the hop. We learn of a freed slot only when another of our payments
-   * gets through the hop. If no other payment is in flight over the hop, there is nothing to wait for. In that case,
-   * one payment may retry `TICK_MS` after the hop's last failure.
+   * Returns whether a waiting payment may retry a busy hop. Normally, the payment waits until another of our payments
+   * gets through the hop, because that is our only sign of a freed slot. If we have no other payment in flight over the
+   * hop, no such sign will come. In that case, one payment may retry once `TICK_MS` has passed since the hop's last
+   * failure.
    */
   #hasRoom(hop: Hop, payment: LivePayment, nowMs: number): boolean {
     if (hop.freed > 0) return true;
@@ -277,8 +285,8 @@ export class BusyHops {
   #passed(hop: Hop, { payment, amountMsat, sequence }: Flight): void {
     hop.lastPass = { paymentKey: payment.key, amountMsat, atMs: this.#clock.now(), sequence: ++this.#sequence };
     hop.firstFailureSequence = undefined;
-    // This HTLC has freed one slot, so one waiting payment may retry. If the hop rejected nothing while this HTLC was
-    // in flight, the hop may have more free slots, so two payments may retry.
+    // This HTLC got through the hop and has now freed its slot, so let one waiting payment retry. If the hop has not
+    // been busy since we sent this HTLC, more slots may be free. In that case, let two payments retry.
     const freed = sequence > (hop.lastRefusal?.sequence ?? 0) ? 2 : 1;
     hop.freed = Math.min(hop.freed + freed, hop.waiting.size);
   }
@@ -296,8 +304,8 @@ export class BusyHops {
       lastPass.paymentKey !== payment.key &&
       (lastPass.sequence > sequence || (lastRefusal !== undefined && sentAtMs - lastPass.atMs < LINGER_MS));
     if (hasOtherPassed || (oldestBeside(hop, payment)?.sequence ?? Infinity) < hop.firstFailureSequence) {
-      // A busy hop stays in `#hops` for a while after its last HTLC has ended. Whenever another hop becomes busy,
-      // remove the entries that have expired.
+      // A busy hop stays in `#hops` for a while after our last HTLC over it has ended. Each time a hop becomes busy, we
+      // take the opportunity to remove the expired entries of all other hops.
       if (lastRefusal === undefined) for (const each of this.#hops) if (each[1] !== hop) this.#forgetIfIdle(...each);
       hop.lastRefusal = refusal;
       return true;
@@ -329,8 +337,8 @@ export class BusyHops {
   }
 
   /**
-   * Triggers a turn every `TICK_MS` while payments are waiting. The timer has nothing else to do, because waiting
-   * payments are checked at the end of every turn.
+   * Triggers a turn every `TICK_MS` while payments are waiting. The timer's callback only restarts the timer. That is
+   * enough because the callback runs in a turn, and we check the waiting payments at the end of every turn.
    */
   #tick(): void {
     this.#timers.at('tick', this.#clock.now() + TICK_MS, () => {

@@ -18,7 +18,7 @@ export const paymentKeyMigrations: readonly Migration[] = [
   },
 ];
 
-/** An idempotency key for a payment. Keys are scoped to a token. */
+/** An idempotency key for a payment. Each API token has its own namespace of keys. */
 export interface IdempotencyKey {
   readonly key: string;
   readonly tokenId: number | undefined;

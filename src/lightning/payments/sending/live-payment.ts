@@ -118,6 +118,6 @@ export function parseReference(reference: string): { readonly key: string; reado
   return key === undefined ? undefined : { key, number: Number(number) };
 }
 
-/** Returns the secrets that the part's onion shares with the hops of its route. */
+/** Returns the shared secrets of the part's onion, one for each hop of the route. */
 export const sharedSecretsOf = ({ payment, part }: LivePart): readonly Uint8Array[] =>
   payment.partSecrets.get(part.number)?.sharedSecrets ?? [];

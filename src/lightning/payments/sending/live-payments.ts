@@ -68,8 +68,8 @@ export class LivePayments {
   /** Updates the indexes. Must be called after each change of the payment. */
   index(payment: LivePayment): void {
     const { state, data } = payment.actor;
-    // Check the parts in every state. Even a payment that is already failing or settling may have parts that still
-    // await a channel's response.
+    // Check the parts regardless of the payment's state. Even if the payment is already failing or settling, a part may
+    // still be waiting for a channel to add its HTLC.
     const isAsking = state === 'routing' || outstanding(data).some(({ htlc }) => htlc === undefined);
     if (isAsking) this.#asking.add(payment);
     else this.#asking.delete(payment);

@@ -83,8 +83,9 @@ const RETURNED: Readonly<Record<ReturnCode, Pick<PaymentFailure, 'message' | 'ca
 };
 
 /**
- * BOLT 5, "HTLC Output Handling", and BOLT 2, "Message Retransmission": reports that the HTLC failed in our own
- * channel.
+ * Reports that the HTLC failed in our own channel. Either the channel was closed on chain
+ * (BOLT 5, "HTLC Output Handling"), or the peer disconnected before the HTLC was signed
+ * (BOLT 2, "Message Retransmission").
  */
 export function notTaken(route: Route, code: ReturnCode): PartReport {
   return { outcome: { type: 'not_sent', route }, failure: withChannel(route, 0, { code, ...RETURNED[code] }) };
@@ -103,8 +104,8 @@ export const isUnknownToPayee = (outcome: AttemptOutcome): boolean =>
   failureCode(outcome.failure) === UNKNOWN_DETAILS;
 
 /**
- * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": reports an
- * `update_fail_malformed_htlc` from our peer.
+ * Reports an `update_fail_malformed_htlc` from our peer
+ * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
  *
  * Normally, this message means that the peer could not read the onion and did not forward the HTLC. A peer inside a
  * blinded path, however, sends this message for every kind of failure.

@@ -83,8 +83,9 @@ function ofBolt11(text: string, { currency }: PayerNetwork, nowMs: number): Paya
     expiresAtMs,
     // BOLT 9, `basic_mpp`: a payee without this feature accepts only a single part.
     parts: hasFeature(invoice.features, 'basic_mpp') ? 'allowed' : 'forbidden',
-    // Add no expiry margin to these blinded paths, since lnd already includes a margin in their CLTV delta. A second
-    // margin could push the HTLC's expiry past the maximum that a short-lived path allows.
+    // Blinded paths in a BOLT 11 invoice are an lnd feature, and lnd already includes an expiry margin in each path's
+    // CLTV delta. We add no margin of our own, because it could push the HTLC's expiry past the maximum that a
+    // short-lived path allows.
     way: blindedPaths === undefined ? namedPayee(invoice) : { paths: blindedPaths, expiryMargin: 0 },
   };
 }

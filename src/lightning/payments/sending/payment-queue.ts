@@ -2,8 +2,8 @@ import type { Tasks } from '../../../common/runtime/tasks.ts';
 import type { LivePayment } from './live-payment.ts';
 
 /**
- * Bounds the memory used by queued payments. The limit exceeds the number of concurrent calls that one API stream
- * allows.
+ * The maximum number of queued payments, which bounds their memory use. This limit is higher than the limit on
+ * concurrent calls in one API stream.
  */
 export const MAX_QUEUED = 5_000;
 

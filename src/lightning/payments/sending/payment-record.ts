@@ -5,7 +5,7 @@ import type { StoredPayment } from '../storage/payment-store.ts';
 
 type Stored = Omit<StoredPayment, 'partSecrets'>;
 
-/** Returns the payment as the API and the events show it. */
+/** Converts a stored payment to the format used in API responses and events. */
 export function paymentRecord(payment: Stored): PaymentRecord {
   const { state, data, isKeysend, refundOf, learnt, search } = payment;
   const attempts = data.parts.map((part) => attemptOf(part, learnt.get(part.number)));
@@ -21,7 +21,7 @@ export function paymentRecord(payment: Stored): PaymentRecord {
   };
 }
 
-/** Returns the probe as the API and the events show it. */
+/** Converts a stored probe to the format used in API responses and events. */
 export function probeRecord(probe: Stored): ProbeRecord {
   const { state, data, learnt } = probe;
   return {

@@ -54,17 +54,17 @@ export interface KeysendRequest extends PaymentLimits {
 export interface FindRouteRequest extends Pick<PaymentLimits, 'maxFeeMsat' | 'maxCltvExpiryDelta'> {
   readonly nodeId: NodeId;
   readonly amountMsat: Msat;
-  /** Omitted weights default to the node's settings. */
+  /** The pathfinding weights. An omitted weight defaults to the node's setting. */
   readonly weights?: Weights;
 }
 
-/** The plan of a payment or a probe. */
+/** Everything that is needed to start a payment or a probe. */
 export interface PaymentPlan {
   readonly purpose: PaymentPurpose;
   readonly paymentHash: Uint8Array;
   readonly amountMsat: Msat;
   readonly payee: NodeId;
-  /** The restricted token that pays, or undefined for the full-access token. */
+  /** The restricted API token that requested the payment, or undefined for the full-access token. */
   readonly tokenId?: number | undefined;
   /** The HTTP resource that this payment buys, if the client specified one. */
   readonly purchase?: PurchaseTerms | undefined;
@@ -78,9 +78,9 @@ export interface PaymentPlan {
   readonly search: PaymentSearch;
 }
 
-/** What we need to know about our own node to plan a payment. */
+/** The information about our own node that is needed to plan a payment. */
 export interface Payer extends PayerNetwork, PathReader {
-  /** Returns whether this node made the invoice with that hash and text. */
+  /** Returns whether this node issued the invoice with the given payment hash and invoice string. */
   readonly isOwnInvoice: (paymentHash: Uint8Array, text: string) => boolean;
 }
 
@@ -115,8 +115,8 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   const amountMsat = amountOf(invoice.amountMsat, request.amountMsat);
   const { timeoutSeconds = DEFAULT_TIMEOUT_SECONDS, maxAttempts = DEFAULT_MAX_ATTEMPTS } = request;
   const maxParts = invoice.parts === 'forbidden' ? 1 : (request.maxParts ?? DEFAULT_MAX_PARTS);
-  // Refuse to pay our own blinded invoice. A blinded path does not show which node it ends at, so we recognize our own
-  // invoice by its signing key or by its text.
+  // Refuse to pay our own blinded invoice. A blinded path hides its destination, so we recognize our own invoice by the
+  // signing key or by the invoice string.
   if ('paths' in way && (payee === payer.nodeId || payer.isOwnInvoice(paymentHash, request.invoice)))
     throw ownInvoice();
   const { details, ...end } =
@@ -146,7 +146,10 @@ export function planInvoice(request: PayRequest, payer: Payer, { nowMs, blockHei
   };
 }
 
-/** BOLT 12, "Invoice Features": if the payee requires MPP, cap each path below the total amount to force a split. */
+/**
+ * If the payee requires MPP, forces a split by limiting each blinded path to less than the total amount
+ * (BOLT 12, "Invoice Features").
+ */
 function inPartsIfRequired({ parts }: Payable, amountMsat: Msat, maxParts: number, tails: readonly BlindedTail[]) {
   if (parts !== 'required' || amountMsat === 1n) return tails;
   if (maxParts === 1)
@@ -192,7 +195,7 @@ export function planWithoutInvoice(
     maxAttempts,
     search: {
       details,
-      // MPP needs a payment secret, which only an invoice can provide.
+      // Send a single part. MPP needs a payment secret, and without an invoice we have none.
       maxParts: 1,
       request: {
         ...routeRequestFor(request, blockHeight),

@@ -156,8 +156,8 @@ export class PaymentSender {
     const found = this.#live.byHtlc(htlc);
     if (found === undefined) return false;
     const report = notTaken(found.part.route, code);
-    // If the peer disconnected during a splice, we expect it to reconnect shortly. We then do not report the failure to
-    // the router, so that the next attempt may use the same channel.
+    // The channel may be only briefly unavailable, for example if the peer disconnected during a splice. In that case,
+    // do not report the failure to the router, so that the next attempt can use the same channel.
     if (this.#options.directory.isPaused(htlc.channelIndex))
       this.#partFailed(found, { failure: report.failure, mayRetry: true, isUnknownToPayee: false });
     else this.#failed(found, report);
@@ -186,9 +186,10 @@ export class PaymentSender {
     const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
-    // The payment may no longer be `queued`, if one of its parts has ended since we loaded the payment.
+    // Skip the payment if it has left the `queued` state. That can happen when one of its parts ends after we have
+    // loaded the payment.
     if (payment.actor.state !== 'queued') return true;
-    // Check the deadline here too, since the deadline's timer may be overdue and not have fired yet.
+    // Check the deadline here too. It may have passed even though its timer has not fired yet.
     const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
     this.#send(payment, isLate ? { type: 'giveUp', isRouteBusy: queued === undefined } : { type: 'search' });
     return true;
@@ -214,9 +215,9 @@ export class PaymentSender {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
-      // A single block may settle several parts of a payment that we had marked as failed. We then load a separate copy
-      // of the payment for each part. Compare with the copy that we just wrote, so that the payment's success is
-      // reported only once.
+      // Compute the state change relative to the version of the payment that we wrote last, so that a success is
+      // reported only once. The same payment can appear several times in this loop: one block may settle several parts
+      // of a payment that we had marked as failed, and each of those parts loads its own copy of the payment.
       const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
       if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };
@@ -317,8 +318,8 @@ export class PaymentSender {
   }
 
   /**
-   * Returns which of our channels a payment must treat as full. For a new payment, these include every channel that
-   * already has payments waiting, so that the new payment cannot jump the queue.
+   * Returns which of our channels a payment must treat as full. A new payment must also treat a channel as full if
+   * other payments are already waiting for that channel. This keeps the new payment from jumping the queue.
    */
   #busyChannels(isNew: boolean): readonly bigint[] {
     const full = this.#options.directory.fullChannels();
@@ -385,8 +386,9 @@ export class PaymentSender {
   }
 
   /**
-   * Reports the part's outcome to the router, and records what the router learned. A part has two outcomes if it seems
-   * to fail permanently but is later settled after all. In that case, we keep the findings from both outcomes.
+   * Reports the part's outcome to the router, and records what the router learned. This can happen twice for one part:
+   * a part may seem to have failed permanently, and later be settled after all. In that case, we keep what the router
+   * learned from both outcomes.
    */
   #learn({ payment, part }: LivePart, outcome: AttemptOutcome): RetryAdvice {
     const advice = this.#options.router.reportOutcome(outcome);

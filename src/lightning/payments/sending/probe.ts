@@ -10,7 +10,7 @@ import {
   type PaymentPlan,
 } from './payment-request.ts';
 
-/** A request to try out a payment without making it. */
+/** A request for a probe, which tests whether a payment would reach the payee without paying anything. */
 export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
   /** A node id in hex, or a BOLT 11 invoice. */
   readonly target: string;
@@ -20,7 +20,7 @@ export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
 
 const DEFAULT_MAX_ATTEMPTS = 10;
 const NODE_ID = /^[0-9a-f]{66}$/;
-/** BOLT 12 offers and invoices are always paid over blinded paths. */
+/** Matches a BOLT 12 offer or invoice. We refuse to probe these, because they are always paid over blinded paths. */
 const BOLT12 = /^ln[io]1/i;
 
 /**

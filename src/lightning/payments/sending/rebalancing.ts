@@ -37,8 +37,8 @@ export function planRebalancing(
   const { request } = plan.search;
   const mayReturn = ({ shortChannelId }: LocalChannel): boolean =>
     to === undefined ? shortChannelId !== from : shortChannelId === to;
-  // Keep only the route hints for channels over which the payment may return. Compare the peer as well as the short
-  // channel id, because each peer chooses its own scid aliases and two peers may choose the same alias.
+  // Keep only the route hints for channels that may serve as the rebalance's incoming channel. Compare the peer as well
+  // as the short channel id, because each peer chooses its own scid aliases and two peers may choose the same alias.
   const routeHints = (request.routeHints ?? []).filter(([hop]) =>
     channels.some(
       (channel) =>

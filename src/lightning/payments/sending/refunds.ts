@@ -17,9 +17,9 @@ import type { PaymentRouter } from './search-routes.ts';
 export interface RefundRequest extends PaymentLimits {
   /** The payment hash of the invoice to refund. */
   readonly paymentHash: Uint8Array;
-  /** The invoice that the refund pays. It was created by the original payer. */
+  /** The invoice to which we send the refund. The original payer creates this invoice. */
   readonly invoice: string;
-  /** The maximum cost of the refund, including fees. Defaults to the amount that is not refunded yet. */
+  /** The most that the refund may cost us, including fees. Defaults to the amount that has not been refunded yet. */
   readonly amountMsat?: Msat;
 }
 
@@ -82,9 +82,9 @@ export class Refunds {
     });
     if (returned.amountMsat === undefined) {
       const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
-      // A full refund includes the LSP's fee, which we never received because the LSP deducted it from the payment. A
-      // new node may therefore lack the funds for a full refund. If we find no route for the full amount, we refund
-      // everything except the LSP's fee, and leave that fee for a later refund.
+      // A full refund includes the LSP's fee. We never received that amount, because the LSP deducted it from the
+      // payment. A new node may therefore lack the funds for a full refund. If we find no route for the full amount, we
+      // refund everything except the LSP's fee. The fee can be refunded later.
       const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
       if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
@@ -107,7 +107,7 @@ export class Refunds {
     limited: (amountMsat: Msat, maxFeeMsat: Msat) => PaymentPlan,
   ): PaymentPlan {
     const withoutFee = limited(takenMsat, 0n);
-    // Cap the fee so that the payee gets at least 1 msat.
+    // The routing fee is deducted from the refund. Cap the fee so that the recipient gets at least 1 msat.
     const limitMsat = min(maxFeeMsat, takenMsat - 1n);
     if (limitMsat < 1n || this.#feeOf(withoutFee) !== undefined) return withoutFee;
     const feeMsat = this.#feeOf(limited(takenMsat, limitMsat)) ?? limitMsat;
@@ -142,8 +142,8 @@ export class Refunds {
   }
 
   /**
-   * Returns whether this refund is already in flight or has succeeded. `invoiceHash` identifies our original invoice,
-   * and `returnHash` identifies the invoice that the refund pays.
+   * Returns whether this refund is already in flight or has succeeded. `invoiceHash` is the payment hash of our
+   * original invoice. `returnHash` is the payment hash of the payer's invoice, to which we send the refund.
    */
   #isBegun(returnHash: Uint8Array, invoiceHash: Uint8Array): boolean {
     const { invoices, payments, live } = this.#options;
@@ -194,7 +194,7 @@ class SettledInvoices {
     this.#clock = clock;
   }
 
-  /** Resolves once the invoice's HTLCs have ended, or after `timeoutMs`. */
+  /** Resolves once the invoice's HTLCs are irrevocably resolved, or after `timeoutMs`. */
   next(paymentHash: Uint8Array, timeoutMs: number): Promise<void> {
     const key = hashKey(paymentHash);
     const waiting = this.#waiting.get(key) ?? new Set();

@@ -22,9 +22,9 @@ import type { BusyHops } from './busy-hops.ts';
 import type { LivePayment } from './live-payment.ts';
 
 /**
- * The maximum number of searches for a route around busy hops. Whenever a route crosses a busy hop over a parallel
- * channel, we exclude that channel and search again. We need a limit because route hints may list hundreds of parallel
- * channels.
+ * The maximum number of searches for a route around busy hops, which are remote hops without free HTLC slots. After we
+ * exclude one channel of a busy hop, the router may pick a parallel channel between the same two nodes. We then exclude
+ * that channel too, and search again. We need a limit because route hints may list hundreds of parallel channels.
  */
 const MAX_DETOURS = 10;
 
@@ -92,8 +92,9 @@ export function searchRoutes(
     if (best === undefined) return { type: 'routeBusy' };
     const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
     if (shortChannelId === undefined) return routesFound(best);
-    // The best route starts with a busy channel of ours. Search for an alternative only if we have a usable channel
-    // that is not busy, because a search is slowest when it finds nothing.
+    // The best route starts with one of our channels that cannot take another HTLC right now (`busy`). Search for an
+    // alternative route, unless all our usable channels are busy. In that case the search could not succeed, and
+    // unsuccessful searches are the slowest.
     if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
       if (other !== undefined) return routesFound(other);
@@ -108,8 +109,8 @@ export function searchRoutes(
 }
 
 /**
- * Returns the `giveUp` event for a payment that cannot wait for this channel any longer. The event says why the channel
- * was unavailable.
+ * Returns the `giveUp` event, which ends a payment's wait for one of our channels. The event says why the channel was
+ * unavailable.
  */
 export const giveUp = (directory: ChannelDirectory, shortChannelId: bigint): PaymentEvent => ({
   type: 'giveUp',
@@ -172,7 +173,7 @@ export function requestBeside(request: RouteRequest, routes: readonly Route[]): 
 
 /**
  * Returns the liquidity that a route uses in remote channels and in its blinded path. Our own channels are left out,
- * since they track their liquidity themselves.
+ * since each of them already accounts for its own HTLCs in flight.
  */
 function reservedBy(route: Route): ReservedLiquidity[] {
   const htlcs = htlcsOf(route);

@@ -26,8 +26,9 @@ export const archivedMigration: Migration = {
 const startOf = (paymentHash: Uint8Array): Uint8Array => paymentHash.slice(0, 16);
 
 /**
- * The totals that we keep for archived records. Two of them are broken down by a `subject`: `charges` by token, and
- * `forwards settled` by outgoing channel.
+ * The names of the totals that we keep for archived records. Two totals are broken down by a `subject`:
+ * - For `charges`, the subject is the API token.
+ * - For `forwards settled`, the subject is the outgoing channel.
  */
 export type TotalName =
   | `payments ${'succeeded' | 'failed'}`
@@ -66,7 +67,10 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_payments VALUES (?)', startOf(paymentHash));
   }
 
-  /** Finds an archived invoice whose preimage is public. `substituteHash` is set if the invoice had blinded paths. */
+  /**
+   * Finds an archived invoice whose preimage is public. If the invoice had blinded paths, the result includes a
+   * `substituteHash`. We handle later HTLCs under that hash, so that we behave as if the invoice had never existed.
+   */
   invoice(paymentHash: Uint8Array): { readonly substituteHash: Uint8Array | undefined } | undefined {
     const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
     const row = this.#database.get<{ stand_in_hash: Uint8Array | null }>(sql, startOf(paymentHash));

@@ -19,7 +19,7 @@ export interface StoredCircuit {
   readonly sharedSecret: Uint8Array;
   /** SHA-256 of the onion for the next node. Used to find the outgoing HTLC if the HTLC's id is not known. */
   readonly onionHash: Uint8Array;
-  /** Set if we are the introduction node of a blinded path: the `sha256_of_onion` to return with any failure. */
+  /** The `sha256_of_onion` to return with any failure. Set only if we are the introduction node of a blinded path. */
   readonly introducedOnionHash?: Uint8Array | undefined;
   readonly createdAtMs: number;
   readonly finishedAtMs: number | undefined;
@@ -115,8 +115,9 @@ export class CircuitStore {
       incoming.channelIndex,
       u64(incoming.id),
     ];
-    // Fast path for when the outgoing channel and amount are unchanged. This statement does not assign
-    // `outgoing_channel`, because even assigning the same value would make SQLite rewrite an index page.
+    // Fast path: update an existing row whose outgoing channel is unchanged. The outgoing amount is assumed to be
+    // unchanged too. This statement does not assign `outgoing_channel`, because even assigning the same value would
+    // make SQLite rewrite an index page.
     const { changes } = this.#database.run(
       `UPDATE OR FAIL circuits SET state = ?, outgoing_htlc_u64 = ?, preimage = ?, failure = ?, finished_ms = ?,
          shared_secret = ?, onion_hash = ?
@@ -147,7 +148,7 @@ export class CircuitStore {
     );
   }
 
-  /** See `PaymentStore.compact`. */
+  /** Rewrites the finished circuits with `after < rowid <= upTo` in the compact format (see `PaymentStore.compact`). */
   compact(after: number, upTo: number): void {
     const sql = `UPDATE circuits SET rowid = rowid, shared_secret = x'', onion_hash = x''
       WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL`;
@@ -223,7 +224,7 @@ function over({ channelIndex, paidSinceMs, paidUntilMs }: Page): Condition[] {
   return [[`(${plus}incoming_channel = ? OR ${plus}outgoing_channel = ?)`, channelIndex, channelIndex]];
 }
 
-/** Returns the circuit as the API and the events show it. */
+/** Converts a stored circuit to the format used in API responses and events. */
 export function forwardRecord({ state, data, createdAtMs, finishedAtMs }: StoredCircuit): ForwardRecord {
   const { incoming, outgoing, paymentHash, failure } = data;
   return {

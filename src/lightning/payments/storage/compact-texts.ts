@@ -20,7 +20,10 @@ export interface InvoiceSecrets {
   readonly paymentSecret?: Uint8Array | undefined;
 }
 
-/** Replaces the payment hash by `*` and the payment secret by `#`. Neither character can occur in an invoice. */
+/**
+ * Shortens an invoice string for storage, by replacing the payment hash with `*` and the payment secret with `#`.
+ * Neither character can occur in an invoice.
+ */
 export function invoiceText(invoice: string | undefined, secrets: InvoiceSecrets): string | undefined {
   const text = invoice?.replace(spelled(secrets.paymentHash), '*');
   return secrets.paymentSecret === undefined ? text : text?.replace(spelled(secrets.paymentSecret), '#');
@@ -85,8 +88,8 @@ export const readFindings = (text: string, { hops }: Route): Finding[] =>
   decodeJson(text.replace(/"@(\d+)"/g, (_, hop) => `"${hops[Number(hop)]?.nodeId}"`)) as Finding[];
 
 /**
- * What we keep of a `PaymentSearch` once the payment has completed. For the final hop's TLV records, we keep only their
- * sizes, because the API does not need their values.
+ * The part of a `PaymentSearch` that we keep once the payment has completed. For the final hop's TLV records, we keep
+ * only the sizes, because the API does not need the values.
  */
 interface EndedSearch {
   readonly secret?: number | undefined;
@@ -110,8 +113,8 @@ export function endedSearchText({ details, request }: PaymentSearch, routes: rea
 }
 
 /**
- * Decodes a stored `PaymentSearch`. A completed payment no longer stores its limits or the values of the final hop's
- * TLV records, so both are returned as zeros.
+ * Decodes a stored `PaymentSearch`. For a completed payment, we no longer store the payment's limits, nor the values of
+ * the final hop's TLV records. The result has zeros in their place.
  */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;

@@ -9,7 +9,7 @@ export interface HashMatch {
   readonly description: string | undefined;
 }
 
-/** The maximum number of results. With more matches, the user needs a longer prefix anyway. */
+/** The maximum number of search results. If more hashes match, the user has to enter a longer prefix anyway. */
 const MAX_MATCHES = 100;
 const HASH_DIGITS = 64;
 

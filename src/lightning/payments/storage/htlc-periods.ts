@@ -4,7 +4,10 @@ import type { Database } from '../../../common/storage/database.ts';
 import { RECENT_FORWARDS } from './hash-search.ts';
 import { paidOver } from './invoice-store.ts';
 
-/** A period during which the HTLCs of a payment, invoice or forward were added to a channel or were pending in it. */
+/**
+ * A time range in which a channel handled the HTLCs of one payment, invoice or forward. At some point in this range,
+ * the HTLCs were either added to the channel or pending in it.
+ */
 export interface HtlcPeriod {
   readonly channelIndex: number;
   readonly sinceMs: number;

@@ -31,7 +31,7 @@ export interface StoredInvoice {
   readonly descriptionHash?: Uint8Array | undefined;
   readonly price?: Conversion | undefined;
   readonly createdAtMs: number;
-  /** The restricted token that made the invoice, or undefined for the full-access token. */
+  /** The restricted API token that created the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   /** If true, the invoice is deleted `TEMPORARY_KEPT_MS` after it expires unpaid. */
   readonly isTemporary: boolean;
@@ -108,8 +108,8 @@ const OPEN = "invoices INDEXED BY invoices_open WHERE state = 'open'";
 /** The maximum number of invoices that `openMsat` sums. We need a limit because anybody can make us create invoices. */
 const MAX_SUMMED = 200;
 /**
- * Selects the temporary invoices that may be deleted, because they can no longer be paid and have no HTLCs. Invoices in
- * the state `lost` are not selected, since the ledger needs them.
+ * Selects the temporary invoices that may be deleted. An expired or cancelled invoice qualifies, because it can no
+ * longer be paid and has no HTLCs. An invoice whose HTLCs were lost on chain (state `lost`) is kept for the ledger.
  */
 const TO_DELETE = "invoices INDEXED BY invoices_to_delete WHERE is_temporary AND state IN ('expired', 'cancelled')";
 /** An expired temporary invoice is kept for this long, so that a late payer sees "expired" rather than "unknown". */
@@ -124,7 +124,7 @@ export const paidOver = (channel: string): string => `(instr(taken_parts, '[' ||
   SELECT 1 FROM invoice_channels c WHERE c.channel_index = ${channel} AND c.created_ms = invoices.created_ms
     AND c.payment_hash = invoices.payment_hash))`;
 
-/** The `requested_invoices` table belongs to `src/lightning/offers`. */
+/** Matches the invoices issued for a given offer. The `requested_invoices` table belongs to `src/lightning/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
 /**
@@ -189,8 +189,8 @@ export class InvoiceStore {
   }
 
   /**
-   * Sums the amounts of the `MAX_SUMMED` open invoices that expire last. Skips the invoice with the hash `except`, and
-   * any invoice for more than `largestMsat`.
+   * Sums the amounts of open invoices. Looks at no more than `MAX_SUMMED` invoices, starting with the latest expiry.
+   * Skips any invoice for more than `largestMsat`, and the invoice whose payment hash is `except`.
    */
   openMsat(largestMsat: Msat, except: Uint8Array = NOT_KNOWN): Msat {
     const rows = this.#database.all<{ amount_msat: Msat | null }>(
@@ -205,7 +205,7 @@ export class InvoiceStore {
     this.#database.run(sql, invoiceText(text, data), data.paymentHash);
   }
 
-  /** See `PaymentStore.compact`. */
+  /** Rewrites the invoices with `after < rowid <= upTo` in the compact format (see `PaymentStore.compact`). */
   compact(after: number, upTo: number): void {
     const sql = 'SELECT * FROM invoices WHERE rowid > ? AND rowid <= ? AND invoice IS NOT NULL';
     for (const row of this.#database.all<InvoiceRow>(sql, after, upTo)) {
@@ -281,14 +281,15 @@ export class InvoiceStore {
 
   list({ status, offerId, ...page }: InvoiceQuery = {}): InvoiceList {
     const conditions: Condition[] = status === undefined ? [] : [[WHERE[status]]];
-    // Scan the invoices by time, test each for the channel, and stop once the page is full. Collecting all of the
-    // channel's invoices first could be slow, since most invoices may have been paid over that one channel.
+    // To filter by channel, scan the invoices in time order, check whether each was paid over the channel, and stop
+    // once the page is full. Collecting all of the channel's invoices first could be slow, since one channel may
+    // account for most invoices.
     if (page.channelIndex !== undefined) conditions.push([paidOver('?'), page.channelIndex, page.channelIndex]);
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
     const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
-    // Load the parts only for accepted hold invoices. Their records need the parts to compute the held amount and the
-    // cancel height.
+    // Load an invoice's HTLCs only if the invoice is in the `held` state. For such an invoice, we need the HTLCs to
+    // report the held amount and the block height at which we will cancel the invoice.
     const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
     return { total, invoices: stored.map(invoiceRecord), next };
   }

@@ -40,9 +40,7 @@ export class Labels {
   /** The labels that were changed in this turn and are not on disk yet. */
   readonly #new = new Map<string, NewLabel>();
 
-  /**
-   * Whether any label may exist. Most nodes have no labels, and this flag saves such nodes several queries per payment.
-   */
+  /** False if we know that no labels exist. Most nodes have no labels, and can skip several queries per payment. */
   #hasAny: boolean;
 
   constructor(database: Database) {
@@ -78,8 +76,8 @@ export class Labels {
   }
 
   /**
-   * Throws a `PaymentError` with the code `label_taken` if an invoice already has this label. The invoice with the hash
-   * `paymentHash` is ignored.
+   * Checks that `label` is available for the invoice with `paymentHash`. If any other invoice already has the label,
+   * throws a `PaymentError` with the code `label_taken`.
    */
   checkFree(label: string, paymentHash?: Uint8Array): void {
     const other = this.invoice(label);

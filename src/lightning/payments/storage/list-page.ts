@@ -35,8 +35,8 @@ const positions = {
  * repeated or skipped when new rows are inserted. The cursor also carries the total row count, so we need to count the
  * rows only for the first page.
  *
- * `totals` names a table of precomputed counts. That table must have all columns used in `conditions`. We read the
- * total row count from it unless the query has a time filter.
+ * `totals` names a table of precomputed row counts, which must have all columns used in `conditions`. If the query has
+ * no time filter, we read the total from that table instead of counting rows.
  */
 export function readPage<Row extends object>(
   database: Database,
@@ -76,8 +76,9 @@ export function within({ sinceMs, untilMs }: Pick<Page, 'sinceMs' | 'untilMs'>):
 }
 
 /**
- * Describes how to find the settled rows of each table. An entry names the column that holds the settlement time, and
- * maps each partial index over settled rows to that index's `WHERE` condition.
+ * Describes how to find the settled rows of each table. Each entry is a pair of:
+ * - the column that holds the settlement time
+ * - the table's partial indexes over settled rows, as a map from index name to `WHERE` condition
  */
 const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Readonly<Record<string, string>>]>> = {
   payments: ['finished_ms', { payments_succeeded: "state = 'succeeded'" }],
@@ -89,8 +90,8 @@ const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Rea
  * Returns the SQL conditions that filter rows by settlement time.
  *
  * SQLite scans a list in order of creation time, so a filter on settlement time does not shorten the scan. We therefore
- * look up the earliest and latest creation time of the matching rows, and add that range to the conditions. If the
- * caller already knows the range, it can pass the range in `made`.
+ * look up the earliest and latest creation time of the matching rows, and add that range to the conditions. A caller
+ * that already knows this range can pass it as the `made` parameter.
  */
 export function paidWithin(
   database: Database,

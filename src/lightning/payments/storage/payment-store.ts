@@ -21,7 +21,7 @@ import { storedText } from './schema.ts';
 
 /** The onion secrets of a payment part. We store them until the part's HTLC is resolved. */
 export interface PartSecrets {
-  /** The channel that we asked to add the part's HTLC. */
+  /** The index of our outgoing channel for this part. */
   readonly channelIndex: number;
   /** One shared secret for each hop, used to decrypt error packets. */
   readonly sharedSecrets: readonly Uint8Array[];
@@ -45,7 +45,7 @@ export interface StoredPayment {
   readonly state: PaymentState;
   readonly data: PaymentData;
   readonly payee: NodeId;
-  /** The restricted token that made the payment, or undefined for the full-access token. */
+  /** The restricted API token that requested the payment, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
   readonly isKeysend: boolean;
   /** For a refund, the payment hash of the refunded invoice. */
@@ -106,8 +106,8 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
 /**
  * Matches the payments that used a given channel. For a successful payment, failed attempts are ignored.
  *
- * The unary `+` stops SQLite from turning the subquery into a join. With a join, SQLite would use only one of the two
- * bounds of a time filter to limit its scan.
+ * The unary `+` stops SQLite from turning the subquery into a join. A join would scan more rows when the query also has
+ * a time range, because SQLite would limit the scan by only one end of that range.
  */
 const USES_CHANNEL = `+EXISTS (
   SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
@@ -215,7 +215,7 @@ export class PaymentStore {
     }
   }
 
-  /** Returns the total cost of an invoice's refunds. If `which` is `ended`, refunds in flight are excluded. */
+  /** Returns the total cost of an invoice's refunds. Pass `'ended'` to exclude the refunds that are still in flight. */
   refundedMsat(invoiceHash: Uint8Array, which: 'all' | 'ended'): Msat {
     const sums = this.#database.get<{ refunded_msat: Msat }>(
       `SELECT COALESCE(SUM(refunded_msat), 0) AS refunded_msat FROM payments

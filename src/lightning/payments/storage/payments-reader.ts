@@ -82,7 +82,7 @@ export class PaymentsReader {
       : [];
   }
 
-  /** See `InvoiceStore.openMsat`. */
+  /** Sums the amounts of open invoices (see `InvoiceStore.openMsat`). */
   openInvoicesMsat(largestMsat: Msat, except?: Uint8Array): Msat {
     return this.stores.invoices.openMsat(largestMsat, except);
   }

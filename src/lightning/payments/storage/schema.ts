@@ -281,7 +281,8 @@ export const paymentsMigrations: readonly Migration[] = [
   },
   archivedMigration,
   {
-    // This migration avoids scanning the history tables, which may have millions of rows.
+    // This migration does not rewrite the existing payments, invoices and circuits, of which there may be millions. It
+    // only records which rows need to be compacted later, in the background.
     name: 'compact rows',
     sql: `
       CREATE TABLE payment_searches (

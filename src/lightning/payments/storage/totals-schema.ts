@@ -15,13 +15,13 @@ function triggers(table: string, add: (row: 'NEW' | 'OLD', sign: 1 | -1) => stri
 }
 
 /**
- * Creates tables of running totals for payments, invoices and forwards. The overview, the metrics and the first page of
- * a list all show totals over the whole history, which SQLite could otherwise compute only by visiting every row.
+ * Creates tables of running totals for payments, invoices and forwards. We show all-time totals in the overview, in the
+ * metrics, and on the first page of a list. Without these tables, SQLite would have to visit every row to compute them.
  * Triggers update the totals in the same transaction that changes the rows.
  *
- * Because of these triggers, the stores write payments, invoices and forwards with `OR FAIL`. Without that clause,
- * SQLite copies each page that a statement touches, so that it can roll back that single statement. We never need to
- * roll back a single statement, since any error discards the whole turn.
+ * The stores write payments, invoices and forwards with `OR FAIL`, which keeps the triggers cheap. Without that clause,
+ * SQLite copies each page that a statement touches, in order to be able to roll back that single statement. We never
+ * need such a rollback, since any error discards the whole turn.
  */
 export const totalsMigration: Migration = {
   name: 'totals of payments, invoices and forwards',

@@ -31,9 +31,11 @@ export interface DirectoryOptions {
   readonly blockHeight: () => number;
   /** If the channel cannot carry HTLCs right now, sends a `channel_update` that disables the channel. */
   readonly announceUnusable: (channel: LiveChannel) => void;
-  /** Whether our chain tip is stale, meaning that blocks above `blockHeight` must exist. */
+  /** Whether our chain tip is stale, meaning that we may be missing blocks above `blockHeight`. */
   readonly isChainOld: () => boolean;
-  /** See `Waking.currentHeight`. */
+  /**
+   * Returns the height on which to base new expiries. Throws if our chain tip is stale (see `Waking.currentHeight`).
+   */
   readonly currentHeight: () => number;
 }
 
@@ -61,8 +63,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
           ...policies.of(channel.index),
         },
         olderFees: policies.olderFees(channel.index),
-        // Our `channel_update` marks a closing channel as disabled. To be consistent, we fail a forward over such a
-        // channel by reporting the channel as disabled rather than unknown.
+        // Report a closing channel as disabled, as our `channel_update` does. A forward over such a channel then fails
+        // as "disabled" rather than "unknown".
         isDisabled: lifecycle !== 'normal',
         isUsable: channel.takesPayments && !channels.isFrozen(channel.index),
         isOffline: channel.value.connection !== 'online',

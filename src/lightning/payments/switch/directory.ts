@@ -85,9 +85,9 @@ export interface ChannelDirectory {
    */
   isPaused(channelIndex: number): boolean;
   /**
-   * Returns whether a forward over this channel stays within the limits on money at risk. Other forwards may have
-   * requested outgoing HTLCs that the channels have not offered yet. The callback `asked` returns those HTLCs, so that
-   * they count too.
+   * Returns whether a forward over this channel stays within the limits on money at risk. The callback `asked` returns
+   * the outgoing HTLCs of other forwards that are requested but not yet offered. Those HTLCs also count toward the
+   * limits.
    */
   mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
@@ -108,8 +108,8 @@ export interface ChannelDirectory {
    */
   channelUpdate(channelIndex: number, shortChannelId: bigint): Uint8Array;
   /**
-   * Returns whether our on-chain fee reserve could cover this incoming HTLC alone, but not together with the other
-   * pending HTLCs. If so, this HTLC must wait until some of the other HTLCs are resolved.
+   * Returns true if this incoming HTLC must wait until some other pending HTLCs are resolved. That is the case if our
+   * on-chain fee reserve is enough for this HTLC alone, but not for all the HTLCs together.
    */
   isCrowdedOut(channelIndex: number, htlc: HtlcDetails): boolean;
   /**

@@ -64,8 +64,8 @@ export class HtlcInterceptor {
   }
 
   /**
-   * Replaces the terms. The new terms also apply to HTLCs that we are already holding. Returns the number and total
-   * amount of the HTLCs that we held before the change.
+   * Replaces the settings that decide which HTLCs we hold, and for how long. The new settings also apply to HTLCs that
+   * we are already holding. Returns the number and total amount of the HTLCs that we held before the change.
    */
   set(terms: InterceptTerms): InterceptedHtlcs {
     const height = this.#options.directory.blockHeight();
@@ -113,8 +113,8 @@ export class HtlcInterceptor {
   }
 
   /**
-   * Sets all timers again. This is needed after a turn is discarded, because a timer may have fired in that turn and
-   * its work has been rolled back.
+   * Restarts all timers after a turn was rolled back. If a timer fired in that turn, the timer's work was undone and
+   * has to run again.
    */
   reset(): void {
     this.stop();

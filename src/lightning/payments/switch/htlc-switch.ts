@@ -125,8 +125,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs a first turn, to follow up on the HTLC requests that were still unanswered when the node stopped. Must be
-   * called once the channels are loaded.
+   * Runs the first turn after startup. Before the node stopped, we may have asked channels to add HTLCs without getting
+   * a response, and this turn follows up on those requests. Must be called after the channels are loaded.
    */
   start(): Promise<void> {
     return this.command(() => this.#circuits.repeatWarnings());
@@ -159,9 +159,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
           return;
         case 'continueQueued':
           this.#circuits.queue.continuePaused();
-          // Resume only one payment, and dispatch `continueQueued` again for the next. The new event is queued behind
-          // the resumed payment's HTLC request, so the channel has added that HTLC before the next payment checks for a
-          // free slot.
+          // Resume one payment at a time, and dispatch another `continueQueued` event for the next payment. Events are
+          // handled in order, so the channel adds the first payment's HTLC before the next payment checks for a free
+          // slot.
           if (this.payments.continueQueued()) turn.dispatch({ to: 'payments', event });
           return;
         case 'blockHeight':
@@ -188,7 +188,10 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
     this.interceptor.reset();
   }
 
-  /** Runs an API request in a turn. The returned promise behaves like the promise of `inTurn`. */
+  /**
+   * Runs an API request in a turn. Resolves with the result of `work` once the turn is on disk. Rejects if `work`
+   * throws or the turn is discarded.
+   */
   command<T>(work: () => T): Promise<T> {
     return this.#options.inTurn((turn) => this.#within(turn, work));
   }
@@ -198,7 +201,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
     return this.#options.inTurn((turn) => this.#within(turn, work), { mayWait: true });
   }
 
-  /** Returns the interface through which other modules use the actors. */
+  /** Returns the interface that other modules use to work with payments, invoices and forwards within a turn. */
   inTurnApi(plan: InTurnPayments['plan']): InTurnPayments {
     return {
       command: (work) => this.command(work),
@@ -233,9 +236,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs `work` in a turn. On the first call in each turn, we start by reconciling the unanswered HTLC requests of
-   * earlier turns. Those requests will never get a response, because a channel responds only in the turn in which it
-   * was asked.
+   * Runs `work` in a turn. The first call in each turn also cleans up after earlier turns: it reconciles any requests
+   * to add an HTLC that are still unanswered. Those requests will never get a response, because a channel responds only
+   * within the turn of the request.
    */
   #within<T>(turn: Turn, work: () => T): T {
     return this.#currentTurn.within(turn, () => {
@@ -249,8 +252,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs a timer's callback in a turn. We can ignore a failed turn, because the reset or restart that follows it sets
-   * the timers again.
+   * Runs a timer's callback in a turn. We ignore the error if the turn fails. A failed turn is followed by a reset or a
+   * restart, and both set the timers again.
    */
   #later(work: () => void): void {
     this.command(work).catch(() => {});

@@ -40,9 +40,9 @@ export interface IncomingHtlcsOptions {
 }
 
 /**
- * Our on-chain fee reserve may be unable to cover an incoming payment until other HTLCs settle. We hold such a payment,
- * and check it again after each of these delays. If the reserve still falls short after the last delay, we fail the
- * payment.
+ * The delays between attempts to accept an incoming payment. Until other HTLCs settle, our fee reserve may be too small
+ * to enforce the payment's HTLC on chain. We hold such a payment, and check again after each delay. If the reserve
+ * still falls short after the last delay, we fail the payment.
  *
  * We do not fail the payment right away, because an lnd payer would then avoid our node for an hour. Waiting is safe,
  * since we have not revealed the preimage.
@@ -129,8 +129,8 @@ export class IncomingHtlcs {
   }
 
   /**
-   * Decodes the onion of an existing forward again. Returns undefined if we no longer have the onion, because a channel
-   * rebuilt from its journal may have kept only the onion's digest.
+   * Decodes the onion of an existing forward again. Returns undefined if we no longer have the onion. That can happen
+   * if the channel was rebuilt from its journal, and only the onion's digest was kept.
    */
   #forwardOf(channelIndex: number, htlc: HtlcDetails): ForwardRequest | undefined {
     if (isPlaceholder(htlc.onionRoutingPacket)) return undefined;
@@ -146,10 +146,11 @@ export class IncomingHtlcs {
   }
 
   /**
-   * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc": peels the onion.
+   * Peels the onion of an incoming HTLC.
    *
-   * If we cannot read the onion, we have no shared secret with which to encrypt an error packet. We then fail the HTLC
-   * as malformed, and return undefined.
+   * If we cannot read the onion, we have no shared secret with which to encrypt an error packet. In that case, we
+   * return undefined and fail the HTLC as malformed
+   * (BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc").
    */
   #read(channelIndex: number, htlc: HtlcDetails): ReadOnion | undefined {
     try {
@@ -180,17 +181,20 @@ export class IncomingHtlcs {
     // original sender can decrypt.
     if (!isNew) return { type: 'temporary_node_failure' };
     if (instruction.type === 'fail') return instruction.failure;
-    // We do not support AMP, and fail the HTLC as an unknown payment. BOLT 4 calls for `invalid_onion_payload`, since
-    // the AMP record is unknown to us. However, that code would make lnd avoid our node for all payments.
+    // We do not support AMP, so we fail the HTLC as an unknown payment. Strictly, BOLT 4 calls for
+    // `invalid_onion_payload`, since the AMP record is unknown to us. We avoid that failure code because an lnd sender
+    // would then avoid our node for all payments.
     if (instruction.type === 'amp') return unknownDetails(htlc, directory.blockHeight());
-    // BOLT 2, "Closing Initiation: shutdown" and "Bounding exposure to trimmed in-flight HTLCs:
-    // max_dust_htlc_exposure_msat".
+    // Fail the HTLC if the incoming channel's state forbids accepting it. For example, the channel may be shutting down
+    // (BOLT 2, "Closing Initiation: shutdown"), or be over its dust exposure limit
+    // (BOLT 2, "Bounding exposure to trimmed in-flight HTLCs: max_dust_htlc_exposure_msat").
     if (directory.mustRejectHtlc(channelIndex, htlc, instruction.type === 'forward', () => circuits.asked()))
       return this.#rejectionFailure(instruction);
     if (this.#options.jit?.().admits(channelIndex, htlc, instruction.type === 'forward') === false)
       return this.#rejectionFailure(instruction);
-    // If a new just-in-time channel does not accept this payment hash, fail the HTLC as an unknown payment. Some
-    // wallets send a probe before paying, and this failure tells them that the probe reached us.
+    // A new just-in-time channel accepts only a payment that can cover the channel's opening fee. Fail any other HTLC
+    // as an unknown payment. Some wallets send a probe before paying, and this failure tells them that the probe
+    // reached us.
     if (this.#options.jit?.().isPayable(channelIndex, htlc.paymentHash) === false)
       return unknownDetails(htlc, directory.blockHeight());
     if (interceptor.wants(htlc))
@@ -215,8 +219,8 @@ export class IncomingHtlcs {
   }
 
   /**
-   * Returns the failure to send when we reject an HTLC because of its incoming channel. BOLT 4 has no failure code for
-   * this case. `temporary_node_failure` comes closest, but it makes lnd avoid all our channels for an hour. We
+   * Returns the failure to send when the incoming channel's state makes us reject an HTLC. BOLT 4 has no failure code
+   * for this case. `temporary_node_failure` comes closest, but it makes lnd avoid all our channels for an hour. We
    * therefore use that code only if we are the final hop. For a forward, we blame the outgoing channel instead.
    */
   #rejectionFailure(instruction: Instruction): FailureMessage {

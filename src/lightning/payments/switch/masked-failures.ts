@@ -67,8 +67,8 @@ export class MaskedFailures {
   }
 
   /**
-   * Sets all timers again after a turn was discarded. A timer may have fired in that turn, and its work has been rolled
-   * back.
+   * Restarts all timers after a turn was rolled back. If a timer fired in that turn, the timer's work was undone and
+   * has to run again.
    */
   reset(): void {
     for (const [key, { atMs, send }] of this.#waiting) this.#timers.at(key, atMs, send);

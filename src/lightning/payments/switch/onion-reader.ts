@@ -54,9 +54,9 @@ type Signer = Pick<NodeSigner, 'ecdh' | 'nodeId'>;
 /**
  * Derives an invoice's payment secret by hashing a blinded path's `path_id` (BOLT 4, "Route Blinding").
  *
- * We do not use the `path_id` itself as the secret, because the payment secret of an ordinary invoice is public. A
- * payer could use that secret as a `path_id` to forge a blinded path for the invoice. With the hash, the payer cannot
- * find a matching `path_id`.
+ * Hashing prevents forged paths. A payer can read the payment secret of an ordinary invoice. If the `path_id` were the
+ * secret itself, the payer could forge a blinded path for that invoice. Because we hash the `path_id`, the payer would
+ * need a preimage of the secret.
  */
 export const secretOfPath = (pathId: Uint8Array): Uint8Array => sha256(pathId);
 
@@ -103,9 +103,9 @@ function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, si
     let instruction = first?.instruction;
     // A forward to ourselves is a dummy hop, so peel that hop too. Our blinded paths have at most one dummy hop.
     //
-    // We accept a dummy hop only if the HTLC came with a `path_key`, because only then does the incoming channel mask
-    // our failures as `invalid_onion_blinding`. For the same reason, our paths have no dummy hop when we are the
-    // introduction node.
+    // We accept a dummy hop only if the HTLC came with a `path_key`. Without a `path_key`, the incoming channel would
+    // not mask our failures as `invalid_onion_blinding`. An introduction node receives HTLCs without a `path_key`, so
+    // we add no dummy hop to a path that starts at our own node.
     if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
       instruction = readDummy(instruction.next, htlc.paymentHash, signer);
     if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };
@@ -131,8 +131,8 @@ function readHop(htlc: HtlcTerms, onion: PeeledOnion, keys: Unblinding, isFirst:
   const data = keys.decrypt(encryptedRecipientData);
   if (data === undefined || !isAllowed(htlc, data) || (currentPathKey !== undefined && !isFirst)) return undefined;
   const { pathId, paymentRelay, paymentConstraints, shortChannelId, nextNodeId } = data;
-  // `lastExpiry` determines how long the onion stays in our replay log. A blinded payload does not fix the HTLC's
-  // expiry, so the onion could be replayed until the blinded path expires. A path need not expire at all, so we cap
+  // `lastExpiry` determines how long the onion stays in our replay log. A blinded payload does not specify an exact
+  // HTLC expiry, so the onion could be replayed until the blinded path expires. Some paths never expire, so we cap
   // `lastExpiry` to avoid keeping the onion forever.
   const lastExpiry = Math.min(paymentConstraints?.maxCltvExpiry ?? Infinity, htlc.cltvExpiry + MAX_HTLC_CLTV);
 

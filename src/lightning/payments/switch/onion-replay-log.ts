@@ -15,10 +15,11 @@ interface SeenOnion extends HtlcLocation {
 const KEY_BYTES = 16;
 
 /**
- * BOLT 4, "Onion Decryption": remembers the onions that we received, so that we never accept an onion twice.
+ * Remembers the onions that we received, so that we never accept an onion twice (BOLT 4, "Onion Decryption").
  *
- * Each entry also records which HTLC carried the onion. When a channel reports the same HTLC again after a restart, we
- * therefore do not mistake it for a replay. An entry is kept until its HTLC has expired (see `onionReplayKey`).
+ * Each entry also records which HTLC carried the onion. After a restart, a channel reports its pending HTLCs again, and
+ * this record keeps us from mistaking them for replays. An entry is kept until its HTLC has expired (see
+ * `onionReplayKey`).
  */
 export class OnionReplayLog {
   readonly #database: Database;

@@ -108,9 +108,9 @@ export class TipStore {
   }
 
   /**
-   * Saves a tip after its statechart has handled an event, and deletes the tip if we owe nothing more. The owed amounts
-   * are adjusted by the difference between `after` and `before`. Overwriting them would lose any amount that `add`
-   * stored in the same turn.
+   * Saves a tip after its statechart has handled an event, and deletes the tip if we owe nothing more. We do not
+   * overwrite the stored amounts owed, because `add` may have increased them in the same turn. Instead, we adjust them
+   * by the difference between `after` and `before`.
    */
   update(before: Tip, after: Tip): void {
     this.#database.run(
@@ -136,8 +136,9 @@ export class TipStore {
 }
 
 /**
- * Returns the latest due time that we could legitimately have set. A later due time must have been stored while the
- * system clock was wrongly set to the future. We treat a tip with such a time as due now.
+ * Returns the latest plausible due time for a tip, given the longest wait that we ever schedule. A stored due time
+ * beyond this limit means that the system clock was wrongly set to the future when we scheduled the tip. We treat such
+ * a tip as due now.
  */
 const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
 

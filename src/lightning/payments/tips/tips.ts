@@ -39,7 +39,7 @@ export interface TipsOptions {
   readonly onUnexpected: (unexpected: UnexpectedEvent) => void;
 }
 
-/** A planned payment for a tip. `amountMsat` and `totalMsat` have the same meaning as in `TipPayment`. */
+/** A planned payment for a tip. `amountMsat` is this payee's share, and `totalMsat` is the total for all payees. */
 interface PlannedTip {
   readonly plan: PaymentPlan;
   readonly amountMsat: Msat;
@@ -53,9 +53,9 @@ const TIPS_PER_TURN = 20;
 const MAX_TIP_MSAT = 1_000_000_000_000n;
 
 /**
- * Sends tips. All tips with the same payee and subject are batched into one payment per minute. We store the payment
- * hash with the tip in the same turn that starts the payment, so a crash can neither lose a tip nor make us pay it
- * twice.
+ * Sends tips. Tips with the same payee and subject (such as a podcast episode) are batched into one payment per minute.
+ * Starting a payment and storing its hash with the tip happen in the same turn. A crash can therefore neither lose a
+ * tip nor make us pay it twice.
  */
 export class Tips {
   readonly #options: TipsOptions;
@@ -176,8 +176,8 @@ export class Tips {
   }
 
   /**
-   * Pays the amount owed. If the routing fee would be too high relative to that amount, the tip stays queued, and later
-   * tips add to it.
+   * Pays the amount owed. If the routing fee would be too high relative to that amount, the tip stays queued. The
+   * amount owed then grows as further tips are added.
    */
   #pay(tip: Tip): TipEvent {
     try {
@@ -193,8 +193,8 @@ export class Tips {
   }
 
   /**
-   * Plans a payment of the whole tip. If no single route can carry that much, plans a payment of the largest amount
-   * that fits. Returns `NoRoute` if the smaller amount has no route either.
+   * Plans a payment of the whole tip. If no single route can carry that much, falls back to the largest amount that one
+   * route can carry. Returns `NoRoute` if the smaller amount has no route either.
    */
   #payable(tip: Tip): PlannedTip | NoRoute {
     const { router } = this.#options;
