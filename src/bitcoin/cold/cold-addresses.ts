@@ -13,16 +13,16 @@ export interface ColdWallet {
 }
 
 /**
- * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to them. If the
- * descriptor changes, we keep watching the old addresses: accounting needs them, and a watchtower may still pay to
- * them.
+ * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to these
+ * addresses. If the descriptor changes, we keep watching the old descriptor's addresses, because accounting needs them
+ * and a watchtower may still pay to one.
  */
 export class ColdAddresses {
   readonly #database: Database;
   readonly #wallet: ColdWallet | undefined;
   /**
-   * The descriptor's first script, in hex. It identifies the descriptor, whichever notation the descriptor is written
-   * in.
+   * The descriptor's first script, in hex. We use this script as the descriptor's id, because it is the same for every
+   * way of writing the descriptor.
    */
   readonly #id: string;
   readonly #hasAddresses: boolean;
@@ -43,8 +43,9 @@ export class ColdAddresses {
    * Returns the cold storage script assigned to `purpose`, or undefined if no cold storage is configured. `purpose`
    * names what the script is for, such as a channel.
    *
-   * A purpose keeps its script until a payment to that script confirms, so retries and RBF attempts do not use up
-   * addresses. Once the gap limit is reached, all new purposes get the last address within the limit.
+   * Calls with the same `purpose` return the same script until a payment to that script confirms, so retries and RBF
+   * attempts do not use up addresses. Once the gap limit is reached, every new `purpose` gets the last address within
+   * the limit.
    */
   scriptFor(purpose: string): Uint8Array | undefined {
     const database = this.#database;
@@ -140,7 +141,8 @@ export class ColdAddresses {
   }
 
   /**
-   * Returns the highest index among the descriptor's addresses that match the SQL `condition`, or -1 if none matches.
+   * Returns the highest index of an address that belongs to the current descriptor and matches the SQL `condition`.
+   * Returns -1 if there is no such address.
    */
   #last(condition: string): number {
     const sql = `SELECT MAX(address_index) AS last FROM wallet_cold_addresses WHERE descriptor = ? AND ${condition}`;

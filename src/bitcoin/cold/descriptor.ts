@@ -18,7 +18,7 @@ const FORM = 'wpkh(KEY), tr(KEY) or wsh(sortedmulti(2,KEY,KEY,…)), where KEY i
 const SINGLE = /^(wpkh|tr)\(([^(),]+)\)$/;
 const MULTISIG = /^wsh\((sortedmulti|multi)\(([0-9]+),([^()]+)\)\)$/;
 const KEY = /^(?:\[[0-9a-fA-F]{8}(?:\/[mM])?(?:\/[0-9]+['hH]?)*\])?(\w+)(.*)$/;
-/** SLIP 132, "Registered HD version bytes": these key prefixes also imply an address type. */
+/** The extended key prefixes that imply an address type (SLIP 132, "Registered HD version bytes"). */
 const TYPED_KEYS: ReadonlyMap<string, { readonly type: string; readonly prefix: string; readonly version: number }> =
   new Map([
     ['zpub', { type: 'wpkh', prefix: 'xpub', version: 0x04b2_4746 }],
@@ -31,14 +31,14 @@ const MAX_KEYS = 20;
 /** Matches an extended private key with any SLIP 132 prefix, or a private key in WIF. */
 const PRIVATE_KEY = /\b([xyztuvYZUV]prv\w{20}|[5KL9c][1-9A-HJ-NP-Za-km-z]{50,51}\b)/;
 /**
- * Matches an extended public key, even if it is split across lines. We remove these keys before searching for private
- * keys, because one line of a split key can look like a private key in WIF.
+ * Matches an extended public key, even if the key is split across lines. We remove public keys from a descriptor before
+ * searching it for private keys, because one line of a split public key can look like a private key in WIF.
  */
 const PUBLIC_KEY = /[a-zA-Z]pub(?:\s*\w){107}/g;
 
 /**
- * Parses a descriptor, or throws `RunnelError` `invalid_descriptor`. The error message does not quote `given`, which
- * may contain a private key.
+ * Parses a descriptor, or throws `RunnelError` `invalid_descriptor`. The error message never quotes the input, because
+ * the input may contain a private key.
  */
 export function parseDescriptor(given: string, chainName: string): Descriptor {
   if (PRIVATE_KEY.test(given.replace(PUBLIC_KEY, ' ')) || PRIVATE_KEY.test(pastedWord(given).replace(/\s+/g, '')))
@@ -120,7 +120,7 @@ function stepsOf(path: string): number[] {
   return receiving.split('/').slice(1, -1).map(Number);
 }
 
-/** BIP 383, "Specification". */
+/** Returns the P2WSH output script of a multisig (BIP 383, "Specification"). */
 function multisig(needed: number, publicKeys: readonly Uint8Array[]): Uint8Array {
   const { encode } = script.number;
   return p2wsh(script.compile([encode(needed), ...publicKeys, encode(publicKeys.length), opcodes.OP_CHECKMULTISIG]));

@@ -33,7 +33,8 @@ export interface UnsignedPsbt {
 
 const FUNDING_SCRIPT_LENGTH = 34;
 /**
- * These weights include the length prefixes. Fewer than 1 in 100 ECDSA signatures weigh less than `SIGNATURE_WEIGHT`.
+ * The weights of witness data, including the length prefixes. `SIGNATURE_WEIGHT` serves as a minimum: fewer than 1 in
+ * 100 ECDSA signatures weigh less.
  */
 const TAPROOT_WITNESS_WEIGHT = 66;
 const SIGNATURE_WEIGHT = 72;
@@ -47,7 +48,8 @@ const MALLEABLE = 'a sighash type other than ALL, so others could change the txi
 export const psbtError = (message: string): RunnelError => new RunnelError('invalid_psbt', message);
 
 /**
- * Parses an unsigned PSBT. Throws `RunnelError` `invalid_psbt` if it is invalid, or if signing could change its txid.
+ * Parses an unsigned PSBT. Throws `RunnelError` `invalid_psbt` if the PSBT is invalid, or if signing could change the
+ * txid.
  */
 export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   if (!isPsbt(bytes))
@@ -81,7 +83,7 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   return { bytes, transaction, utxos, feeSat };
 }
 
-/** For each capacity, returns the index of a draft output that pays that amount to the node's wallet. */
+/** For each channel capacity, returns the index of a PSBT output that pays exactly that amount to the node's wallet. */
 export function placesIn(
   { transaction }: UnsignedPsbt,
   capacitiesSat: readonly Sat[],
@@ -107,7 +109,7 @@ export function placesIn(
 export function minSignedWeight({ transaction, utxos }: UnsignedPsbt, places: readonly number[]): number {
   const grown = places.map((place) => 4 * (FUNDING_SCRIPT_LENGTH - (transaction.outs[place]?.script.length ?? 0)));
   const witnesses = utxos.map(({ minWitnessWeight }) => minWitnessWeight);
-  // The segwit marker and flag weigh 2.
+  // The segwit marker and flag add 2 weight units.
   return [...grown, ...witnesses].reduce((sum, weight) => sum + weight, transaction.weight() + 2);
 }
 
@@ -131,8 +133,8 @@ function multisigThreshold(witnessScript: Uint8Array | undefined): number | unde
  * Returns a copy of `draft` that pays to the funding outputs. `scripts` maps each output index to its funding script.
  *
  * RBF signalling is turned off so that wallets do not offer to replace the transaction. A replacement would have a
- * different txid, so the signed commitments could not spend its funding outputs. An input's relative lock time is kept
- * only if the input's script may require one.
+ * different txid, which would invalidate the signed commitments. An input's relative lock time is kept only if the
+ * input's script may require a relative lock time.
  */
 export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<number, Uint8Array>): UnsignedPsbt {
   const { data } = parse(draft.bytes);
@@ -184,8 +186,8 @@ export function signedTransaction(unsigned: UnsignedPsbt, signed: Uint8Array): T
 }
 
 /**
- * Returns the sighash types in a witness. The type is the last byte of each signature. A 64-byte taproot signature has
- * no such byte and implies the default type, so it is skipped.
+ * Returns the sighash types in a witness. The type is the last byte of each signature. We skip 64-byte taproot
+ * signatures, which have no such byte and use the default type.
  */
 function sighashesIn(witness: readonly Uint8Array[], utxo: ExternalUtxo | undefined): number[] {
   // If the witness has several items, skip the trailing ones, which are not signatures. A segwit v0 witness ends with a

@@ -26,7 +26,7 @@ class PsbtMap {
     }
   }
 
-  /** Reads and removes the field that has this key type and no key data. */
+  /** Reads and removes the field whose key consists of `type` alone, without key data. */
   take<T>(type: number, field: Field<T>): T | undefined {
     const name = hexOf(Uint8Array.of(type));
     const [, value] = this.#entries.get(name) ?? [];

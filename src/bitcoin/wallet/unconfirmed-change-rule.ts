@@ -27,9 +27,8 @@ export class UnconfirmedChangeRule {
 
   /**
    * Returns the unconfirmed change that may be spent. We hold back one change output of each zero-conf funding
-   * transaction for CPFP. The output must belong to the funding transaction itself, rather than to a descendant. If the
-   * funding transaction was evicted or has reached its descendant limit, Bitcoin Core only accepts a fee bump from a
-   * direct child.
+   * transaction for CPFP. An output of a descendant transaction would not do: if the funding transaction was evicted or
+   * has reached its descendant limit, Bitcoin Core only accepts a fee bump from a direct child.
    */
   spendableChange(isForZeroConf: boolean): Utxo[] {
     const change = this.#utxoSet.ownChange();

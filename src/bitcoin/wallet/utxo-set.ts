@@ -33,8 +33,9 @@ export class UtxoSet {
   }
 
   /**
-   * Returns the unreserved outputs of unconfirmed transactions that only we could double-spend. Excludes an output if
-   * its chain of unconfirmed transactions has reached the mempool's ancestor limit.
+   * Returns our unconfirmed change: the unreserved outputs of unconfirmed transactions. An output is excluded if
+   * someone else could double-spend its transaction, or if its chain of unconfirmed transactions has reached the
+   * mempool's ancestor limit.
    */
   ownChange(): Utxo[] {
     const unconfirmed = this.free().filter((utxo) => utxo.blockHeight === undefined);

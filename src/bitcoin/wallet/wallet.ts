@@ -150,8 +150,8 @@ export class Wallet implements SweepWallet {
 
   /**
    * Returns the scripts to match against block filters, or undefined if the wallet needs full blocks. Full blocks are
-   * needed while an incoming payment from a third party is unconfirmed. We do not know which scripts that payment
-   * spends, so a filter cannot tell us about a double spend.
+   * needed while an incoming payment from a third party is unconfirmed. We do not know the scripts of that payment's
+   * inputs, so a filter cannot tell us if an input is double-spent.
    */
   watchedScripts(): Uint8Array[] | undefined {
     return this.#store.hasForeignUnconfirmed() ? undefined : this.#addresses.watched().concat(this.cold.watched());
@@ -211,8 +211,8 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns the fee reserve that the channels need, and the amount that is available for it. A shortfall is serious
-   * enough to raise an alarm.
+   * Returns how much the wallet needs as a fee reserve for the channels, and how much it has available for that
+   * reserve. A shortfall is serious enough to raise an alarm.
    */
   feeReserve(): FeeReserve {
     const { reserve } = this;
@@ -268,8 +268,8 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns a signed transaction that consolidates UTXOs, and reserves its inputs. Throws `WalletError`
-   * `nothing_to_merge`, `invalid_feerate`, `reservation_exists`.
+   * Returns a signed transaction that consolidates UTXOs. The transaction's inputs are reserved. Throws `WalletError`
+   * with the code `nothing_to_merge`, `invalid_feerate` or `reservation_exists`.
    */
   buildMerge(request: MergeRequest): Merge {
     return this.#write(() => this.#spender.merge(request));
@@ -315,8 +315,9 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Records a transaction that is about to be broadcast. Its inputs count as spent, its change becomes usable, and it
-   * displaces any conflicting unconfirmed transaction. A third party's payment to us may be recorded too. Idempotent.
+   * Records a transaction that is about to be broadcast. The wallet then treats the inputs as spent and the change as
+   * usable. The transaction displaces any conflicting unconfirmed transaction. This method also accepts a third party's
+   * payment to us. Idempotent.
    */
   recordTransaction(transaction: Transaction): void {
     this.#write(() => this.#ledger.addUnconfirmed(transaction));
@@ -340,18 +341,18 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Abandons an unconfirmed transaction, unless another transaction (for example a funding transaction) spends one of
-   * its outputs.
+   * Abandons the unconfirmed transaction `txid`. Does nothing if another transaction, such as a funding transaction,
+   * spends an output of `txid`.
    */
   abandonUnlessSpent(txid: DisplayTxid): void {
     if (this.expects(txid) && this.#store.descendants(txid).length === 0) this.abandonTransaction(txid);
   }
 
   /**
-   * Fee-bumps an unconfirmed transaction so that, together with its ancestors, it pays `feeratePerKw`. Except in a
-   * mutual close, all its inputs must belong to the wallet.
+   * Fee-bumps an unconfirmed transaction so that, together with its ancestors, it pays `feeratePerKw`. Unless the
+   * transaction is a mutual close, all its inputs must belong to the wallet.
    *
-   * - A withdrawal is bumped by RBF. The extra fee comes from its change, and from additional confirmed UTXOs if
+   * - A withdrawal is bumped by RBF. The extra fee comes from the change, and from additional confirmed UTXOs if
    *   needed.
    * - A mutual close is bumped by CPFP on the output that pays this wallet.
    * - Any other transaction, such as a funding transaction, is bumped by CPFP on its change.
@@ -394,12 +395,12 @@ export class Wallet implements SweepWallet {
     this.#write(() => utxos.forEach((utxo) => this.#reservations.reserve(utxo, reference, undefined)));
   }
 
-  /** Frees the UTXOs that are reserved under a reference. Does nothing if there are none. */
+  /** Frees the UTXOs of the reservation named `reference`. Does nothing if there is no such reservation. */
   release(reference: string): void {
     this.#write(() => this.#reservations.release(reference));
   }
 
-  /** Returns the references under which UTXOs are reserved. */
+  /** Returns the name (`reference`) of each current UTXO reservation. */
   reservations(): string[] {
     return this.#reservations.references();
   }

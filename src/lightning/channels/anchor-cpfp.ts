@@ -4,8 +4,9 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
 
 /**
- * If the channel still considers this anchor unspent, returns the wallet's CPFP transaction that spends the anchor. The
- * channel does not wait for the CPFP transaction, which may therefore confirm after the channel is fully closed.
+ * Returns the txid of the wallet's CPFP transaction for this anchor, if the channel still considers the anchor unspent.
+ * A channel can miss the spend because it does not wait for the CPFP transaction. That transaction may confirm after
+ * the channel is fully closed.
  */
 export function untrackedCpfpOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
   const { kind, spend, outpoint } = row;
@@ -18,7 +19,10 @@ const AS_OURS: Partial<Record<OutputRow['state'], OutputRow['state']>> = {
   takeBuried: 'claimBuried',
 };
 
-/** Marks a shared anchor as spent by us if our wallet made the spend. The channel alone cannot tell who spent it. */
+/**
+ * Marks a shared anchor as spent by us if the spending transaction is our wallet's. The channel alone cannot tell who
+ * spent the anchor.
+ */
 export function withOwnCpfp(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
   const { spend } = row;
   if (!isSharedAnchor(row) || spend === undefined) return row;

@@ -14,8 +14,9 @@ import { hashState, rowText } from './journal.ts';
 import { replayChannel } from './replay.ts';
 
 /**
- * Returns the indexes of the repaired channels. Throws `StorageError` if a channel cannot be repaired, if a row is
- * missing or stale, or if the channels belong to another node.
+ * Checks the stored channels, repairs any damaged ones, and returns the indexes of the repaired channels. Throws
+ * `StorageError` if a channel cannot be repaired, if a row is missing or stale, or if the channels belong to another
+ * node.
  */
 export function checkChannels(store: ChannelStore, signer: Signer): number[] {
   const { rows, checksumSum } = store.liveRows();
@@ -41,8 +42,8 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
     if (data.channelIndex !== index) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
-    // The checksum does not cover the HTLC rows, so verify them against the peer's signatures. Also verify a channel
-    // that has HTLC signatures but no HTLC rows, since all of its HTLC rows may have been lost.
+    // The checksum does not cover the HTLC rows, so verify the rows against the peer's signatures. Run this check even
+    // if the channel has only HTLC signatures and no HTLC rows, since all the rows may have been lost.
     const hasHtlcs = htlcs.length > 0 || (data.localSignatures?.htlcSignatures.length ?? 0) > 0;
     if (hasHtlcs && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {
       const keys = signer.channel(index);
@@ -58,8 +59,8 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
 }
 
 /**
- * Returns true if `row` matches the journal's last entry. That entry records the hash of the channel row as of the same
- * turn.
+ * Returns true if the hash of `row` matches the hash in the journal's last entry. The last entry of each turn records
+ * the hash of the channel row that the turn wrote.
  */
 function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
   const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
@@ -67,7 +68,8 @@ function isLastOfJournal(store: ChannelStore, index: number, row: string): boole
 }
 
 function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
-  // Read lazily, so that an unreadable journal is reported as a failed replay.
+  // Use a generator, so that the journal is only read inside `replayChannel`. An unreadable journal is then reported as
+  // a failed replay.
   const entries = (function* () {
     yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
   })();

@@ -53,12 +53,15 @@ export class ChannelIndexes {
     return { node: signer.node, channel: signer.channel(index), onchain: signer.onchain };
   }
 
-  /** Writes the next index. Called inside the turn's transaction. */
+  /** Stores the next unused channel index. Called inside the turn's database transaction. */
   persist(): void {
     if (this.#next !== this.#savedNext) this.#options.store.saveNextIndex(this.#next);
   }
 
-  /** Call this once the turn is committed, and before `takeBack` releases any index. */
+  /**
+   * Records that the next unused index is now on disk. Call this once the turn is committed, and before `takeBack`
+   * releases any index.
+   */
   committed(): void {
     this.#savedNext = this.#next;
   }

@@ -35,7 +35,7 @@ import { checkedSend, eventWhileFrozen } from './checked-send.ts';
 import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
 import { LiveChannel } from './live-channel.ts';
 
-/** The state of a channel before this turn, and the HTLCs that the turn has changed. */
+/** The state that a channel had before this turn, and the HTLCs that changed during the turn. */
 interface Touched {
   readonly value: ChannelStateValue;
   readonly lifecycle: Lifecycle;
@@ -68,8 +68,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
    */
   readonly #frozen = new Map<number, string>();
   /**
-   * The indexes of halted channels, which ignore all events. We halt a channel if it causes a turn to fail while it is
-   * already frozen. Such a failure means that the channel's state cannot be written.
+   * The indexes of halted channels. A halted channel ignores all events. We halt a channel that is already frozen and
+   * still causes a turn to fail. Such a failure means that the channel's state cannot be written.
    */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
@@ -117,8 +117,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Returns the HTLCs that are now resolved, but may have had an output in the given remote commitment. We need them to
-   * build a penalty transaction.
+   * Returns the resolved HTLCs that may have had an output in the given remote commitment. We need these HTLCs to build
+   * a penalty transaction.
    */
   pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const standing = this.#channels.get(channelIndex)?.htlcs;
@@ -167,8 +167,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   }
 
   /**
-   * Restores channels from a static backup, and makes each ask its peer to force close. The channels must not exist
-   * yet. Indexes below `nextIndex` are marked as used. Must be called within a turn.
+   * Restores channels from a static backup. Each restored channel asks its peer to force close. The channels must not
+   * exist yet. Channel indexes below `nextIndex` are marked as used. Must be called within a turn.
    */
   recover(channels: readonly StaticChannel[], chainHash: Uint8Array, nextIndex: number, turn: Turn): void {
     const { signer, policy, clock } = this.#options;
@@ -190,8 +190,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   create(channel: Omit<NewChannel, 'channelIndex' | 'publicKeys' | 'policy' | 'localNodeId'>): LiveChannel {
     const { signer, policy: usual, toSelfDelays } = this.#options;
     const toSelfDelay = toSelfDelays?.get(hexOf(channel.remoteNodeId));
-    // Put the peer's override into the policy itself. The journal's first entry records the policy, and an audit checks
-    // the channel's terms against that record.
+    // If a `to_self_delay` is configured for this peer, put that value into the channel's policy. The journal's first
+    // entry records the policy, and an audit checks the channel's terms against the recorded policy.
     const policy = toSelfDelay === undefined ? usual : { ...usual, toSelfDelay };
     const channelIndex = this.#indexes.take();
     const keys = this.#indexes.keysOf(channelIndex);
@@ -310,8 +310,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
 
   /**
    * Delivers an event to a frozen channel. Any event could trigger the same bug that froze the channel, so we first try
-   * the event on a copy of the channel. If the event or one of its effects throws, we drop that event or effect. This
-   * avoids discarding another turn, and lets the channel keep processing blocks.
+   * the event on a copy of the channel. If the event or one of its effects throws, we drop that event or effect. The
+   * error therefore does not roll back the whole turn, and the channel can keep processing blocks.
    */
   #stepFrozen(channel: LiveChannel, given: ExternalChannelEvent, turn: Turn): void {
     const { clock, onDropped } = this.#options;
@@ -382,8 +382,9 @@ interface ChannelWriting {
 }
 
 /**
- * Caches the JSON for the parts of channel data that have not changed. This is safe because channel data is never
- * mutated in place. If it were, a journal replay would detect the mismatch, because a replay does not use this cache.
+ * Caches the JSON for the unchanged parts of channel data. Caching is safe because channel data is never mutated in
+ * place. If the data were mutated, a journal replay would detect the stale JSON, because a replay does not use this
+ * cache.
  */
 const partsOfRows: KnownTexts = new WeakMap();
 

@@ -13,8 +13,8 @@ import type { LiveChannel } from './live-channel.ts';
 import { signedSplice } from './splicing/splice-wire.ts';
 
 /**
- * The handlers that perform channel effects. They run after the turn is committed, unless noted otherwise, and must not
- * throw.
+ * The handlers that perform channel effects. Unless noted otherwise, a handler runs after the turn is committed.
+ * Handlers must not throw.
  */
 export interface ChannelEffectHandlers {
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void;
@@ -78,7 +78,7 @@ const isNotice = (effect: ChannelEffect): effect is HtlcNotice => notices.has(ef
 /** Collects the effects of all channels during a turn, and performs the effects once the turn is committed. */
 export class ChannelOutbox {
   readonly world: ChannelEffectHandlers;
-  /** The messages to each peer, which are sent together at the end of the turn. */
+  /** The queued messages for each peer. A peer's messages are sent together at the end of the turn. */
   #sends = new Map<NodeId, Uint8Array[]>();
   /** Peers that have disconnected, but whose channels have not been notified yet. */
   readonly #pendingDisconnects = new Map<NodeId, symbol>();
@@ -175,8 +175,8 @@ export class ChannelOutbox {
 
   /**
    * Drops all messages to a peer until the returned function is called. Events from the old connection may still be
-   * queued when the peer reconnects, and our responses to them must not be sent over the new connection. Lost messages
-   * are retransmitted after `channel_reestablish` (BOLT 2, "Message Retransmission").
+   * queued when the peer reconnects, and our responses to those events must not be sent over the new connection. Lost
+   * messages are retransmitted after `channel_reestablish` (BOLT 2, "Message Retransmission").
    */
   connectionEnded(nodeId: NodeId): () => void {
     const end = Symbol();
@@ -191,7 +191,7 @@ export class ChannelOutbox {
     return this.#disconnected.has(nodeId);
   }
 
-  /** Schedules the queued messages to be sent after the commit. */
+  /** Schedules the queued messages to be sent after the turn's database commit. */
   endTurn(turn: Turn): void {
     const { world } = this;
     const sends = this.#sends;

@@ -51,7 +51,10 @@ export class ChannelStore implements Journals {
     return this.#database.path;
   }
 
-  /** Returns the first unused channel index. Failed opens can consume indexes too, since keys must not be reused. */
+  /**
+   * Returns the first unused channel index. Even a failed open can use up an index, because a channel's keys are
+   * derived from its index and must not be reused.
+   */
   nextIndex(): number {
     return this.#database.get<{ next: number }>('SELECT next FROM channel_indexes')?.next ?? 0;
   }
@@ -94,7 +97,7 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Returns the rows of the live channels, and the sum of their checksums as recorded by the last commit. */
+  /** Returns the rows of the live channels, and the sum of their checksums as recorded by the last database commit. */
   liveRows(): { readonly rows: readonly StoredRow[]; readonly checksumSum: number | undefined } {
     const sql = 'SELECT channel_index AS "index", row, checksum FROM channels WHERE ended = 0';
     return { rows: this.#database.all<StoredRow>(sql), checksumSum: lastCommitOf(this.#database)?.channels };
@@ -222,8 +225,9 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Returns the sequence numbers of the journal entries that contain `bytes`. The entries of one turn are stored and
-   * searched together. They are included if the turn's last sequence number is in the range [`from`, `end`).
+   * Returns the sequence numbers of the journal entries that contain `bytes`. The search covers whole turns, because
+   * the entries of one turn are stored together. A turn is searched if its last sequence number is in the range
+   * [`from`, `end`).
    */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
     const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
@@ -234,8 +238,9 @@ export class ChannelStore implements Journals {
   }
 
   /**
-   * Deletes old journal entries up to a checkpoint, leaving at least `keep` entries. Each call advances by at most
-   * `CHECKPOINTS_AT_ONCE` checkpoints, so that pruning a very long journal does not stall a turn.
+   * Deletes old journal entries up to a checkpoint, leaving at least `keep` entries. Each call moves the start of the
+   * journal forward by at most `CHECKPOINTS_AT_ONCE` checkpoints, so that pruning a very long journal does not stall a
+   * turn.
    */
   pruneJournal(channelIndex: number, keep: number): void {
     const length = this.journalHead(channelIndex)?.length ?? 0;
@@ -263,7 +268,10 @@ export class ChannelStore implements Journals {
   }
 }
 
-/** Loads a channel that must be on disk. A missing row means that the database is corrupt. */
+/**
+ * Loads a channel that is known to be on disk. Throws if the channel's row is missing, since the database is then
+ * corrupt.
+ */
 export function mustLoad(store: Pick<ChannelStore, 'load'>, channelIndex: number): ChannelSnapshot {
   const snapshot = store.load(channelIndex);
   if (snapshot !== undefined) return snapshot;

@@ -25,7 +25,9 @@ export interface ChannelKeys {
   readonly onchain: SpliceKeys['onchain'];
 }
 
-/** The signer methods needed to build wire messages. In a replay, the journal supplies their results. */
+/**
+ * The signer methods needed to build wire messages. In a replay, the results of these methods come from the journal.
+ */
 export interface WireKeys {
   readonly node: Pick<NodeSigner, 'signGossip'>;
   readonly channel: Omit<ChannelSigner, 'channelIndex' | 'publicKeys' | 'signLocalCommitment' | 'signAudit'>;
@@ -129,8 +131,8 @@ function signedMessage(
 }
 
 /**
- * Returns the mutual close with both signatures (BOLT 3, "Legacy Closing Transaction"), in the variant that the peer
- * signed.
+ * Returns the mutual close transaction with both signatures (BOLT 3, "Legacy Closing Transaction"). The peer may have
+ * omitted an output when signing, so we use the variant that matches `remoteSignature`.
  */
 export function signedClosing(
   { parameters, feeSatoshis }: ClosingRequest,

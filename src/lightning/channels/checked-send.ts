@@ -34,8 +34,8 @@ function mustHold(violation: string | undefined): void {
 
 /**
  * The events that a frozen channel still receives. A frozen channel stays offline, so it accepts no updates and revokes
- * no commitments. However, it must still enforce its last stored state on chain. These events let it force close at a
- * deadline, claim and time out HTLCs, learn preimages, and punish a breach.
+ * no commitments. However, the channel must still enforce its last stored state on chain. These events let the channel
+ * force close at a deadline, claim and time out HTLCs, learn preimages, and punish a breach.
  */
 const ENFORCING: ReadonlySet<ExternalChannelEvent['type']> = new Set([
   'restored',

@@ -25,8 +25,9 @@ export function pointsOf(
 }
 
 /**
- * Returns an effect that signs the latest remote commitment again, so that a checkpoint can be verified without earlier
- * entries. Returns undefined if the channel has no signed commitment.
+ * Returns an effect that signs the latest remote commitment again. A journal checkpoint includes the resulting
+ * signatures, so that the checkpoint can be verified without earlier entries. Returns undefined if the channel has no
+ * signed commitment.
  */
 export function repeatedSignature(
   data: ChannelData,
@@ -37,8 +38,9 @@ export function repeatedSignature(
 }
 
 /**
- * Checks that each side's store of revocation secrets has exactly the indexes expected for its number of revoked
- * commitments, and throws otherwise. The secrets themselves are verified by later journal entries.
+ * Throws unless each side's store of revocation secrets has exactly the expected indexes. The expected indexes depend
+ * on how many commitments that side has revoked. The secrets themselves are verified when later journal entries are
+ * replayed.
  */
 export function expectSecretsInPlace(
   { localCommitmentNumber, remoteRevocations, remoteSecrets }: ChannelData,

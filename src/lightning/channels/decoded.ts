@@ -67,8 +67,8 @@ const fieldsOf = (values: object, message?: string): DecodedField[] =>
   );
 
 /**
- * If `value` is the placeholder that the journal stores instead of a packet, returns a field with the packet's SHA-256
- * digest.
+ * The journal stores a placeholder instead of each onion, error packet or piece of attribution data. If `value` is such
+ * a placeholder, returns a field with the SHA-256 digest of the original bytes.
  */
 function digestField(name: string, value: unknown): DecodedField | undefined {
   const bytes = name === 'attributionData' ? encode(attributionData, value as never) : value;
@@ -119,7 +119,10 @@ function bytesField(name: string, bytes: Uint8Array, message?: string): DecodedF
   }
 }
 
-/** Falls back to hex for malformed addresses, so that the rest of the message can still be shown. */
+/**
+ * Formats a node's addresses for display. Falls back to hex if the addresses are malformed, so that the rest of the
+ * message can still be shown.
+ */
 function addressesField(name: string, bytes: Uint8Array): DecodedField {
   try {
     return listField(name, decodeAddresses(bytes).addresses.map(toHostPort));

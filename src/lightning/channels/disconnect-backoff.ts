@@ -14,8 +14,8 @@ import type { LiveChannel } from './live-channel.ts';
  */
 export const IMMEDIATE_DISCONNECTS = 2;
 /**
- * How long a connection must have lasted before a channel may trigger a disconnect, once the channel has used up its
- * `IMMEDIATE_DISCONNECTS`. The time doubles with each further disconnect.
+ * The initial backoff. Once a channel has used up its `IMMEDIATE_DISCONNECTS`, the channel may trigger a disconnect
+ * only after the connection has lasted this long. The backoff doubles with each further disconnect.
  */
 export const INITIAL_BACKOFF_MS = 60_000;
 /**
@@ -97,7 +97,10 @@ export class DisconnectBackoff {
     }
   }
 
-  /** Call this for each channel that a turn touched, once the turn is on disk. */
+  /**
+   * Starts the recovery timer once a channel is back online, and clears the backoff of a failed or closed channel. Call
+   * this for each channel that a turn touched, once the turn is on disk.
+   */
   changed(channel: LiveChannel): void {
     const state = this.#states.get(channel.index);
     if (state === undefined) return;
@@ -138,8 +141,10 @@ export class DisconnectBackoff {
   }
 
   /**
-   * Resets the backoff after `RECOVERY_MS`. The timer restarts instead if, when it fires, the channel is quiescent or
-   * has been waiting for the same response from the peer the whole time.
+   * Sets a timer that resets the backoff after `RECOVERY_MS`. When the timer fires, we keep the backoff and restart the
+   * timer in two cases:
+   * - The channel is quiescent.
+   * - The channel has been waiting for the same response from the peer since the timer was set.
    */
   #awaitRecovery(channel: LiveChannel, state: BackoffState): void {
     const before = awaitedBy(channel);

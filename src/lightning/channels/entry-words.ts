@@ -53,8 +53,8 @@ export function peersWords(text: string): string {
 export function failureWords({ code, reason }: ChannelFailure): string {
   // The stored reason addresses the peer as "you", so show the node's owner a different text.
   if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
-  // Reword the reason for display only. The stored text must not change, because it is covered by the state hashes in
-  // existing journals.
+  // Reword the reason for display only. The stored reason must not change, because the state hashes in existing
+  // journals depend on its exact text.
   if (code !== 'peer_error')
     return reason.replace(
       /^this node has lost state: .* a (\w+) that it does not remember$/,

@@ -105,8 +105,8 @@ export class HtlcStore {
   }
 
   /**
-   * Replaces a channel's stored HTLCs with `rows`. To be safe, each HTLC is recorded as possibly present in every
-   * earlier remote commitment.
+   * Replaces a channel's stored HTLCs with `rows`. The rows do not say in which commitment each HTLC first appeared. To
+   * be safe, we record each HTLC as possibly present in every earlier remote commitment.
    */
   replace(channel: ChannelData, rows: readonly HtlcRow[]): void {
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
@@ -118,9 +118,10 @@ export class HtlcStore {
   }
 
   /**
-   * Returns the HTLCs that may have had an output in the given remote commitment. Besides resolved HTLCs, the result
-   * includes HTLCs that were still pending at the start of the turn. They are needed because a single `revoke_and_ack`
-   * can both revoke the commitment and remove an HTLC, and the removal is only stored at the end of the turn.
+   * Returns the HTLCs that may have had an output in the given remote commitment. The result includes resolved HTLCs,
+   * and HTLCs that were still pending at the start of the turn. We need the pending HTLCs because a single
+   * `revoke_and_ack` can both revoke the commitment and remove an HTLC, and the removal is only stored at the end of
+   * the turn.
    */
   past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
@@ -138,8 +139,8 @@ export class HtlcStore {
   }
 
   /**
-   * Inserts an HTLC. If an unsigned HTLC with the same id was dropped earlier in this turn, the new HTLC overwrites its
-   * row.
+   * Inserts an HTLC. An unsigned HTLC with the same id may have been dropped earlier in this turn. In that case, the
+   * new HTLC overwrites the dropped HTLC's row.
    */
   #add({ channelIndex, remoteCommitmentNumber }: ChannelData, { details, state }: HtlcRow): void {
     const { direction, id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket, pathKey } = details;
@@ -167,8 +168,9 @@ export class HtlcStore {
   }
 
   /**
-   * Writes an HTLC's removal, meaning its fulfillment or failure. `earlier` is a previous removal that the peer sent
-   * but never committed to. If `earlier` is set, this call undoes or replaces it.
+   * Writes an HTLC's removal, meaning its fulfillment or failure. `earlier` is set if the peer had already sent a
+   * removal for this HTLC, but never committed to that removal. This call then deletes or overwrites the earlier
+   * removal.
    */
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
     const key = [channelIndex, details.direction, u64(details.id)];

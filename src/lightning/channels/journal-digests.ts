@@ -59,8 +59,8 @@ export function eventWith(event: JournalEvent, replace: Replace = placeholderFor
 }
 
 /**
- * Applies `replace` to the packets in the snapshot's HTLCs. The channel data is left untouched, because it must still
- * match the hash recorded in the journal.
+ * Applies `replace` to the onions, error packets and attribution data of the snapshot's HTLCs. `snapshot.data` is left
+ * untouched, because it must still match the hash recorded in the journal.
  */
 export const snapshotWith = (snapshot: ChannelSnapshot, replace: Replace = placeholderFor): ChannelSnapshot => ({
   ...snapshot,

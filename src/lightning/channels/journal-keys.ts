@@ -151,7 +151,10 @@ export class JournalKeys {
     return this.#signed(signature, hash, this.#fundingPubkey);
   }
 
-  /** Returns the signature from the next witness. The caller checks that the public key matches the UTXO. */
+  /**
+   * Returns the signature and public key from the next witness in the recorded `tx_signatures`. The caller checks that
+   * the public key matches the UTXO.
+   */
   #inputSigned(hash: Uint8Array): { signature: Uint8Array; publicKey: Uint8Array } {
     const witness = this.#sent('tx_signatures').witnesses[this.#inputsSigned++];
     const [encoded, publicKey = new Uint8Array()] = (witness && decodeWitness(witness)) ?? [];

@@ -15,7 +15,7 @@ const SINGLE = 1;
  * Format 2 has three parts:
  * 1. The length of the deflated text, in 4 bytes.
  * 2. The deflated text. It has one line per entry, and each hex string is replaced by its length in bytes.
- * 3. Raw bytes. For each entry, they contain the replaced hex strings in binary, followed by the entry's hash.
+ * 3. For each entry, the replaced hex strings in binary, followed by the entry's hash.
  */
 const SEVERAL = 2;
 /**
@@ -158,7 +158,10 @@ function reading<T>(read: () => T): T {
   }
 }
 
-/** If `hash` is missing, it is computed from the previous entry's hash. */
+/**
+ * A journal entry's text and hash. If `hash` was not stored, it is recomputed from `text` and the previous entry's
+ * hash.
+ */
 interface EntryText {
   readonly text: string;
   readonly hash?: Uint8Array | undefined;
@@ -191,8 +194,8 @@ function chainedTexts(deflated: Uint8Array, rest: Reader, lastHash: Uint8Array):
 }
 
 /**
- * Decodes format 2. Searching for the marker `{"$x":"` is safe: it cannot occur inside a JSON string, because its
- * quotes would be escaped there.
+ * Decodes format 2, in which `{"$x":"` marks the place of each hex string. This marker cannot occur by accident inside
+ * a JSON string, because the quotes would be escaped there.
  */
 const severalTexts = (deflated: Uint8Array, raw: Reader): EntryText[] =>
   inflateText(deflated, OPTIONS)

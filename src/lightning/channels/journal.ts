@@ -9,8 +9,8 @@ import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
 
 /**
- * The effects that need the signer to build their messages. The journal stores these messages in full, because a replay
- * has no private keys to rebuild them.
+ * The effects whose messages can only be built with the signer. The journal stores these messages in full, because a
+ * replay has no private keys with which to rebuild the messages.
  */
 export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendSigned',
@@ -71,7 +71,7 @@ export interface JournalEntry {
    * point from the signer.
    */
   readonly signed: readonly Uint8Array[];
-  /** Our per-commitment points that the statechart requested from the signer, by commitment number. */
+  /** The local per-commitment points that the statechart requested from the signer, keyed by commitment number. */
   readonly points: Readonly<Record<string, Uint8Array>>;
   /** The regions of the statechart that changed, with their new states. */
   readonly transitions: Readonly<Record<string, unknown>>;
@@ -80,7 +80,7 @@ export interface JournalEntry {
    * last entry.
    */
   readonly htlcs: Readonly<Record<string, string>>;
-  /** SHA256 of the channel's row as it was written. Only the last entry of a turn has it. */
+  /** SHA256 of the channel's row as it was written. Set only on the last entry of a turn. */
   readonly stateHash: Uint8Array | undefined;
 }
 

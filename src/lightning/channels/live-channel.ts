@@ -57,8 +57,8 @@ import {
  */
 export interface Outcome {
   /**
-   * True if the event changed no state and produced no effects, like some `warning` messages. Such events are left out
-   * of the journal, since a peer could otherwise fill our disk with them.
+   * True if the event changed no state and produced no effects, as is the case for some `warning` messages. Such events
+   * are left out of the journal, since a peer could otherwise fill our disk with them.
    */
   readonly isInert: boolean;
   readonly effects: readonly { readonly effect: ChannelEffect; readonly bytes: Uint8Array | undefined }[];
@@ -147,7 +147,8 @@ export class LiveChannel {
   }
 
   /**
-   * Whether the channel has received no event since it was loaded from disk. If so, its next event must be `restored`.
+   * True if the channel was loaded from disk and has not received an event yet. The channel's next event must then be
+   * `restored`.
    */
   get isFromDisk(): boolean {
     return this.#isFromDisk;
@@ -171,8 +172,8 @@ export class LiveChannel {
   }
 
   /**
-   * Whether the funding transaction is currently confirmed. If a reorg removes it from the chain, commitments cannot be
-   * enforced until it confirms again.
+   * Whether the funding transaction is currently confirmed. If a reorg removes the funding transaction from the chain,
+   * commitments cannot be enforced until that transaction confirms again.
    */
   get isConfirmed(): boolean {
     return this.data.confirmation !== undefined;
@@ -199,8 +200,8 @@ export class LiveChannel {
   /**
    * Whether the channel is expected to be usable again soon, so that payments should wait for it. This is true in two
    * cases:
-   * - The channel is quiescent, probably for a splice. Quiescence that our node's owner requested without a splice does
-   *   not count.
+   * - The channel is quiescent, probably for a splice. This excludes quiescence that our node's owner requested without
+   *   a splice.
    * - The peer is offline, but is about to reconnect.
    */
   get isBrieflyUnavailable(): boolean {
@@ -269,8 +270,9 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the fully signed mutual close while it is unconfirmed. Returns undefined until the funding transaction has
-   * confirmed, because the peer could have given us an arbitrary outpoint as the funding output.
+   * Returns the fully signed mutual close transaction while it is unconfirmed. Returns undefined until the funding
+   * transaction has confirmed. Before that, we cannot trust the funding outpoint, because the peer could have given us
+   * an arbitrary one.
    */
   get waitingClose(): PaidTransaction | undefined {
     const { data } = this;
@@ -320,9 +322,9 @@ export class LiveChannel {
     this.hasBeenOnline ||= this.value.connection === 'online';
     const isUnmoved = Object.keys(transitions).length === 0 && this.#actor.getSnapshot().context === before.context;
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
-    // The journal normally stores only digests of an event's packets. However, when the channel defers an HTLC's
-    // fulfillment or failure, the full packets become part of the channel's row. In that case we journal the full
-    // packets too, so that a replay arrives at the same row hash.
+    // The journal normally stores only digests of an event's packets (onions, error packets and attribution data).
+    // However, when the channel defers an HTLC's fulfillment or failure, the full packets become part of the channel's
+    // row. In that case we journal the full packets too, so that a replay arrives at the same row hash.
     const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
     this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
       wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,
@@ -392,7 +394,9 @@ export class LiveChannel {
     return actor;
   }
 
-  /** Gets a per-commitment point from the signer, and records it in the journal, since a replay has no signer. */
+  /**
+   * Gets a per-commitment point from the signer. Also records the point in the journal, since a replay has no signer.
+   */
   #point(commitmentNumber: number): Uint8Array {
     const point = this.keys.channel.perCommitmentPoint(commitmentNumber);
     this.#points[commitmentNumber] = point;

@@ -6,7 +6,7 @@ import type { ChannelManager } from './channel-manager.ts';
 
 /**
  * Describes our own channels for the router, including how much each can send. A channel that is temporarily full or
- * being spliced is still included, because a payment can wait for it.
+ * being spliced is still included, because a payment can wait until the channel is usable again.
  */
 export function localChannels(channels: Pick<ChannelManager, 'all' | 'isFrozen'>): LocalChannel[] {
   return [...channels.all()].flatMap((channel) => {

@@ -28,7 +28,7 @@ export interface Moment extends ReplayStep {
 
 /** A replay yields to the event loop after this many entries. */
 const ENTRIES_AT_ONCE = 20;
-/** The maximum number of entries before a checkpoint that `heightBefore` searches for a block height. */
+/** How many entries `heightBefore` looks back from a checkpoint, at most, to find a block height. */
 const MAX_SEARCHED = 500;
 
 /**
@@ -50,7 +50,7 @@ export async function replayTo(
   let blockHeight = near?.blockHeight;
   for (let from = near?.next ?? start; from <= sequence; from += ENTRIES_AT_ONCE) {
     const entries = store.journal(channelIndex, from, Math.min(ENTRIES_AT_ONCE, sequence - from + 1));
-    // The journal may have been pruned while we yielded.
+    // The journal may have been pruned while we yielded to the event loop.
     if (entries[0]?.entry.sequence !== from) return undefined;
     for (const chained of entries) {
       const previous = chained.entry.sequence === sequence && sequence > start ? replay.snapshot : undefined;

@@ -1,6 +1,6 @@
 /**
- * Finds a channel's path: the statechart transitions that led to a given journal entry. The search avoids replaying all
- * of the channel's payments.
+ * Finds a channel's path: the statechart transitions that led to a given journal entry. The search does not need to
+ * replay every payment in the channel's history.
  */
 import { wholeValue, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -19,16 +19,16 @@ type Region = 'lifecycle' | 'funding';
 /** The search yields to the event loop after this many entries. */
 const PAGE = 100;
 /**
- * The maximum number of journal entries in a path, for each statechart region. If there are more, the path keeps the
- * latest entries.
+ * The maximum number of state-changing journal entries that a search collects for each statechart region. If there are
+ * more such entries, the search keeps the latest ones.
  */
 const MAX_ENTRIES = 100;
 /** Results are cached for this many channels. */
 const MAX_CHANNELS = 20;
 
 /**
- * Searches channel journals and caches the results by channel index. The cache never becomes stale: journal entries are
- * immutable, and once a channel has a journal, its index is never reused.
+ * Searches channel journals and caches the results by channel index. The cache never becomes stale, because journal
+ * entries are immutable and we never reuse the index of a channel that has a journal.
  */
 export class PathSearch {
   readonly #journals: Journals;
@@ -70,11 +70,11 @@ type Rest = Readonly<Record<Region, string | undefined>>;
 function restOf({ value, data }: ChannelSnapshot): Rest {
   const { lifecycle, funding } = wholeValue(value);
   return {
-    // A channel never returns to `normal` after leaving it. If two snapshots are both `normal`, the lifecycle did not
-    // change between them.
+    // A channel never returns to `normal` after leaving that state. If two snapshots are both `normal`, the lifecycle
+    // therefore did not change between them.
     lifecycle: lifecycle === 'normal' ? lifecycle : undefined,
-    // Use the funding output as the fingerprint. A failed splice leaves the funding output unchanged, so the search may
-    // skip failed splices.
+    // Use the funding output as the fingerprint of the `funding` region. A failed splice leaves the funding output
+    // unchanged, so the search may skip over failed splices.
     funding: funding === 'single' ? encodeJson([data.funding ?? null]) : undefined,
   };
 }
@@ -107,9 +107,9 @@ class Search {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
     const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
-    // If this entry changed the region, use no fingerprint, so that the search reads the preceding entries. This entry
-    // may have aborted a splice. An aborted splice leaves no trace in the snapshot, so the fingerprints would match and
-    // the splice would be skipped.
+    // The search normally skips a range of entries if the state's fingerprint is the same at both ends. If this entry
+    // changed the region, pass no fingerprint, which forces the search to read the preceding entries. Otherwise we
+    // would miss a splice that this entry aborted, because an aborted splice leaves the fingerprint unchanged.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {
@@ -124,7 +124,8 @@ class Search {
 
   /**
    * Yields the changes to `region` in the entries from `start` up to but excluding `end`, latest first. Splits the
-   * range recursively at checkpoints, and skips any part that has the same fingerprint at both ends.
+   * range recursively at checkpoints. A subrange is skipped if the region's state has the same fingerprint (see `Rest`)
+   * at both ends.
    */
   async *#changes(region: Region, start: number, end: number, restAtEnd?: string): AsyncGenerator<Change> {
     if (start >= end || (restAtEnd !== undefined && this.#restAt(start)?.[region] === restAtEnd)) return;

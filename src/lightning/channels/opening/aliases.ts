@@ -7,8 +7,8 @@ import type { ChannelManager } from '../channel-manager.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
 /**
- * The start of our range of scid aliases. Its block height will not be reached for about 300 years, so our aliases
- * cannot collide with real short channel ids. Our range begins where lnd's alias range ends.
+ * The first scid alias in our range, which begins where lnd's alias range ends. The chain will not reach this block
+ * height for about 300 years, so our aliases cannot collide with real short channel ids.
  */
 const FIRST_ALIAS = scidFromParts({ blockHeight: 16_250_000, transactionIndex: 0, outputIndex: 0 });
 const NUM_ALIASES = 2n ** 64n - FIRST_ALIAS;
@@ -25,8 +25,8 @@ export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: Ran
 }
 
 /**
- * Returns true if the channel has no scid alias yet and could send one to its peer now. Only channels opened by an
- * earlier version of Runnel lack an alias.
+ * Returns true if the channel has no scid alias yet, and we could send an alias to the peer now. A channel lacks an
+ * alias only if an earlier version of Runnel opened it.
  */
 export const lacksAlias = ({ data, lifecycle, value }: LiveChannel): boolean =>
   data.localAlias === undefined &&

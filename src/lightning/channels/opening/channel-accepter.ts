@@ -85,8 +85,8 @@ export class ChannelAccepter {
     }
     const isJit = !isDualFunded && this.#options.isJit(nodeId, message);
     const isAllowed = isJit || (!isDualFunded && this.#options.zeroConfPeers.includes(nodeId));
-    // Even a peer that is allowed zero-conf channels is subject to our risk limits. Once a limit is reached, we require
-    // confirmations. If the channel only works as zero-conf, we reject it instead.
+    // Our risk limits apply even to a peer that may open zero-conf channels. Once a limit is reached, we require
+    // confirmations for the new channel. If the channel only works as zero-conf, we reject the channel instead.
     const isTrusted = isAllowed && this.#options.risk.mayUseUnconfirmed(nodeId, message.pushMsat, isJit);
     const isOverRisk = isAllowed && !isTrusted && (isJit || hasVariation(message, 'option_zeroconf'));
     const refusal = isOverRisk
@@ -131,8 +131,8 @@ export class ChannelAccepter {
   }
 
   /**
-   * Cancels the timeouts of channels that no longer exist. A channel that is still opening is lost if its turn is
-   * discarded.
+   * Cancels the timeouts of channels that no longer exist. A channel that is still opening exists only in memory, so
+   * the channel is lost if a turn that touched it is rolled back.
    */
   forgetLost(): void {
     for (const index of this.#timers.keys()) if (this.#options.channels.get(index) === undefined) this.#forget(index);
@@ -190,6 +190,6 @@ function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): b
   return true;
 }
 
-/** Whether the peer opened the channel and its funding transaction has never confirmed. */
+/** Whether this is a channel that the peer opened, and the funding transaction has never confirmed. */
 const isUnfunded = ({ data, isEnded }: LiveChannel): boolean =>
   !data.isOpener && data.shortChannelId === undefined && !isEnded;

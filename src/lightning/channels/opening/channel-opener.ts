@@ -96,8 +96,8 @@ export interface OpenCaller {
    */
   readonly approve?: (outputs: readonly FundRequest[], fund: () => void) => void;
   /**
-   * Used instead of `ChannelOpenerOptions.fund` when an external wallet funds the channels. In that case, opening the
-   * channels does not broadcast the funding transaction.
+   * Used instead of `ChannelOpenerOptions.fund` when an external wallet funds the channels. In that case, the open
+   * completes without broadcasting the funding transaction.
    */
   readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
 }
@@ -106,7 +106,7 @@ export interface OpenCaller {
 interface Batch extends OpenCaller {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
-  /** The effects that the last event produced and that have not been performed yet. */
+  /** The effects of the last event, until they are performed. */
   readonly effects: BatchEffect[];
   cancelTimer: () => void;
 }
@@ -127,9 +127,9 @@ export class ChannelOpener {
   }
 
   /**
-   * Opens the channels, and resolves with them in request order once the funding transaction is broadcast. With an
-   * external wallet, resolves as soon as the transaction is safe to sign. Rejects with an `OpenError` that gives the
-   * reason for each peer.
+   * Opens the channels. Once the funding transaction is broadcast, resolves with the channels in request order. With an
+   * external wallet, resolves as soon as the funding transaction is safe to sign. On failure, rejects with an
+   * `OpenError` that gives the reason for each peer.
    */
   async open(asked: readonly OpenRequest[], fundOutside?: OpenCaller['fundOutside']): Promise<readonly LiveChannel[]> {
     const nodeIds = asked
@@ -155,7 +155,10 @@ export class ChannelOpener {
     });
   }
 
-  /** Begins an opening within a turn, and returns its channels. Throws `OpenError` if a peer is not connected. */
+  /**
+   * Starts opening the requested channels within a turn, and returns the new channels. Throws `OpenError` if a peer is
+   * not connected.
+   */
   begin(requests: readonly OpenRequest[], turn: Turn, caller: OpenCaller): readonly LiveChannel[] {
     const offline = requests.flatMap(({ nodeId }) => (this.#options.peers.isUp(nodeId) ? [] : [nodeId]));
     if (offline.length > 0) throw offlineError(offline);
@@ -183,9 +186,10 @@ export class ChannelOpener {
   signed(channel: LiveChannel, message: MessageOf<'funding_signed'>, bytes: Uint8Array, turn: Turn): void {
     const { index: channelIndex } = channel;
     const batch = this.#batches.get(channelIndex);
-    // If the batch has several channels, verify the signature before counting this peer as signed. Otherwise another
-    // channel could broadcast the shared funding transaction while this channel has no valid commitment. A lone channel
-    // needs no early check, since it verifies the signature before it broadcasts.
+    // If the batch has several channels, verify the signature before telling the batch that this peer has signed.
+    // Otherwise another channel could broadcast the shared funding transaction while this channel has no valid
+    // commitment. A batch of one needs no early check, since the channel itself verifies the signature before
+    // broadcasting.
     if (!batch || !channel.awaitsFundingSigned || (batch.channels.length > 1 && !channel.isFundedBy(message))) {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
@@ -195,7 +199,10 @@ export class ChannelOpener {
     this.#send(batch, { type: 'signed', channelIndex, signed: { message, bytes } }, turn);
   }
 
-  /** Reports the result to the caller once the batch has opened or failed. Must be called for each changed channel. */
+  /**
+   * Reports the result of a batch open to whoever requested it, once the batch has opened or failed. Must be called for
+   * each changed channel.
+   */
   changed(channel: LiveChannel): void {
     const batch = this.#batches.get(channel.index);
     if (batch === undefined || channel.lifecycle === 'opening') return;
@@ -206,8 +213,8 @@ export class ChannelOpener {
   }
 
   /**
-   * Fails any pending open whose channel no longer exists. A channel that is still opening is lost if its turn is
-   * discarded.
+   * Fails any pending open whose channel no longer exists. A channel that is still opening exists only in memory, so
+   * the channel is lost if a turn that touched it is rolled back.
    */
   abortLost(reason: string): void {
     for (const [channelIndex, batch] of this.#batches) {
@@ -258,8 +265,8 @@ export class ChannelOpener {
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,
-      // Cap the initial feerate, since the peer may not have seen a recent fee spike yet. As new blocks arrive, we
-      // adjust the feerate with `update_fee`.
+      // Cap the initial commitment feerate, since the peer may not have seen a recent fee spike yet. As new blocks
+      // arrive, we adjust the feerate with `update_fee`.
       feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
@@ -299,7 +306,8 @@ export class ChannelOpener {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    // Our work also ends in the `awaitingOwner` state, because `PsbtOpens` handles the batch from there.
+    // This class is done with a batch that has opened, failed or reached `awaitingOwner`. From `awaitingOwner` on,
+    // `PsbtOpens` handles the batch.
     if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
     if (value !== 'failed') batch.resolve(batch.channels);
@@ -364,7 +372,7 @@ function failedError(channels: readonly LiveChannel[], failures: ReadonlyMap<num
   const causes = outcomes.filter(({ reason }) => reason !== BATCH_ABORTED);
   const [first] = causes;
   if (channels.length === 1) return new OpenError('open_failed', first?.reason ?? '', { peer: first?.peer });
-  // A wallet error gives all channels the same reason, so print it once.
+  // If all channels failed for the same reason, such as a wallet error, print the reason only once.
   const isCommon = causes.length === channels.length && causes.every(({ reason }) => reason === first?.reason);
   const why = isCommon ? first?.reason : causes.map(({ peer, reason }) => `${peer}: ${reason}`).join('; ');
   return new OpenError('open_failed', `none of the ${channels.length} channels was opened: ${why}`, {

@@ -11,7 +11,7 @@ export const contributionMigrations: readonly Migration[] = [
 const DAY_MS = 24 * 60 * 60_000;
 
 /**
- * Records each time that we offer to contribute UTXOs to a peer's dual-funded channel. The record is kept for a day,
+ * Records every offer that we make to contribute UTXOs to a peer's dual-funded channel. Each record is kept for a day,
  * even if the channel itself was never stored.
  */
 export class ContributionStore {
@@ -23,8 +23,8 @@ export class ContributionStore {
   }
 
   /**
-   * Records a contribution. `entry` says which item of the `channel.contribute` setting allowed it: the peer's node id,
-   * or `any`.
+   * Records a contribution. `entry` is the item of the `channel.contribute` setting that allowed the contribution:
+   * either the peer's node id or `any`.
    */
   add(entry: NodeId | 'any', channelIndex: number, nowMs: number): void {
     const database = this.#database;
@@ -38,8 +38,9 @@ export class ContributionStore {
   }
 
   /**
-   * Returns the channel index of each contribution made under `entry` in the last 24 hours. An element is undefined if
-   * another channel has since reused the index.
+   * Returns the channel index of each contribution that we made under `entry` in the last 24 hours. `entry` is an item
+   * of the `channel.contribute` setting. If another channel has since reused an index, the result has undefined in
+   * place of that index.
    */
   ofLastDay(entry: NodeId | 'any', nowMs: number): (number | undefined)[] {
     const sql = 'SELECT channel_index AS at FROM contributions WHERE entry = ? AND time_ms > ?';

@@ -54,9 +54,9 @@ export interface ContributionsOptions {
 }
 
 /**
- * We stop contributing to a peer's channels once this many of our contributions from the last 24 hours have not
- * confirmed. This limits UTXO probing, in which a peer starts an open just to learn our inputs at no cost. Each peer
- * listed in `amountsSat` has its own quota, and all unlisted peers share a single quota.
+ * The quota of unconfirmed contributions per 24 hours. Once a peer has used up its quota, we stop contributing to that
+ * peer's channels. The quota limits UTXO probing, in which a peer starts an open just to learn our inputs at no cost.
+ * Each peer listed in `amountsSat` has its own quota, and all unlisted peers share a single quota.
  */
 export const UNCONFIRMED_A_DAY = 3;
 /**
@@ -66,8 +66,8 @@ export const UNCONFIRMED_A_DAY = 3;
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
 /**
- * We contribute at most this multiple of the opener's amount, so the opener has at least 2 % of the capacity. The
- * channel reserve is 1 % of the capacity, and therefore locks up at most half of the opener's balance.
+ * We contribute at most this multiple of the opener's amount, so the opener has at least 2 % of the capacity. This
+ * ensures that the channel reserve (1 % of the capacity) locks up at most half of the opener's balance.
  */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
@@ -87,7 +87,8 @@ export class Contributions {
   }
 
   /**
-   * Reserves UTXOs and returns our contribution. Rejects with a `RunnelError` whose message may be sent to the peer.
+   * Reserves UTXOs and returns our contribution. On failure, rejects with a `RunnelError` whose message may be sent to
+   * the peer.
    */
   async partOf(channel: LiveChannel, check: SpliceCheck, view: ChainView): Promise<OwnPart> {
     const { wallet, chain, peerLog } = this.#options;
@@ -145,9 +146,9 @@ export class Contributions {
     if (amountSat <= 0n)
       throw refused('the limit of channel.contribute, of its total, or of channel.max_funding_sat is reached');
     return this.#take(channel, amountSat, check, () => {
-      // For an unlisted peer, require that the wallet's remaining UTXOs still cover the fee reserve. Our change output
-      // does not count, because the peer can keep the funding transaction unconfirmed for a day. If the fee reserve
-      // fell short, we would have to reject HTLCs.
+      // If the peer is not listed in `amountsSat`, require that the wallet's remaining UTXOs still cover the fee
+      // reserve. Without a full fee reserve, we would have to reject HTLCs. Our change output does not count toward the
+      // fee reserve, because the peer can keep the funding transaction unconfirmed for a day.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${formatSat(neededSat)} in confirmed UTXOs`);
@@ -161,14 +162,17 @@ export class Contributions {
     const hasConfirmed = (index: number | undefined): boolean => {
       // Read from the store rather than from memory, since the channel may have closed by now.
       const data = index === undefined ? undefined : channelStore.load(index)?.data;
-      // Also check that we contributed to this channel. If the original open was aborted, an unrelated channel may have
-      // reused its index.
+      // Also check that we contributed to this channel. The open that we contributed to may have been aborted, and an
+      // unrelated channel may have reused the channel index.
       return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);
     };
     return this.#store.ofLastDay(entry, clock.now()).filter((index) => !hasConfirmed(index)).length;
   }
 
-  /** Sums what we have contributed or offered to contribute, over the live inbound channels that match `isCounted`. */
+  /**
+   * Sums the amounts that we have contributed, or offered to contribute, to channels that peers opened. Includes only
+   * the live channels that match `isCounted`.
+   */
   #givenSat(isCounted: (channel: LiveChannel) => boolean): Sat {
     const givenSat = (channel: LiveChannel): Sat => {
       const { funding, dualFunding } = channel.data;
@@ -195,7 +199,7 @@ export class Contributions {
   ): Promise<OwnPart> {
     const { wallet, chain, channels } = this.#options;
     // Reserve or release UTXOs only while this channel still exists. After an aborted open, the UTXOs are already
-    // released, and the channel index that names the reservation may belong to another channel.
+    // released. Also, reservations are keyed by channel index, and another channel may have reused the index.
     const isLive = (): boolean => channels.get(channel.index) === channel;
     if (!isLive()) throw refused('the open was aborted');
     try {

@@ -46,7 +46,8 @@ export function typeRefusal(
   zeroFeeRefusal: () => string | undefined,
 ): string | undefined {
   const { channelType = new Uint8Array(), nextLocalNonce } = message;
-  // Early taproot channels used different feature bits, so also recognize them by their nonce.
+  // Early taproot channels used different feature bits, so also recognize a taproot channel by the nonce in the
+  // message.
   if (nextLocalNonce !== undefined || hasFeature(channelType, 'option_simple_taproot'))
     return 'the accepter does not support the channel_type option_simple_taproot: open a channel with option_anchors';
   if (hasVariation(message, 'option_zeroconf') && !isTrusted)

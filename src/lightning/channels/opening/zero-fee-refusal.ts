@@ -18,7 +18,10 @@ interface Parts {
   readonly peerLog: PeerLog;
 }
 
-/** Each refusal has a text for the peer, and one for the owner's log. */
+/**
+ * For each reason to refuse a zero-fee channel: the error text that we send to the peer, and the text that we log for
+ * the node's owner.
+ */
 const REFUSALS = {
   backend: {
     peer: 'the accepter does not support the channel_type zero_fee_commitments with its chain backend',
