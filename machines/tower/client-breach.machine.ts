@@ -3,8 +3,8 @@ import type { Sat, Txid } from '../../protocols/units.ts';
 import { stepOnce, stepsOf, type ActorContext, type Stepped, type Unexpected } from '../payment/stepping.ts';
 
 /**
- * A justice transaction signed by a watchtower client. The client's signature fixes the fee, so the tower cannot raise
- * it.
+ * A justice transaction signed by a watchtower client. The client's signature commits to the fee, so the tower cannot
+ * raise the fee.
  */
 export interface Justice {
   readonly feeratePerKw: number;
@@ -85,8 +85,8 @@ export const spendOfCheaters = (
  * Chooses the justice transaction to broadcast: the cheapest one that pays at least the target feerate. If none pays
  * enough, returns the most expensive one. A transaction is skipped if one of its inputs is already spent.
  *
- * The target is `feeratePerKw` or the feerate of our last broadcast, whichever is higher. A cheaper transaction could
- * not replace our last broadcast in the mempool.
+ * The target is `feeratePerKw`, but never less than the feerate of the transaction that we last broadcast. A lower
+ * feerate would not be enough to replace that transaction in the mempool.
  */
 function justiceFor({ justices, offered, spends }: ClientBreachData, feeratePerKw: number): Justice | undefined {
   const valid = justices.filter(

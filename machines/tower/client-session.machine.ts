@@ -1,12 +1,12 @@
 import { assign, setup } from 'xstate';
 import { ANSWER_MS } from './tower-link.machine.ts';
 
-/** After a revocation, we wait this long for more revoked states, so that they share one upload and one disk write. */
-const GATHER_MS = 100;
 /**
- * How long we keep an idle connection open. It is less than the 15 s after which lnd's watchtower drops an idle
- * connection.
+ * After a revocation, we wait this long for more revoked states, so that we can batch them into one upload and one disk
+ * write.
  */
+const GATHER_MS = 100;
+/** How long we keep an idle connection open. The value is below 15 s, the idle timeout of lnd's watchtower. */
 const LINGER_MS = 10_000;
 /** The protocol has no ping, so we query an idle session at this interval to detect an offline watchtower. */
 const HEARTBEAT_MS = 60_000;
@@ -18,7 +18,7 @@ const LONGEST_RETRY_MS = 30_000;
  */
 const MAX_FAILURES = 5;
 
-/** The chart's effects, which are performed in order. A new timer replaces the previous one. */
+/** The statechart's effects, which are performed in order. `setTimer` replaces any running timer. */
 export type ClientSessionEffect =
   | { readonly type: 'ask' | 'sendPortion' | 'hangUp' | 'closeSession' }
   | { readonly type: 'setTimer'; readonly delayMs: number };
@@ -57,8 +57,8 @@ export type ClientSessionEvent =
 interface ClientSessionInput {
   readonly emit: (effect: ClientSessionEffect) => void;
   /**
-   * Whether we keep a session at this feerate even when we have nothing to send. Such a session lets us verify that the
-   * watchtower still serves us.
+   * If true, we keep a session with the watchtower even when we have nothing to send at that session's feerate.
+   * Querying the idle session lets us verify that the watchtower still serves us.
    */
   readonly isStanding: boolean;
 }

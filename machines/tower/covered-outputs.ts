@@ -33,8 +33,9 @@ export function fundingOutputsToCover(data: ChannelData, height: number): Fundin
 }
 
 /**
- * Returns one view of the channel for each funding output affected by the peer's next revocation. There can be several,
- * because during a splice each commitment number is signed for both the old and the new funding output.
+ * Returns one view of the channel for each funding output that the peer's next revocation affects. A revocation can
+ * affect several funding outputs: during a splice, the old and the new funding output each have a commitment with the
+ * same number.
  */
 export function onFundingsToRevoke(channel: NegotiatedChannel): NegotiatedChannel[] {
   return [channel, ...splicesOf(channel).map((splice) => onSplice(channel, splice)), ...onFormerFundings(channel)];

@@ -10,13 +10,14 @@ import { p2wsh, toLocalScript } from '../commitment/scripts.ts';
 import { lookupSecret, secretIndex } from '../commitment/secrets.ts';
 
 /**
- * The `to_local` amount of the dummy commitment. It is large enough to be worth a penalty transaction at any feerate.
+ * The `to_local` amount of the dummy commitment with which we test a watchtower. The amount is large enough to be worth
+ * a penalty transaction at any feerate.
  */
 export const DRILL_SAT: Sat = 1_000_000n;
 
 /**
- * Builds a dummy revoked commitment for testing a watchtower. The transaction encodes `commitmentNumber`, and its only
- * output uses the `to_local` script of the real commitment. It is unsigned, so it can never confirm. Throws
+ * Builds a dummy revoked commitment for testing a watchtower. The dummy encodes `commitmentNumber`, and its only output
+ * uses the `to_local` script of the real commitment. The dummy is unsigned, so it can never confirm. Throws
  * `RangeError` if the peer has not revoked `commitmentNumber`.
  */
 export function madeUpCommitment(channel: NegotiatedChannel, commitmentNumber: number): Transaction {

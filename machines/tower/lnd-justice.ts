@@ -55,8 +55,9 @@ const FRAME_WEIGHT = 4 * (4 + 4 + 1 + 1) + 2;
 const INPUT_WEIGHT = 4 * (32 + 4 + 1 + 4);
 
 /**
- * lnd's estimates of the witness sizes. They are constants, although the real size depends on how many bytes the CSV
- * delay takes. The legacy `toLocal` value is one too low, because lnd preserves an old off-by-one error.
+ * lnd's estimates of the witness sizes. The estimates are constants, although the real size depends on how many bytes
+ * the CSV delay takes. The legacy `toLocal` estimate is one byte too low, because lnd preserves an old off-by-one
+ * error.
  */
 const WITNESS_WEIGHTS = {
   [BLOB_TYPES.legacy]: { toLocal: 156, toRemote: 109 },
@@ -92,8 +93,8 @@ export function justiceFee(policy: JusticePolicy, payoutScript: Uint8Array, with
 }
 
 /**
- * Returns the output amount of a justice transaction: `totalSat`, the sum of the inputs, minus the fee. Returns
- * undefined if the output would be dust. Throws `JusticeError` if lnd's tower would refuse `payoutScript`.
+ * Returns the output amount of a justice transaction, which is the sum of the inputs (`totalSat`) minus the fee.
+ * Returns undefined if the output would be dust. Throws `JusticeError` if lnd's tower would refuse `payoutScript`.
  */
 export function justicePayout(
   policy: JusticePolicy,
@@ -122,8 +123,8 @@ export function justiceToSign(
 }
 
 /**
- * Returns the complete justice transaction for a revoked commitment. The justice kit comes from an untrusted client, so
- * its signatures are checked. Throws `JusticeError`.
+ * Returns the complete justice transaction for a revoked commitment. We verify the signatures in `kit`, because the kit
+ * comes from an untrusted client. Throws `JusticeError`.
  */
 export function completeJustice(policy: JusticePolicy, kit: JusticeKit, breach: Transaction): Transaction {
   const spends = [toLocalSpend(kit), ...(kit.toRemote ? [toRemoteSpend(policy.blobType, kit.toRemote)] : [])];

@@ -5,9 +5,9 @@ import { deriveSecret, lookupSecret, secretIndex, secretStoreOf, type SecretStor
 const SECRET_BYTES = 32;
 
 /**
- * A peer's first `count` revocations. `secrets` is the concatenation of the entries in BOLT 3's compact secret store
- * ("Efficient Per-commitment Secret Storage"). The entries' indexes are not stored, because they can be computed from
- * `count`. A million revocations take 640 bytes.
+ * The first `count` revocations received from a peer. `secrets` is the concatenation of the entries in BOLT 3's compact
+ * secret store ("Efficient Per-commitment Secret Storage"). The entries' indexes are not stored, because they can be
+ * computed from `count`. A million revocations take 640 bytes.
  */
 export interface Revocations {
   readonly count: number;
@@ -15,7 +15,8 @@ export interface Revocations {
 }
 
 /**
- * Returns the secrets in `store` that a watchtower still needs, given that it has the first `knownCount` revocations.
+ * Returns the secrets from `store` that a watchtower still lacks. The watchtower already has the first `knownCount`
+ * revocations.
  */
 export const newSecrets = (store: SecretStore, knownCount: number): Uint8Array[] =>
   store.filter(({ index }) => index <= secretIndex(knownCount)).map(({ secret }) => secret);
@@ -52,7 +53,7 @@ export function addRevocations(
   const unused = [...secrets];
   let next = 0;
   const after = secretStoreOf(count, (number) => {
-    // Entries that the update does not replace stay at the same position in the store.
+    // If the update does not replace an entry, the entry keeps its position in the secret store.
     const kept = before[next++]?.secret;
     const secret = number < knownCount ? kept : unused.shift();
     if (secret === undefined) throw invalid(`too few secrets came for ${count} revocations`);
@@ -70,11 +71,12 @@ export function addRevocations(
 }
 
 /**
- * Returns whether the secrets in `after` are consistent with those in `before`. We test only the newest secret in
- * `before`: if a newer secret can derive it, the derived value must equal the stored value.
+ * Returns whether the secrets in `after` are consistent with the secrets in `before`. We test only the newest secret in
+ * `before`. If that secret can be derived from a newer secret in `after`, the derived value must equal the stored
+ * value.
  *
- * This catches secrets that belong to a different channel. A full check would double the watchtower's work, and the
- * node has already verified each secret.
+ * This test catches secrets that belong to a different channel. We skip a full check because it would double the
+ * watchtower's work, and because the client node has already verified each secret.
  */
 function continues(after: SecretStore, before: SecretStore, knownCount: number): boolean {
   if (knownCount === 0) return true;

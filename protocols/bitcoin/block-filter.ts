@@ -32,8 +32,8 @@ export function filterMatches(filter: Uint8Array, blockHash: string, scripts: re
 }
 
 /**
- * Returns whether the filter matches all of these scripts, ignoring those that BIP 158 excludes. Throws
- * `BlockFilterError`.
+ * Returns whether the filter matches every script in `scripts`. Scripts that BIP 158 excludes from filters are ignored.
+ * Throws `BlockFilterError`.
  */
 export function filterHasAll(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
   const elements = scripts.filter(isElement);
@@ -66,7 +66,10 @@ export function buildFilter(blockHash: string, scripts: readonly Uint8Array[]): 
 export const filterHeaderOf = (filterHash: Uint8Array, previous: Uint8Array): Uint8Array =>
   hash256(concat([filterHash, previous]));
 
-/** BIP 158, "Contents", omits empty scripts and those that begin with OP_RETURN. */
+/**
+ * Returns whether a script belongs in a filter. BIP 158, "Contents", excludes empty scripts and scripts that begin with
+ * OP_RETURN.
+ */
 const isElement = (script: Uint8Array): boolean => script.length > 0 && script[0] !== OP_RETURN;
 
 /**
@@ -88,7 +91,8 @@ function countMatches(filter: Uint8Array, blockHash: string, scripts: readonly U
       position += ones;
       value += ones * 2 ** REMAINDER_BITS;
     } while (ones === 24);
-    // Read the quotient's terminating zero bit together with the remainder. A leading zero does not change the value.
+    // Read the quotient's terminating zero bit together with the remainder. The zero bit becomes a leading zero of the
+    // remainder, so it does not change the value.
     value += bitsAt(filter, position) >>> (31 - REMAINDER_BITS);
     position += 1 + REMAINDER_BITS;
     if (position > end) throw new BlockFilterError(`it ends before its ${count} elements do`);

@@ -39,7 +39,7 @@ export const uint64: Field<bigint> = {
   },
 };
 
-/** A port is the only big-endian number. */
+/** A port number. Unlike all other numbers in Bitcoin's P2P messages, a port is big-endian. */
 export const port: Field<number> = {
   read: (reader) => reader.uint(2),
   write: (writer, value) => writer.uint(value, 2),

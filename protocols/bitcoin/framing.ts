@@ -53,8 +53,8 @@ export class FrameReader {
   }
 
   /**
-   * Yields the frames that this chunk completes. Throws a `RunnelError` for a malformed message, after which the stream
-   * is unusable.
+   * Buffers `chunk`, and yields every frame that is now complete. Throws a `RunnelError` for a malformed message. After
+   * an error, the stream is unusable.
    */
   *push(chunk: Uint8Array): Generator<Frame> {
     for (let at = 0; ;) {

@@ -12,7 +12,7 @@ export interface Header {
   readonly version: number;
   /** In Unix seconds. */
   readonly time: number;
-  /** The target in compact form. */
+  /** The proof-of-work target in compact form (`nBits`). */
   readonly bits: number;
 }
 
@@ -46,7 +46,7 @@ export function targetOf(bits: number): bigint {
   return (bits & SIGN_BIT) !== 0 || target >> 256n !== 0n ? 0n : target;
 }
 
-/** Returns the compact form of a target. The conversion rounds the target down. */
+/** Encodes a proof-of-work target in compact form (`nBits`). The conversion rounds the target down. */
 export function bitsOf(target: bigint): number {
   // The length in bytes, rounded up so that the top bit of the mantissa stays clear. That bit is the sign bit.
   const length = Math.floor(target.toString(2).length / 8) + 1;

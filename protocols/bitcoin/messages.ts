@@ -2,7 +2,7 @@
 import { blob, bytes, compactSize, hash, list, port, rest, struct, uint, uint64 } from './fields.ts';
 import type { Field, ValueOf } from './fields.ts';
 
-/** The version that introduced BIP 339. */
+/** The P2P protocol version that introduced wtxid-based transaction relay (BIP 339). */
 export const PROTOCOL_VERSION = 70_016;
 export const MAX_HEADERS = 2_000;
 /** The maximum number of filters per `getcfilters`, and of filter hashes per `getcfheaders` (BIP 157). */
@@ -16,9 +16,9 @@ export const NO_HASH = '0'.repeat(64);
 export const SERVICES = {
   /** The node has all blocks. */
   network: 1n,
-  /** BIP 144 */
+  /** The node serves witness data (BIP 144). */
   witness: 8n,
-  /** BIP 157 */
+  /** The node serves compact block filters (BIP 157). */
   compactFilters: 64n,
   /** BIP 159: the node has at least the newest 288 blocks. */
   networkLimited: 1_024n,
@@ -73,11 +73,11 @@ export const MESSAGES = {
     relay,
   }),
   verack: nothing,
-  /** BIP 339 */
+  /** Asks the peer to announce transactions by wtxid (BIP 339). */
   wtxidrelay: nothing,
-  /** BIP 130 */
+  /** Asks the peer to announce new blocks with `headers` rather than `inv` (BIP 130). */
   sendheaders: nothing,
-  /** BIP 155 */
+  /** Signals that the sender accepts `addrv2` messages (BIP 155). */
   sendaddrv2: nothing,
   getaddr: nothing,
   addr: struct({ addresses: list(struct({ time: uint32, ...endpoint }), 1_000) }),
@@ -88,7 +88,7 @@ export const MESSAGES = {
   /** BIP 31 */
   ping: nonce,
   pong: nonce,
-  /** BIP 133 */
+  /** Asks the peer not to announce transactions below this feerate (BIP 133). */
   feefilter: struct({ satPerKvb: uint64 }),
   inv: inventory,
   getdata: inventory,
@@ -97,7 +97,7 @@ export const MESSAGES = {
   headers: struct({ headers: list(header, MAX_HEADERS) }),
   block: struct({ bytes: rest }),
   tx: struct({ bytes: rest }),
-  /** BIP 157 */
+  /** The messages for compact block filters (BIP 157). */
   getcfheaders: filterRange,
   cfheaders: struct({
     filterType: uint8,

@@ -6,7 +6,7 @@ import type { Secp256k1 } from './secp256k1-api.ts';
  * length. If a value is out of range, the library may throw any kind of error.
  */
 export type Secp256k1Library = Omit<Secp256k1, 'implementation' | 'sign' | 'signRecoverable'> & {
-  /** The signature is 64 bytes r ‖ s with a low S and an RFC 6979 nonce. The recovery id is returned separately. */
+  /** Returns a 64-byte signature (r ‖ s) with a low S and an RFC 6979 nonce. The recovery id is returned separately. */
   signWithRecoveryId(hash: Uint8Array, secretKey: Uint8Array): { signature: Uint8Array; recoveryId: number };
 };
 

@@ -11,8 +11,8 @@ export function sha256(data: Uint8Array): Uint8Array {
 }
 
 /**
- * A reusable buffer for hashing strings without allocation. We use it only if the string would fit even at 3 bytes per
- * character, which is the worst case for UTF-8.
+ * A reusable buffer for hashing strings without allocation. We use the buffer only if the string would fit even at 3
+ * bytes per character, which is the worst case for UTF-8.
  */
 const textRoom = NodeBuffer?.alloc(32_768);
 

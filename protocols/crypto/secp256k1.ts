@@ -45,8 +45,8 @@ export const loadWasm = (): Secp256k1 | undefined => load('tiny-secp256k1', from
 export let secp256k1: Secp256k1 = libsecp256k1 ?? loadWasm() ?? noble;
 
 /**
- * Switches from noble to the faster `tiny-secp256k1`. A web app can call this function if it bundles that package
- * itself. We do not bundle the package by default, because few bundlers can handle its WebAssembly.
+ * Switches from noble to the faster `tiny-secp256k1`. A web app can call this function if the app's own bundle includes
+ * `tiny-secp256k1`. We do not bundle that package by default, because few bundlers can handle its WebAssembly.
  */
 export function useBundledWasm(library: Parameters<typeof fromLibrary>[0]): void {
   if (secp256k1 === noble) secp256k1 = fromLibrary(library);

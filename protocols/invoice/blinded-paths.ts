@@ -10,9 +10,9 @@ import { encodeFeatures } from '../wire/features.ts';
 import { curvePoint, u8 } from '../wire/types.ts';
 
 /**
- * The features of an invoice with blinded paths. `bolt11_blinded_paths` is required, so that payers without support for
- * it reject the invoice. Such payers would otherwise ignore the paths and look for a route to the invoice's signing
- * key, which is not a node id.
+ * The features of an invoice with blinded paths. We mark `bolt11_blinded_paths` as required, so that payers reject the
+ * invoice if they do not support blinded paths. Such payers would otherwise ignore the paths and look for a route to
+ * the invoice's signing key, which is not a node id.
  */
 export const BLINDED_INVOICE_FEATURES = encodeFeatures({
   var_onion_optin: 'required',

@@ -14,7 +14,7 @@ import type { Currency } from './prefix.ts';
 import { splitInvoice, taggedFields } from './split.ts';
 import { signedHash, wordsToBytes, type Words } from './words.ts';
 
-/** A draft collects the fields of an invoice as they are found. */
+/** Collects an invoice's tagged fields during decoding. */
 interface Draft {
   paymentHash?: Uint8Array;
   paymentSecret?: Uint8Array;
@@ -112,8 +112,9 @@ function readField(draft: Draft, letter: string | undefined, words: Words, curre
 }
 
 /**
- * Verifies the signature (BOLT 11, "Tagged Fields"). If the invoice has an `n` field, the signature must be a low-S
- * signature by that key. Otherwise the payee's key is recovered from the signature, which may be high-S.
+ * Verifies the signature and returns the payee's key (BOLT 11, "Tagged Fields"). If the invoice has an `n` field, the
+ * signature must be a low-S signature by the key in that field. Otherwise we recover the payee's key from the
+ * signature, and also accept high-S signatures.
  */
 function checkSignature(words: Words, hash: Uint8Array, payeeNodeId: Uint8Array | undefined): Uint8Array {
   const signature = wordsToBytes(words) ?? new Uint8Array();

@@ -9,7 +9,10 @@ const P2SH = 18;
 
 const NETWORKS = { bc: networks.bitcoin, tb: networks.testnet, tbs: networks.testnet, bcrt: networks.regtest };
 
-/** Returns the address in an `f` field, or undefined for a version that readers must skip. */
+/**
+ * Returns the address in an `f` field. Returns undefined if the address version is unknown, since readers must skip
+ * such a field.
+ */
 export function decodeFallback(words: Words, currency: Currency): string | undefined {
   const [version, ...rest] = words;
   if (version !== undefined && version > P2SH) return undefined;
@@ -56,7 +59,10 @@ function parseAddress(text: string, currency: Currency): { version: number; prog
   throw badFallback(text);
 }
 
-/** Returns whether a witness program is valid (BIP 141). */
+/**
+ * Returns whether `program` has a valid length for this witness version (BIP 141). For BOLT 11's `P2PKH` and `P2SH`
+ * versions, `program` must be a 20-byte hash.
+ */
 function isProgram(version: number, program: Uint8Array): boolean {
   if (version === P2PKH || version === P2SH) return program.length === 20;
   if (version === 0) return program.length === 20 || program.length === 32;

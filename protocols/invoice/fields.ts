@@ -20,7 +20,7 @@ const MAX_FIELD_WORDS = 1023;
  */
 const MAX_CLTV = 0xffffffff;
 
-/** The feature bit that an AMP invoice requires. Only lnd supports AMP. */
+/** The compulsory feature bit that marks an AMP invoice. Only lnd supports AMP. */
 const AMP_BIT = 30;
 
 /** The invoice features that Runnel supports, both when creating and when paying invoices. */
@@ -49,7 +49,7 @@ interface FieldCodec<T> {
   write(value: T): number[];
 }
 
-/** `d` holds UTF-8. */
+/** The `d` field holds the description, as UTF-8 text. */
 export const description: FieldCodec<string> = {
   read(words) {
     try {
@@ -69,17 +69,17 @@ export const description: FieldCodec<string> = {
   },
 };
 
-/** `m` holds any bytes. */
+/** The `m` field holds the payment metadata, as arbitrary bytes. */
 export const paymentMetadata: FieldCodec<Uint8Array> = {
   read: (words) => readBytes('paymentMetadata', words),
   write: (value) => writeBytes('paymentMetadata', value),
 };
 
-/** `x` and `c` hold numbers, in as few words as possible. */
+/** The `x` and `c` fields each hold a number, encoded in as few 5-bit words as possible. */
 export const expirySeconds = integer('expirySeconds', Number.MAX_SAFE_INTEGER);
 export const minFinalCltvExpiryDelta = integer('minFinalCltvExpiryDelta', MAX_CLTV);
 
-/** `r` holds one route to the payee, channel by channel. */
+/** The `r` field holds one route hint: a list of channels that leads to the payee. */
 export const routeHint: FieldCodec<readonly RouteHint[]> = {
   read(words) {
     const packed = readBytes('routeHints', words);
@@ -197,7 +197,10 @@ function requireFieldLength(place: string, words: number[]): number[] {
   throw badField(place, 'at most 639 bytes', `${Math.floor((words.length * 5) / 8)}`);
 }
 
-/** `c`, `x` and `9` have no leading zeros (BOLT 11, "Tagged Fields"). */
+/**
+ * Throws if the field starts with a zero word. The `c`, `x` and `9` fields must not have leading zeros
+ * (BOLT 11, "Tagged Fields").
+ */
 function requireMinimal(place: string, words: Words): void {
   if (words[0] === 0) throw badField(place, 'no leading zero word', `${words.length} words with one`);
 }

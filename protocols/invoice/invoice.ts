@@ -16,18 +16,18 @@ export interface RouteHint {
   readonly cltvExpiryDelta: number;
 }
 
-/** The payee puts these fields into an invoice. */
+/** The fields that the payee puts into an invoice. */
 export interface InvoiceFields {
-  /** The currency is the BIP 173 prefix of the network to pay on. */
+  /** The BIP 173 prefix of the network on which the invoice is to be paid. */
   readonly currency: Currency;
   /** If the amount is absent, the payer chooses it. */
   readonly amountMsat?: Msat;
-  /** The timestamp is in seconds since 1970 and has at most 35 bits. */
+  /** The invoice's creation time in Unix seconds. The value has at most 35 bits. */
   readonly timestamp: number;
   readonly paymentHash: Uint8Array;
   /** Only an invoice with blinded paths may omit the payment secret, since each path contains its own secret. */
   readonly paymentSecret?: Uint8Array;
-  /** Untrusted text from the invoice's creator. It must be escaped before it is shown. */
+  /** The SHA-256 of a description that is sent out of band. An invoice has either this hash or `description`. */
   readonly description?: string;
   /** The SHA-256 of a description that is sent out of band. It replaces `description`. */
   readonly descriptionHash?: Uint8Array;
@@ -46,13 +46,13 @@ export interface InvoiceFields {
   readonly blindedPaths?: readonly PayablePath[];
   /** A BOLT 9 feature bitfield, encoded as in wire messages. */
   readonly features?: Uint8Array;
-  /** The payer sends this back in the payload for the final node. */
+  /** Opaque data that the payer returns to the payee in the final hop's onion payload. */
   readonly paymentMetadata?: Uint8Array;
   /** On-chain addresses that the payer may use if the Lightning payment fails, in order of preference. */
   readonly fallbackAddresses?: readonly string[];
 }
 
-/** A decoded invoice, with defaults filled in and with the key that signed it. */
+/** A decoded invoice, with defaults filled in. `payeeNodeId` is the key that signed the invoice. */
 export interface Invoice extends InvoiceFields {
   readonly payeeNodeId: Uint8Array;
   readonly expirySeconds: number;

@@ -1,7 +1,7 @@
 import { MAX_MSAT, type Msat } from '../units.ts';
 import { InvoiceError } from './errors.ts';
 
-/** BIP 173 has these prefixes for bitcoin's networks: main, test, signet and regtest. */
+/** The BIP 173 prefixes of Bitcoin's networks: mainnet, testnet, signet and regtest. */
 export const CURRENCIES = ['bc', 'tb', 'tbs', 'bcrt'] as const;
 
 export type Currency = (typeof CURRENCIES)[number];
@@ -26,7 +26,9 @@ export function decodePrefix(prefix: string): { currency: Currency; amountMsat?:
   return amount === '' ? { currency } : { currency, amountMsat: decodeAmount(amount) };
 }
 
-/** Writes a prefix with the largest unit in which the amount is a whole number. */
+/**
+ * Encodes an invoice's human-readable prefix. Uses the largest multiplier that expresses the amount as a whole number.
+ */
 export function encodePrefix(currency: Currency, amountMsat: Msat | undefined): string {
   if (!CURRENCIES.includes(currency)) {
     const expected = `one of ${CURRENCIES.join(', ')}`;

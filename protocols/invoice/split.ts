@@ -13,11 +13,11 @@ export interface SplitInvoice {
   readonly timestamp: number;
   readonly fields: Words;
   readonly signature: Words;
-  /** The signature covers these words and the prefix. */
+  /** The invoice's data part without the signature. The signature covers `prefix` and these 5-bit words. */
   readonly signed: Words;
 }
 
-/** Throws `InvoiceError` unless the text has the form of an invoice and an intact checksum. */
+/** Splits an invoice into its parts. Throws `InvoiceError` if the text is malformed or has a wrong checksum. */
 export function splitInvoice(text: string): SplitInvoice {
   const { prefix, words } = decodeBech32(text.replace(/^lightning:/i, ''));
   const amount = decodePrefix(prefix);

@@ -1,7 +1,7 @@
 /**
- * Attribution data is returned upstream when an HTLC is fulfilled or failed. Each hop adds its hold time, and HMACs
- * over everything that it relays. The payer can then identify slow hops, and where a failure message was corrupted
- * (BOLT 4, "Returning Errors" and "Hold times for successful payments").
+ * Attribution data is returned upstream when an HTLC is fulfilled or failed. Each hop adds its hold time, along with
+ * HMACs over everything that the hop relays. The payer can then identify slow hops, and find out where a failure
+ * message was corrupted (BOLT 4, "Returning Errors" and "Hold times for successful payments").
  */
 import { equalBytes } from '@noble/ciphers/utils.js';
 import { hmacSha256 } from '../crypto/hash.ts';
@@ -14,8 +14,9 @@ const WORD = 4;
 const HOLD_TIME_UNIT_MS = 100;
 
 /**
- * Returns the byte offset of a row of HMACs. The rows follow the hold times, one per hop. Row 0 belongs to the most
- * recent hop and has 20 HMACs, and each later row has one fewer.
+ * Returns the byte offset of a row of HMACs. Attribution data starts with the hold times, and then has one row of HMACs
+ * for each hop. Row 0 belongs to the hop that last updated the data, and has 20 HMACs. Each later row has one HMAC
+ * fewer than the row before it.
  */
 const rowAt = (row: number): number => WORD * (MAX_HOPS + row * MAX_HOPS - (row * (row - 1)) / 2);
 
@@ -84,9 +85,10 @@ export function readHoldTimes(
 }
 
 /**
- * Returns a function that builds the input for one of the most recent hop's 20 HMACs (row 0). The HMAC in column c
- * assumes that the route has 20 − c hops left, including this hop. The input consists of the error packet, the hold
- * times of those hops, and one HMAC from each downstream hop.
+ * Returns a function that builds the input for one HMAC of the current hop. A hop does not know its position in the
+ * route, so it computes 20 HMACs, one for each possible position. The HMAC at index `column` assumes that the route has
+ * 20 − `column` hops left, including the current hop. The input consists of the error packet, the hold times of the
+ * remaining hops, and one HMAC from each downstream hop.
  *
  * The returned function reuses one buffer, so each call overwrites the previous result.
  */
@@ -106,9 +108,9 @@ function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) =>
 }
 
 /**
- * Removes the first hop's hold time and HMACs, by reversing the shift that `attribute` applies. That shift discarded
- * some bytes, and we put zeros in their place. This is safe because, on a route of up to 20 hops, the HMACs that we
- * verify do not cover those bytes.
+ * Removes the first hop's hold time and HMACs from attribution data, and moves the remaining hops' data forward. This
+ * reverses the shift that `attribute` applies. That shift discarded some bytes, and we put zeros in their place. On a
+ * route of up to 20 hops the zeros do no harm, because the HMACs that we verify do not cover those bytes.
  */
 function withoutFirstHop(data: Uint8Array): Uint8Array<ArrayBuffer> {
   const rest = new Uint8Array(ATTRIBUTION_LENGTH);

@@ -16,7 +16,10 @@ export interface BlindedHop {
 }
 
 export interface BlindedPath {
-  /** The introduction node, given by its id or as one end of a channel. It is the only unblinded node of the path. */
+  /**
+   * The introduction node, which is the only unblinded node of the path. The node is given either by its id or as one
+   * end of a channel.
+   */
   readonly firstNode: Uint8Array | ChannelEnd;
   readonly firstPathKey: Uint8Array;
   /** The hops in order, starting with the introduction node and ending with the recipient. */

@@ -1,4 +1,4 @@
-/** These functions make a blinded path, and read one hop of it (BOLT 4, "Route Blinding"). */
+/** Creates blinded paths, and decrypts the data for one hop of a path (BOLT 4, "Route Blinding"). */
 import { secp256k1 } from '../crypto/secp256k1.ts';
 import { decryptWithAd, encryptWithAd } from '../noise/aead.ts';
 import { WireError } from '../wire/errors.ts';
@@ -7,7 +7,10 @@ import { OnionRouteError } from './errors.ts';
 import { blindingFactor, deriveKey, shareSecrets } from './keys.ts';
 import { decodeRecipientData, type RecipientData } from './recipient-data.ts';
 
-/** Computes the ECDH secret of our node key and a point. It is a callback because only the signer has that key. */
+/**
+ * Computes the ECDH secret of our node key and `publicKey`. This is a callback because only the signer has our private
+ * node key.
+ */
 export type Ecdh = (publicKey: Uint8Array) => Uint8Array;
 
 /** A hop before blinding: its real node id, and its encoded `RecipientData`. */
@@ -20,7 +23,10 @@ export interface ClearHop {
 export interface Unblinding {
   /** The ECDH function for peeling an onion that was encrypted to our blinded node id. */
   readonly onionEcdh: Ecdh;
-  /** Returns undefined if the data was not encrypted for this node and path key, or is not valid `RecipientData`. */
+  /**
+   * Decrypts this hop's `encrypted_recipient_data`. Returns undefined if the data was not encrypted for this node and
+   * path key, or is not valid `RecipientData`.
+   */
   decrypt(encryptedData: Uint8Array): RecipientData | undefined;
   /** Returns the path key of the next hop. */
   nextPathKey(data: RecipientData): Uint8Array;
@@ -48,7 +54,8 @@ export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): Bl
 }
 
 /**
- * Derives what this node needs as a hop of a blinded path. Throws `CryptoError` if the path key is not a valid point.
+ * Returns the operations that we need as a hop of a blinded path: the ECDH for peeling the onion, decrypting our
+ * recipient data, and deriving the next path key. Throws `CryptoError` if `pathKey` is not a valid point.
  */
 export function unblind(pathKey: Uint8Array, ecdh: Ecdh): Unblinding {
   const sharedSecret = ecdh(pathKey);

@@ -19,14 +19,14 @@ const PADDED_LENGTH = 256;
  */
 const MAX_HOPS = 27;
 
-/** The result of decrypting an error packet. `hopIndex` is the zero-based position in the route. */
+/** The result of decrypting an error packet. `hopIndex` is the failing hop's zero-based position in the route. */
 export type ErrorPacketResult =
   | { readonly readable: true; readonly hopIndex: number; readonly failure: FailureMessage }
   | { readonly readable: false };
 
 /**
- * Creates the error packet with which we fail an HTLC (BOLT 4, "Erring node"). The caller must still pass it to
- * `wrapErrorPacket`. Throws `WireError` for an invalid field value.
+ * Creates the error packet with which we fail an HTLC (BOLT 4, "Erring node"). The caller must still obfuscate the
+ * packet with `wrapErrorPacket`. Throws `WireError` for an invalid field value.
  */
 export function signFailure(sharedSecret: Uint8Array, failure: FailureMessage): Uint8Array {
   const message = encodeFailure(failure);

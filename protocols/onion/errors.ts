@@ -2,8 +2,8 @@ import { RunnelError } from '../errors.ts';
 import type { BadOnionFailure, FailureMessageOf } from './failures.ts';
 
 /**
- * Thrown when we cannot peel an onion. We cannot create an error packet without a secret shared with the sender, so we
- * respond with `update_fail_malformed_htlc` instead.
+ * Thrown when we cannot peel an onion. In that case we have no shared secret with the sender, and so cannot create an
+ * error packet. We respond with `update_fail_malformed_htlc` instead.
  *
  * `failure.sha256OfOnion` is the hash of the onion. Both `failure.type` and `code` hold the name of the failure:
  * `invalid_onion_version`, `invalid_onion_hmac` or `invalid_onion_key`.

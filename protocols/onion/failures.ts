@@ -43,7 +43,10 @@ const failures = {
 
 export type FailureName = keyof typeof failures;
 
-/** A decoded failure message: its name as `type` plus its fields, as in `FailureMessageOf<'fee_insufficient'>`. */
+/**
+ * The decoded failure message named `N`, for example `FailureMessageOf<'fee_insufficient'>`. The `type` property holds
+ * the name, and the other properties are the failure's fields.
+ */
 export type FailureMessageOf<N extends FailureName> = N extends FailureName
   ? { readonly type: N } & ((typeof failures)[N] extends FailureTable<infer D> ? Readonly<D> : never)
   : never;
@@ -57,7 +60,7 @@ export interface UnknownFailure {
 
 export type FailureMessage = { [N in FailureName]: FailureMessageOf<N> }[FailureName] | UnknownFailure;
 
-/** A failure caused by an unreadable onion, which is sent in `update_fail_malformed_htlc`. */
+/** A failure caused by an unreadable onion. Such a failure is sent in `update_fail_malformed_htlc`. */
 export type BadOnionFailure = FailureMessageOf<'invalid_onion_version' | 'invalid_onion_hmac' | 'invalid_onion_key'>;
 
 interface FailureTable<D> {

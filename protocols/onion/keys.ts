@@ -5,8 +5,8 @@ import { hmacSha256, sha256 } from '../crypto/hash.ts';
 import { secp256k1 } from '../crypto/secp256k1.ts';
 
 /**
- * The key types that are derived from a shared secret. Each type's ASCII name is used as the HMAC key (BOLT 4, "Key
- * Generation").
+ * The types of key that are derived from a shared secret. The derivation uses the type's ASCII name as the HMAC key
+ * (BOLT 4, "Key Generation").
  */
 const KEY_TYPES = {
   rho: fromString('rho'),

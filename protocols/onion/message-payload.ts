@@ -9,7 +9,7 @@ import { blindedPath, type BlindedPath } from './blinded-path.ts';
 const REPLY_PATH = 2n;
 const ENCRYPTED_DATA = 4n;
 
-/** Records of this type and above are the message's content, meant for the final node. */
+/** A record with this type number or a higher one is message content, meant for the final node. */
 export const FIRST_CONTENT_TYPE = 64n;
 
 /** The content types that BOLT 4 defines. Any other even content type is rejected. */
@@ -35,7 +35,8 @@ export function encodeMessagePayload({ encryptedData, replyPath, records }: Mess
 }
 
 /**
- * Throws `WireError` if the bytes are not a valid TLV stream, have an unknown even record, or lack the encrypted data.
+ * Decodes an onion message's per-hop payload. Throws `WireError` if the bytes are not a valid TLV stream, have an
+ * unknown even record, or lack `encrypted_recipient_data`.
  */
 export function decodeMessagePayload(bytes: Uint8Array): MessagePayload {
   const all = decode(rawTlvStream, bytes);

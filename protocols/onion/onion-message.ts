@@ -1,4 +1,4 @@
-/** These functions make an onion message, and peel one layer of it (BOLT 4, "The `onion_message` Message"). */
+/** Creates onion messages, and peels one layer of a received onion message (BOLT 4, "The `onion_message` Message"). */
 import { CryptoError } from '../crypto/secp256k1.ts';
 import { WireError } from '../wire/errors.ts';
 import type { MessageOf } from '../wire/messages.ts';
@@ -27,7 +27,7 @@ const NO_ASSOCIATED_DATA = new Uint8Array();
 export function createOnionMessage(options: {
   readonly sessionKey: Uint8Array;
   readonly path: Pick<BlindedPath, 'firstPathKey' | 'hops'>;
-  /** The final node gets these records. */
+  /** The TLV records to deliver to the final node. */
   readonly records: readonly RawRecord[];
   readonly replyPath?: BlindedPath | undefined;
 }): OnionMessage {
@@ -57,7 +57,7 @@ export interface Onward {
   readonly message: OnionMessage;
 }
 
-/** The message has reached its final node. */
+/** An onion message for which we are the final node. */
 export interface Arrival {
   readonly kind: 'arrival';
   readonly pathId: Uint8Array | undefined;
@@ -66,8 +66,8 @@ export interface Arrival {
 }
 
 /**
- * Peels an onion message of any size. Returns the message to forward or deliver, or undefined if BOLT 4 requires us to
- * ignore it.
+ * Peels an onion message of any size. Returns the message to forward or deliver. Returns undefined if BOLT 4 requires
+ * us to ignore the message.
  */
 export function peelOnionMessage(message: OnionMessage, ecdh: Ecdh): Onward | Arrival | undefined {
   if (message.onionMessagePacket.length <= PACKET_OVERHEAD) return undefined;
@@ -89,10 +89,10 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   if (data === undefined || data.allowedFeatures?.some((byte) => byte !== 0) === true) return undefined;
   const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
-    // The onion ends with us. If our encrypted data still names a next hop, the sender has truncated a blinded path,
-    // and we must ignore the message. A forwarding hop's data has no path id, so we would otherwise treat the message
-    // as addressed directly to us. By responding, we would reveal that we are part of the blinded path
-    // (BOLT 4, "Route Blinding").
+    // We are the onion's last hop. If our encrypted data still names a next hop, the sender has truncated a blinded
+    // path, and we must ignore the message. Without this check, the message would appear to be addressed directly to
+    // us, because a forwarding hop's data has no path id. Our response would then reveal that we are part of the
+    // blinded path (BOLT 4, "Route Blinding").
     if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;

@@ -33,8 +33,8 @@ export interface PaymentData {
 }
 
 /**
- * The payload of a forwarding node in a blinded path. Its instructions come from the payee's encrypted data, not from
- * the sender.
+ * The payload of a forwarding node in a blinded path. The node takes its forwarding instructions from the payee's
+ * encrypted data, not from the sender.
  */
 export interface BlindedForwardPayload {
   readonly encryptedRecipientData: Uint8Array;
@@ -43,7 +43,8 @@ export interface BlindedForwardPayload {
 }
 
 /**
- * The payload of the final node of a blinded path. It adds this HTLC's amount and expiry, and the sum of all MPP parts.
+ * The payload of the final node of a blinded path. In addition to a forwarding node's fields, the payload has this
+ * HTLC's amount and expiry, and the sum of all MPP parts.
  */
 export interface BlindedFinalPayload extends BlindedForwardPayload {
   readonly amtToForwardMsat: Msat;
@@ -124,7 +125,7 @@ export function decodeForwardPayload(bytes: Uint8Array): ForwardPayload {
 }
 
 /**
- * Reads the payload of the final node, which must have an amount and an expiry. Throws `OnionPayloadError` if the
+ * Reads the final node's payload. The payload must have an amount and an expiry. Throws `OnionPayloadError` if the
  * payload is invalid.
  */
 export function decodeFinalPayload(bytes: Uint8Array): FinalPayload {
@@ -175,8 +176,8 @@ function decodeOnly(bytes: Uint8Array, types: readonly bigint[]) {
 }
 
 /**
- * Checks a payload outside a blinded path. `encrypted_recipient_data` and `current_path_key` are forbidden there, and
- * `total_amount_msat` is ignored.
+ * Checks the payload of a hop that is not in a blinded path. Rejects `encrypted_recipient_data` and `current_path_key`,
+ * and ignores `total_amount_msat`.
  */
 function unblinded(bytes: Uint8Array, decoded: ReturnType<typeof decodePayload>) {
   const { encryptedRecipientData, currentPathKey, totalAmountMsat: _unused, ...payload } = decoded;

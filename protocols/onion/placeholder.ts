@@ -1,7 +1,8 @@
 /**
  * Onions, error packets and attribution data make up most of a payment's bytes, but are not needed to audit balances.
  * The journal therefore stores a placeholder for each such value. A placeholder consists of the value's SHA-256, a
- * marker byte and zero padding. It is as long as the original value, so the enclosing message still decodes.
+ * marker byte and zero padding. The placeholder has the same length as the original value, so the enclosing message
+ * still decodes.
  */
 import { sha256 } from '../crypto/hash.ts';
 
@@ -19,7 +20,10 @@ export function isPlaceholder(bytes: Uint8Array): boolean {
 export const digestOf = (bytes: Uint8Array): Uint8Array =>
   isPlaceholder(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
 
-/** Turns `bytes` into a placeholder in place, and returns the same array. */
+/**
+ * Overwrites `bytes` with a placeholder that holds their digest, and returns the same array. A value shorter than
+ * `SHORTEST_BYTES` is left unchanged.
+ */
 export function toPlaceholder(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHORTEST_BYTES) return bytes;
   bytes.set(digestOf(bytes));

@@ -59,7 +59,8 @@ export const decodeRecipientData = (bytes: Uint8Array): RecipientData => decode(
 
 /**
  * Encodes each hop's data and pads the results to equal length, so that the length does not reveal a hop's role. The
- * unpadded lengths must differ by less than 253 bytes, because longer padding needs a longer TLV length prefix.
+ * unpadded lengths must differ by less than 253 bytes. Longer padding would need a longer TLV length prefix, which
+ * would make the results unequal again.
  */
 export function encodePadded(hops: readonly RecipientData[]): Uint8Array[] {
   const lengths = hops.map((data) => encodeRecipientData(data).length);

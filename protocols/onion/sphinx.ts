@@ -19,7 +19,7 @@ export const PACKET_LENGTH = 1366;
 const VERSION = 0;
 const HEADER_LENGTH = 34;
 const HMAC_LENGTH = 32;
-/** The bytes of a packet that are not available for hop payloads. */
+/** The number of bytes in a packet that are not available for hop payloads. */
 export const PACKET_OVERHEAD = HEADER_LENGTH + HMAC_LENGTH;
 const FINAL_HMAC = new Uint8Array(HMAC_LENGTH);
 
@@ -118,8 +118,9 @@ export function peelOnion(
   unwrapped.set(payloads);
   xorStream(deriveKey('rho', sharedSecret), unwrapped);
   const frame = readFrame(unwrapped.subarray(0, payloadsLength));
-  // An unreadable frame has a bad length prefix. The HMAC was valid, so the sender wrote that prefix and shares our
-  // secret. Instead of throwing, we return an empty payload, which the caller rejects with a normal error packet.
+  // `frame` is undefined if our payload has an invalid length prefix. The HMAC was valid, which proves that the sender
+  // wrote that prefix and knows the shared secret. We can therefore respond with a normal error packet. Instead of
+  // throwing, we return an empty payload, which makes the caller reject the HTLC with such a packet.
   if (frame === undefined) return { payload: new Uint8Array(), sharedSecret };
   if (equalBytes(frame.nextHmac, FINAL_HMAC)) return { payload: frame.payload, sharedSecret };
 

@@ -5,8 +5,8 @@ import { point } from './types.ts';
 /** The only peer message defined by BOLT 4 ("The `onion_message` Message"). */
 export const bolt4Messages = {
   /**
-   * We check that `pathKey` is on the curve only later, when we peel the onion. If we drop the message before then, we
-   * save that curve operation.
+   * Decoding does not check that `pathKey` is on the curve. We defer that check until we peel the onion, so a message
+   * that we drop before peeling costs no curve operation.
    */
   onion_message: message(513, { pathKey: point, onionMessagePacket: u16Bytes }),
 };

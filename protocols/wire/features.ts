@@ -41,7 +41,8 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
-  // We do not list `option_onion_messages` as a dependency, because eclair advertises the feature below without it.
+  // We do not list `option_onion_messages` as a dependency of this feature, because eclair advertises this feature
+  // without `option_onion_messages`.
   option_onion_messages_only_channels: { bit: 66, isRestriction: true },
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },
@@ -131,8 +132,8 @@ export function namedFeatures(features: Uint8Array): string[] {
 
 /**
  * Lists the features that are compulsory in `theirs` but missing from `ours`, such as `option_anchors` or `bit 100`. If
- * the list is not empty for a peer, we must disconnect (BOLT 1). If the list is not empty for a channel or node in
- * gossip, we must not route through that channel or node (BOLT 7).
+ * a peer requires such a feature, we must disconnect (BOLT 1). If a channel or node in gossip requires such a feature,
+ * we must not route through that channel or node (BOLT 7).
  */
 export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] {
   return featureBits(theirs).flatMap((bit) => {
@@ -145,8 +146,8 @@ export function missingRequired(theirs: Uint8Array, ours: Uint8Array): string[] 
 const dependent = named.filter(([, { dependsOn }]) => dependsOn !== undefined);
 
 /**
- * Lists each feature that is set although its dependency is not. BOLT 1 requires us to disconnect from a peer that
- * sends such a feature.
+ * Lists each feature that is set but lacks its dependency. BOLT 1 requires us to disconnect from a peer that omits a
+ * dependency.
  */
 export function missingDependencies(features: Uint8Array): { feature: FeatureName; dependency: FeatureName }[] {
   return dependent.flatMap(([feature, { dependsOn: dependency }]) => {

@@ -32,8 +32,8 @@ export const streamMessages = {
   stream_terms: message(47903, {
     payeeKey: curvePoint,
     /**
-     * The salt from which the payee derives `payeeKey`. The payer echoes the salt in `offer_stream`, so the payee can
-     * derive the key again and need not store anything until then.
+     * The salt from which the payee derives `payeeKey`. The payer echoes the salt in `offer_stream`, and the payee then
+     * derives the key again. The payee therefore need not store anything before it receives `offer_stream`.
      */
     payeeSalt: bytes(16),
     minCapacitySatoshis: satoshis,
@@ -53,7 +53,7 @@ export const streamMessages = {
     payeeSalt: bytes(16),
     /**
      * The cumulative amount that the payer has paid so far. A payee that has lost data can recover the channel from
-     * this amount and its signature.
+     * this amount and the payer's `signature`.
      */
     totalMsat: msat,
     signature,

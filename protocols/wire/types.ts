@@ -69,7 +69,8 @@ export const shortChannelId = u64;
 
 /**
  * A 33-byte compressed point. This codec checks that the first byte is 2 or 3, but not that the point is on the curve.
- * Use it for keys that go straight into signature verification, since verification rejects an invalid point anyway.
+ * Use this codec for keys that go straight into signature verification, since verification rejects an invalid point
+ * anyway.
  */
 export const point = checked(bytes(33), (value) => {
   if (value[0] !== 2 && value[0] !== 3) {

@@ -1,6 +1,9 @@
 import { WireError } from './errors.ts';
 
-/** The largest typed array that V8 stores inline, in bytes. A larger array takes ten times as long to allocate. */
+/**
+ * The size in bytes of the largest typed array that V8 stores inline. A larger array takes ten times as long to
+ * allocate.
+ */
 const INITIAL_CAPACITY = 64;
 /** `LIMITS[size]` is the smallest unsigned integer that does not fit in `size` bytes. */
 const LIMITS = [0, 1, 2, 3, 4, 5, 6].map((size) => 256 ** size);

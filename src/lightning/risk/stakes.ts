@@ -13,8 +13,9 @@ export interface Threat {
   readonly peer: NodeId;
   readonly part: RiskPart;
   /**
-   * The index of the channel that holds the amount. Set only if the channel's funding transaction is still unsafe and
-   * the node's owner has accepted that risk, as for an approved zero-conf channel (see `isChosenFunding`).
+   * The index of the channel that holds the amount. Set only while the channel's funding transaction is not safely
+   * confirmed, and only if the node's owner has accepted that risk. An example is an approved zero-conf channel. See
+   * `isChosenFunding`.
    */
   readonly chosenIndex?: number | undefined;
 }
@@ -47,7 +48,10 @@ function htlcStake(channels: Channels, accepted: AcceptedHtlc, conditions: Condi
   return { amountMsat: valueMsat, threats };
 }
 
-/** Lists the amounts at risk in channels: accepted HTLCs, the HTLCs of our own payments, and balances. */
+/**
+ * Lists the amounts at risk in channels: the incoming HTLCs that we accepted, the HTLCs of our own payments, and our
+ * balances.
+ */
 export function channelStakes(channels: Channels, accepted: readonly AcceptedHtlc[], conditions: Conditions): Stake[] {
   const stakes = accepted.map((htlc) => htlcStake(channels, htlc, conditions));
   const forwarded = new Set<string>();
@@ -59,9 +63,9 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     if (htlcs.size === 0 && !isUndoable) continue;
     // `toLocalMsat` still includes the HTLCs that we offered. Fulfilled and forwarded HTLCs are subtracted below.
     let balanceMsat = data.toLocalMsat;
-    // Normally, the HTLC of one of our own payments is at risk only if it is dust, since there is no upstream deadline
-    // to miss. In a channel that is resolving on chain, however, we count non-dust HTLCs too. An HTLC there may look
-    // like our own payment, but belong to a forward that we have already failed upstream.
+    // Our own payments have no upstream deadline to miss, so normally we count their HTLCs only if the HTLCs are dust.
+    // If the channel is resolving on chain, however, we count non-dust HTLCs too. In such a channel, an HTLC that looks
+    // like our own payment may really belong to a forward that we have already failed upstream.
     const countsAll = isResolvingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;

@@ -39,8 +39,8 @@ export interface Conditions {
    */
   readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
   /**
-   * Returns whether our chain backend can relay a channel's commitment (see `canRelayCommitment`). If omitted, we
-   * assume that it can.
+   * Returns whether our chain backend can relay a channel's commitment (see `canRelayCommitment`). If this callback is
+   * omitted, we assume that every commitment can be relayed.
    */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
   /**
@@ -51,8 +51,9 @@ export interface Conditions {
 }
 
 /**
- * Returns whether a channel is in use although its funding transaction is unconfirmed, or was replaced in a reorg. A
- * zero-conf channel counts as unsafe until its funding transaction reaches our usual `minimum_depth`.
+ * Returns true if the channel is in use while its funding transaction is unsafe. The funding transaction is unsafe if
+ * it is unconfirmed or was replaced in a reorg. For a zero-conf channel, the transaction remains unsafe until it
+ * reaches our usual `minimum_depth`.
  */
 function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boolean {
   const { confirmation } = data;
@@ -69,9 +70,9 @@ export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): bool
   isFundingUnsafe(data, conditions) && (!data.isOpener || (data.dualFunding ?? data.formerFundings) !== undefined);
 
 /**
- * Returns true if the channel's funding transaction is unsafe and the node's owner has accepted that risk. The owner
- * accepts the risk by opening the channel, by selling it, or by allowing zero-conf channels from the peer. Just-in-time
- * channels never count as accepted, since any LSP can open them.
+ * Returns true if the channel's funding transaction is unsafe (see `isFundingUnsafe`) and the node's owner has accepted
+ * that risk. The owner accepts the risk by opening or selling the channel, or by allowing zero-conf channels from the
+ * peer. The risk of a just-in-time channel never counts as accepted, since any LSP can open such a channel.
  */
 export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && data.isJit !== true;
