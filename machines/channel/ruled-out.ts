@@ -20,9 +20,9 @@ interface Combined {
 const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
 
 /**
- * The names of the guards whose result the next event cannot change. We use only these guards to rule out an eventless
- * (`always`) transition. XState evaluates such a transition after the next event, when any other guard may give a
- * different result.
+ * The guards that give the same result before and after the next event. Only these guards can rule out an eventless
+ * (`always`) transition in advance. XState evaluates such a transition after the next event, and by then the result of
+ * any other guard may have changed.
  */
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
@@ -58,7 +58,7 @@ const NEEDS: Readonly<Record<string, (data: ChannelData) => boolean>> = {
   isUnlockedSpliceRemoved: hasUnlockedSplice,
 };
 
-/** Returns the ids of the transitions that leave an active state but cannot fire on the next event. */
+/** Returns the ids of the transitions that cannot fire on the next event, even though their source state is active. */
 export function ruledOut(snapshot: AnyMachineSnapshot): string[] {
   return snapshot._nodes
     .flatMap(({ transitions, always = [] }): Transition[][] => [...transitions.values(), always])
@@ -94,7 +94,7 @@ function holds(snapshot: AnyMachineSnapshot, eventType: string, guard: unknown):
   const { check, guards = [] } = guard as Combined;
   const answers = guards.map((operand) => holds(snapshot, eventType, operand));
   if (check === NOT) return answers[0] === undefined ? undefined : !answers[0];
-  // If the guard is neither `and` nor `or`, it must be `stateIn`, since all other kinds were handled above.
+  // Named guards and `not` were handled above. Apart from `and` and `or`, the only remaining kind is `stateIn`.
   if (check !== AND && check !== OR) return eventType === '' ? undefined : ask(snapshot, eventType, guard);
   const decisive = check === OR;
   if (answers.includes(decisive)) return decisive;

@@ -9,8 +9,8 @@ import type { Verdict } from './violation.ts';
 export type EventOf<T extends ChannelEvent['type']> = Extract<ChannelEvent, { type: T }>;
 
 /**
- * Creates an action for events of these types. The action calls `decide`, applies the resulting data changes, and puts
- * the effects in the outbox.
+ * Creates an action for events of the given `types`. The action calls `decide`, applies the returned data changes, and
+ * emits the returned effects.
  */
 export function step<T extends ChannelEvent['type']>(
   types: T | readonly T[],

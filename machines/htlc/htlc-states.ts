@@ -55,13 +55,22 @@ const factsOf = (state: HtlcState): StateFacts => {
   return found;
 };
 
-/** Returns the `Stage` of an update in `state`, relative to the latest commitment of `side`. */
+/**
+ * Returns the status of an update in the latest commitment of `side`: not yet added, present or removed. `state` is the
+ * update's current state.
+ */
 export const stageOf = (state: HtlcState, side: Side): Stage => factsOf(state).stage[side];
 
-/** Returns the state that follows `state` on the event `step`. Returns `state` itself if it has no such transition. */
+/**
+ * Returns the state that an HTLC in `state` moves to on the event `step`. If there is no such transition, returns
+ * `state` unchanged.
+ */
 export const stateAfter = (state: HtlcState, step: CommitmentStep): HtlcState => factsOf(state).after[step] ?? state;
 
-/** The inverse of `stateAfter`. Returns `state` itself if no transition for `step` leads to it. */
+/**
+ * Returns the state from which the event `step` leads to `state`. This is the inverse of `stateAfter`. If there is no
+ * such state, returns `state` unchanged.
+ */
 export const stateBefore = (state: HtlcState, step: CommitmentStep): HtlcState =>
   htlcStates.find((before) => factsOf(before).after[step] === state) ?? state;
 
@@ -80,7 +89,7 @@ export const isUncommitted = (state: HtlcState): boolean => factsOf(state).uncom
 /** Returns whether the removal of an HTLC in this state is irrevocably committed on both sides. */
 export const isSettled = (state: HtlcState): boolean => factsOf(state).settled;
 
-/** Returns all states that an HTLC can reach, given whether its first event is `offer` or `receive`. */
+/** Returns all states that an HTLC can reach if its first event is `beginning`. */
 function statesFrom(beginning: 'offer' | 'receive'): ReadonlySet<string> {
   const reached = new Set<string>();
   const { states } = htlcMachine.root;

@@ -5,10 +5,7 @@ import { htlcStates, isSettled, isUncommitted, isUnsigned, statesMovedBy, type C
 import { HtlcTally } from './htlc-tally.ts';
 import { htlcMachine, type HtlcDetails, type HtlcEvent, type HtlcRemoval, type HtlcState } from './htlc.machine.ts';
 
-/**
- * An HTLC as plain data. The database stores HTLCs in this form, and the rest of the channel code reads them in this
- * form.
- */
+/** An HTLC as plain data, without its actor. Both the database and the rest of the channel code use this form. */
 export interface HtlcRow {
   readonly details: HtlcDetails;
   readonly state: HtlcState;
@@ -16,8 +13,8 @@ export interface HtlcRow {
 }
 
 /**
- * An HTLC's row before and after a turn. `before` is undefined if the HTLC is new. `after` is undefined if the HTLC was
- * removed.
+ * The stored state of an HTLC before and after a batch of events. `before` is undefined if the HTLC is new. `after` is
+ * undefined if the HTLC was removed.
  */
 export interface HtlcChange {
   readonly key: string;
@@ -63,7 +60,10 @@ export class HtlcTable implements HtlcRows {
   readonly #slots = new Map<string, Slot>();
   readonly #free: Slot[] = [];
   readonly #byState = new Map<HtlcState, Set<Slot>>();
-  /** The previous row of each HTLC that has changed since the last call of `takeChanges`. */
+  /**
+   * The HTLCs that have changed since the last call of `takeChanges`. Each value is the HTLC's row as it was before the
+   * changes.
+   */
   readonly #changed = new Map<string, HtlcRow | undefined>();
   /** Running totals of the HTLCs. There is one `HtlcTally` per dust limit, created on first use. */
   readonly #tallies: HtlcTally[] = [];
@@ -115,7 +115,10 @@ export class HtlcTable implements HtlcRows {
     for (const slot of this.#slots.values()) if (slot.row !== undefined) yield slot.row;
   }
 
-  /** Returns the HTLC totals for this dust limit. The table keeps them up to date. */
+  /**
+   * Returns running totals of the HTLCs, using `dustLimitMsat` to decide which HTLCs are dust. The returned object
+   * stays up to date as HTLCs change.
+   */
   tally(dustLimitMsat: Msat): HtlcTally {
     let tally = this.#tallies.find((each) => each.dustLimitMsat === dustLimitMsat);
     if (tally === undefined) this.#tallies.push((tally = new HtlcTally(dustLimitMsat, this.rows())));
@@ -137,7 +140,7 @@ export class HtlcTable implements HtlcRows {
     return this.#some(UNCOMMITTED);
   }
 
-  /** Adds a new HTLC, reusing a free slot if there is one. */
+  /** Adds a new HTLC. Reuses the actor of a finished HTLC if such an actor is available. */
   add(details: HtlcDetails): void {
     const slot = this.#free.pop() ?? this.#makeSlot();
     slot.key = keyOf(details);
@@ -174,7 +177,10 @@ export class HtlcTable implements HtlcRows {
     return undone;
   }
 
-  /** Frees the slots of the HTLCs whose removal is irrevocable. Returns their final rows, sorted by id. */
+  /**
+   * Drops the HTLCs whose removal is irrevocable, and frees their actors for reuse. Returns the dropped HTLCs, grouped
+   * by state and sorted by id within each state.
+   */
   releaseSettled(): HtlcRow[] {
     const ended = SETTLED.flatMap((state) => this.inState(state));
     for (const { details, removal } of ended) {

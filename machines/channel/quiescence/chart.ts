@@ -39,8 +39,9 @@ export const quiescence = channelSetup.createStateConfig({
       on: {
         removeHtlc: { actions: 'holdRemoval' },
         quiescenceTimedOut: { guard: online, actions: disconnect },
-        // End quiescence on a unilateral close, so that the exit action `releaseRemovals` runs. That action stores the
-        // preimages of deferred fulfills on their HTLCs, which must happen before on-chain resolution starts.
+        // End quiescence on a unilateral close, so that the exit action `releaseRemovals` runs before on-chain
+        // resolution starts. If we deferred fulfilling an HTLC during quiescence, that action stores the preimage with
+        // the HTLC. We need the preimage there to claim the HTLC on chain.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },
       },
       states: {

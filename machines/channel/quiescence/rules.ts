@@ -38,16 +38,17 @@ function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pe
 }
 
 /**
- * The number of deferred HTLC removals at which `awaitsGap` stops delaying our stfu. The value is Core Lightning's
- * default limit on concurrent HTLCs on mainnet.
+ * Limits how long `awaitsGap` delays our stfu. While we wait, we defer our fulfills and fails, and we stop waiting once
+ * this many are deferred. The value is Core Lightning's default limit on concurrent HTLCs on mainnet.
  */
 const MAX_HELD_FOR_GAP = 30;
 
 /**
- * Returns whether to delay our stfu for a splice because the peer still has pending updates. We wait because Core
+ * Returns whether we should delay sending stfu for a splice. We wait while the peer has pending updates, because Core
  * Lightning disconnects if it receives stfu while its own update is pending (`handle_stfu` in channeld/channeld.c).
- * Under constant traffic the peer may always have a pending update, so we stop waiting once we have deferred
- * `MAX_HELD_FOR_GAP` HTLC removals.
+ *
+ * Under constant traffic, the peer may always have a pending update. Our own fulfills and fails are deferred during the
+ * wait, so we stop waiting once `MAX_HELD_FOR_GAP` of them have accumulated.
  */
 const awaitsGap = (context: ChannelContext): boolean =>
   context.data.spliceRequest !== undefined &&

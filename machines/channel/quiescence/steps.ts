@@ -20,8 +20,9 @@ function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemov
 }
 
 /**
- * Records each deferred fulfill or fail on its HTLC, but sends no message yet. The messages are sent when updates
- * resume. If the channel closes first, the HTLCs are resolved on chain.
+ * Applies the fulfills and fails that we deferred during quiescence. This updates the HTLCs' states, but sends no
+ * messages. We send the messages when channel updates resume. If the channel closes before then, the HTLCs are resolved
+ * on chain.
  */
 function releaseRemovals(context: ChannelContext): Step {
   for (const { id, removal } of context.data.heldRemovals ?? []) decideRemoval(context, id, removal, false);

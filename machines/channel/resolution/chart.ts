@@ -18,9 +18,9 @@ export const failed = channelSetup.createStateConfig({
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     fundingChanged: { actions: 'broadcastCommitment' },
-    // We keep a failed, unconfirmed channel until we need room for a new pending channel. Keeping it protects the
-    // opener, who may have sent `error` because of data loss. If the funding transaction later confirms, the opener can
-    // recover its funds only through our commitment.
+    // Abandon a failed, unconfirmed inbound channel when we need room for a new pending channel. Until then we keep the
+    // failed channel to protect the opener, who may have sent `error` because of data loss. If the funding transaction
+    // later confirms, such an opener can recover its funds only through our commitment.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
   },
 });
@@ -95,9 +95,9 @@ export const closing = channelSetup.createStateConfig({
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
-          // A reorg removed the closing transaction, and we never received the peer's closing_sig for it. We do not
-          // store such a transaction. To close the channel, we now need either a new signature from the peer or a force
-          // close.
+          // A reorg removed the closing transaction, for which the peer never sent us closing_sig. Without that
+          // message, we did not store the transaction as a signed close. To close the channel, we now need either a new
+          // signature from the peer or a force close.
           {
             guard: 'undoesUnsignedClose',
             target: '#channel.lifecycle.signingClose',

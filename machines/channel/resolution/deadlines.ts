@@ -11,7 +11,10 @@ import type { ChannelData, ChannelFailure } from '../data.ts';
  * - S = 12 blocks: the time that our transaction may need to confirm.
  */
 export const GRACE_BLOCKS = 2;
-/** The fulfillment deadline of a received HTLC: 2R + G + S blocks before it expires. */
+/**
+ * A fulfilled incoming HTLC must be removed this many blocks before it expires, or else we force close. The value is 2R
+ * + G + S, using the BOLT 2 parameters above.
+ */
 export const FULFILMENT_BLOCKS = 18;
 
 /**
@@ -28,10 +31,11 @@ export const FUNDING_TIMEOUT_BLOCKS = 2_016;
 type Channel = Pick<ChannelContext, 'data' | 'htlcs'>;
 
 /**
- * Returns the reason to force close the channel at `height`, or undefined if there is none. We force close if the peer
- * has not removed an HTLC in either of these cases:
- * - We offered the HTLC, and it has expired.
- * - We fulfilled the HTLC, and it is about to expire. Here we ignore dust HTLCs, which cannot be claimed on chain.
+ * Returns the reason to force close the channel at `height`, or undefined if there is none. We force close in two
+ * cases:
+ * - An HTLC that we offered has expired, and the peer has not removed it.
+ * - An HTLC that we fulfilled is about to expire, and the peer has not removed it from our commitment. This case
+ *   excludes dust HTLCs, which cannot be claimed on chain.
  */
 export function deadlineFailure({ data, htlcs }: Channel, height: number): ChannelFailure | undefined {
   const hasOutput = ({ details }: HtlcRow): boolean => toSatFloor(details.amountMsat) >= data.local.dustLimitSatoshis;
@@ -62,8 +66,8 @@ export function deadlineHeight(channel: Channel): number | undefined {
 }
 
 /**
- * Returns whether an offered HTLC is unfulfilled and may be in one of the peer's commitments. A fulfilled HTLC is
- * excluded because we know its preimage, so we lose nothing if the HTLC expires.
+ * Returns whether an offered HTLC is unfulfilled and may be in one of the peer's commitments. We ignore a fulfilled
+ * HTLC: we already know the preimage, and therefore lose nothing if the HTLC expires.
  */
 const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
   state !== 'SENT_ADD_HTLC' && removal?.kind !== 'fulfilled';
@@ -72,7 +76,7 @@ const isOutstanding = ({ state, removal }: HtlcRow): boolean =>
 const isClaimed = ({ details, state, removal }: HtlcRow): boolean =>
   details.direction === 'received' && removal?.kind === 'fulfilled' && stageOf(state, 'local') === 'in';
 
-/** Returns whether we have decided to fulfill the HTLC, but cannot send the preimage during quiescence. */
+/** Returns whether we have deferred fulfilling this HTLC until quiescence ends. */
 export const hasHeldPreimage = ({ heldRemovals = [] }: ChannelData, { details }: HtlcRow): boolean =>
   details.direction === 'received' &&
   heldRemovals.some(({ id, removal }) => id === details.id && removal.kind === 'fulfilled');

@@ -1,10 +1,9 @@
 /**
- * Follows unknown splices on chain. An unknown splice is a splice of our channel that we have no record of because of
- * data loss.
+ * Tracks unknown splices on chain. A splice of our own channel can be unknown to us after data loss.
  *
  * The peer may have changed its funding key in the splice, so any P2WSH output could be the new funding output. We can
- * identify the right output only when it is spent. The spend reveals the witness script, which contains our own funding
- * key, and that key never changes.
+ * identify the right output only when a spend reveals the witness script. We recognize that script by our own funding
+ * key, which never changes.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
@@ -27,7 +26,10 @@ export function peerKeyIn(witness: readonly Uint8Array[], ownKey: Uint8Array): U
   return keys.find((key) => key.length === KEY_BYTES && equals(script, fundingScript(ownKey, key)));
 }
 
-/** Returns the candidates for the channel's funding output among the outputs of the latest unknown splice. */
+/**
+ * Returns the outputs that could be the channel's new funding output. They belong to the latest splice that we found on
+ * chain after data loss.
+ */
 export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding & Output)[] {
   const last = foundSplices?.at(-1);
   const transaction = last && readTransaction(last.transaction);
@@ -39,8 +41,8 @@ export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding
 }
 
 /**
- * The funding output of a splice that we forgot through data loss. We recognized the output when it was spent, because
- * the witness contained our funding key.
+ * The funding output of a splice that we have no record of because of data loss. We recognize such an output when it is
+ * spent, because the witness contains our funding key.
  */
 export interface FoundFunding {
   readonly funding: Funding;
@@ -82,8 +84,9 @@ export const SPLICED_UNSEEN: ChannelFailure = {
 };
 
 /**
- * Records an unknown splice that we found on chain. If the splice is the first sign of data loss, we also disconnect.
- * We need the peer to force close, and we can ask for that only at the start of a new connection.
+ * Records a splice that we found on chain but have no record of. If the splice is the first sign of data loss, we also
+ * disconnect from the peer. The reason is that we must ask the peer to force close, and can do so only at the start of
+ * a new connection.
  */
 export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): Step {
   const { transaction, blockHeight, outputIndexes } = event;
@@ -106,8 +109,9 @@ export function forgetFoundSplice({ data: { foundSplices = [] } }: ChannelContex
 }
 
 /**
- * Removes an output from the candidates for the funding output. The output has been spent, and the witness showed that
- * it does not use our funding script. The removal is permanent, because a reorg cannot change an output's script.
+ * Records that an output of a suspected splice is not our new funding output. We learn this when the output is spent
+ * and the witness does not contain our funding script. The conclusion is permanent, because a reorg cannot change an
+ * output's script.
  */
 export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: OutputRuledOut): Step {
   const foundSplices = data.foundSplices?.map((each) =>
@@ -119,8 +123,9 @@ export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: O
 }
 
 /**
- * Returns whether the event rules out the last remaining candidate for the funding output. If no candidate remains, the
- * suspected splice was actually a closing transaction.
+ * Returns whether the event proves that a suspected splice was actually a closing transaction. The event rules out one
+ * of the transaction's outputs as the new funding output. If no candidate output remains, the transaction cannot be a
+ * splice.
  */
 export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputIndex }: OutputRuledOut): boolean {
   const last = foundSplices?.at(-1);
@@ -128,7 +133,8 @@ export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputInde
 }
 
 /**
- * Returns a `fundingSpent` event that makes the channel treat the latest suspected splice as its closing transaction.
+ * Returns a `fundingSpent` event for the latest entry of `foundSplices`. We suspected that transaction of being a
+ * splice. The event makes the channel treat it as the closing transaction instead.
  */
 export function asFundingSpent({ foundSplices }: ChannelData): FundingSpent {
   const last = foundSplices?.at(-1);
@@ -139,7 +145,10 @@ export function asFundingSpent({ foundSplices }: ChannelData): FundingSpent {
 const hasTxid = ({ transaction }: FoundSplice, txid: Uint8Array): boolean =>
   equals(readTransaction(transaction)?.getHash() ?? new Uint8Array(), txid);
 
-/** Parses a transaction, or returns undefined if `bytes` are invalid. Invalid bytes can come from an audit file. */
+/**
+ * Parses a transaction, or returns undefined if `bytes` are invalid. The bytes may be invalid when we replay a
+ * channel's journal from an audit file.
+ */
 export function readTransaction(bytes: Uint8Array): Transaction | undefined {
   try {
     return Transaction.fromBuffer(bytes);

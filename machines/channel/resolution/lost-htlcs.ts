@@ -1,7 +1,9 @@
 import { maxOf, toSatFloor } from '../../../protocols/units.ts';
 import type { ChannelContext } from '../context.ts';
 
-/** How certain the loss of an HTLC is. The loss is `confirmed` once the closing commitment has confirmed. */
+/**
+ * Indicates whether the loss of an HTLC is certain. The value is `confirmed` once a commitment has confirmed on chain.
+ */
 export type HtlcLoss = 'confirmed' | 'unconfirmed';
 
 /**
@@ -19,7 +21,7 @@ export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, 
   const amountMsat = htlcs.get('received', id)?.details.amountMsat ?? 0n;
   // Either side's commitment may confirm, so use the higher dust limit.
   const isDust = toSatFloor(amountMsat) < maxOf(data.local.dustLimitSatoshis, data.remote?.dustLimitSatoshis ?? 0n);
-  // After data loss, even a non-dust HTLC is lost: to claim it we would have to rebuild the peer's commitment, and we
-  // cannot.
+  // After data loss, even a non-dust HTLC is lost. Claiming the HTLC requires rebuilding the peer's commitment, and we
+  // no longer have the data for that.
   return isDust || data.failure.code === 'fallen_behind' ? 'unconfirmed' : undefined;
 }

@@ -18,7 +18,7 @@ import { confirmedCommitmentOf } from './spending.ts';
 
 /**
  * Starts watching the outputs of the transaction that closed the channel. If the same transaction confirms again after
- * a reorg, its outputs resume from their previous states.
+ * a reorg, we keep the state that we already have for each output.
  */
 export function watchOutputs(context: ChannelContext, event: FundingSpent): Step {
   const found = confirmedCommitmentOf(context, event);
@@ -61,7 +61,9 @@ export function stepOutputs(
   return { data: { outputs: after }, effects: [...effects, ...(last.effects ?? [])] };
 }
 
-/** Makes the output of a received HTLC claimable when its preimage arrives after the channel has closed. */
+/**
+ * Handles a preimage that we learn after the channel has closed. Makes the output of the received HTLC `id` claimable.
+ */
 export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimage: Uint8Array): Step {
   const isIt = ({ kind, htlc }: OutputRow): boolean =>
     kind === 'htlc' && htlc?.direction === 'received' && htlc.id === id;
@@ -93,8 +95,8 @@ export function isIrrevocablyResolved(context: ChannelContext, event: BlockConne
 }
 
 /**
- * Repeats the notices about on-chain HTLC outcomes after a restart, since some actors may have missed them. Duplicates
- * are harmless.
+ * After a restart, notifies the other actors again of each HTLC's on-chain outcome, in case they missed the first
+ * notification. Duplicates are harmless.
  */
 export function repeatOutcomes(context: ChannelContext): Step {
   const effects = context.data.outputs.flatMap((row): ChannelEffect[] => {

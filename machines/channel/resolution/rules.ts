@@ -36,7 +36,7 @@ function isSpendOfNothing(context: ChannelContext, event: ChannelEvent): boolean
   return ['unknown', 'ahead'].includes(kindOfSpend(context, event) ?? '');
 }
 
-/** Returns whether a reorg removes the mutual close from the chain. */
+/** Returns whether `event` reports that a reorg has removed the mutual close from the chain. */
 const undoesClose = (context: ChannelContext, event: ChannelEvent): boolean =>
   isUnspent(event) && kindOfSpend(context, event) === 'mutual';
 

@@ -108,8 +108,8 @@ export function revokedNumberOf(data: ChannelData, transaction: Transaction): nu
 /** Returns the txids of the peer's unrevoked commitments, on the current funding output and on each pending splice. */
 export function remoteCommitmentTxids({ data, htlcs, environment }: ChannelContext): Txid[] {
   const channels = [negotiated(data), ...splicesOf(data).map((splice) => onSplice(data, splice))];
-  // Skip a funding output if the peer has not signed our commitment for it. The channel's current balances may not be
-  // valid for such an output.
+  // Skip a funding output if the peer has not signed our commitment for that output. We cannot reliably build
+  // commitments for such an output, because the channel's current balances may not be valid for it.
   const signed = channels.filter(({ localSignatures }) => localSignatures !== undefined);
   const known = signed.flatMap((channel) => knownCommitments(channel, htlcs, environment));
   return known.flatMap(([kind, number, request]) => {
@@ -213,14 +213,15 @@ function spendingOf(data: ChannelData, bytes: Uint8Array): Transaction | undefin
 }
 
 /**
- * Checks whether a spend of the funding output could be a splice that we forgot through data loss. If so, returns the
- * indexes of the outputs that could be the new funding output. Returns an empty list if we recognize the transaction as
- * a close. False positives are possible, because a mutual close with a P2WSH output may look like a splice.
+ * Checks whether `transaction`, which spends the funding output, could be a splice that is unknown to us because of
+ * data loss. If so, returns the indexes of the outputs that could be the new funding output. Returns an empty list if
+ * we recognize the transaction as a close. False positives are possible, because a mutual close with a P2WSH output may
+ * look like a splice.
  */
 export function outputsToFollow(data: ChannelData, transaction: Transaction): number[] {
   const { isRecovered, shortChannelId, fundingSpend, localShutdownScript } = data;
-  // Do not look for a splice if we never saw the funding output confirm. The peer could have sent us the outpoint of
-  // anybody's output.
+  // Do not look for a splice if we never saw the funding output confirm. The peer may have given us a funding outpoint
+  // that really belongs to somebody else.
   if (!isRecovered && (shortChannelId === undefined || isMutualClose(data, transaction))) return [];
   if (fundingSpend !== undefined || readCommitmentNumber(basepointsOf(negotiated(data)), transaction) !== undefined)
     return [];
@@ -236,9 +237,9 @@ export function isMutualClose(
   { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,
 ): boolean {
-  // A channel restored from a backup does not know the shutdown scripts, so we cannot compare the outputs. But both
-  // sides signed this transaction and it is not a commitment, so it must be a mutual close. It cannot be a splice,
-  // because suspected splices are handled separately, as `spliceFound` events.
+  // A channel restored from a backup does not know the shutdown scripts, so we cannot check the outputs. We conclude by
+  // elimination that the transaction is a mutual close: both sides signed it, and it is neither a commitment nor a
+  // splice. A suspected splice would have arrived as a `spliceFound` event instead.
   if (isRecovered) return true;
   if (remoteShutdownScript === undefined) return false;
   const named = [localShutdownScript, remoteShutdownScript, ...(simpleClose?.formerScripts ?? [])];

@@ -26,8 +26,8 @@ function broadcastCommitment({ data, htlcs, environment }: ChannelContext): Step
 }
 
 /**
- * Records a unilateral close. We send the peer an error and ignore its further messages (BOLT 5, "General
- * Nomenclature").
+ * Records a unilateral close. We send the peer an error, and ignore any further messages from the peer for this channel
+ * (BOLT 5, "General Nomenclature").
  */
 function noteUnilateralClose(context: ChannelContext, event: FundingSpent): Step {
   if (context.data.failure !== undefined) return {};

@@ -8,9 +8,10 @@ const SIGNED = '#channel.lifecycle.closing.simple';
 const isLegacy = { guard: not('closesSimply') } as const;
 
 /**
- * Builds the states that track our own `closing_complete`. The statechart contains these states twice: for the time
- * before any closing transaction is signed, and, with `isSigned` set, for the time after. In every state we also sign
- * the peer's proposals, regardless of the status of our own proposal.
+ * Builds the states that track our own `closing_complete`. The statechart contains two copies of these states. One copy
+ * applies until a closing transaction is signed. The other copy applies afterwards, and is built with `isSigned` set.
+ *
+ * In every state we also sign the peer's proposals, regardless of the status of our own proposal.
  */
 function proposing(isSigned: boolean) {
   const onceSigned = <Transition>(transition: Transition): Transition[] => (isSigned ? [transition] : []);

@@ -24,7 +24,7 @@ import type { ChannelData, SignedClose } from '../data.ts';
  */
 export const MAX_CLOSES = 20;
 
-/** Builds a closing transaction. Throws `CommitmentError` if the closer cannot pay its fee. */
+/** Builds a closing transaction. Throws `CommitmentError` if the closer cannot afford the closing fee. */
 export const simpleClosing = (
   data: ChannelData,
   { terms, variant }: Pick<SignedClose, 'terms' | 'variant'>,
@@ -42,8 +42,8 @@ export const replaces = (next: BuiltClosing, old: BuiltClosing): boolean =>
   isRelayed(next) && (!isRelayed(old) || next.feeSatoshis >= old.feeSatoshis + relayFeeOf(next));
 
 /**
- * Returns whether mempools would reject this closing transaction at this height. We must still sign such a transaction
- * if the peer pays its fee.
+ * Returns whether mempools would reject the closing transaction `close` at `height`. If the peer is the closer and pays
+ * the fee, we must sign the transaction anyway.
  */
 export const isStuck = (data: ChannelData, close: SignedClose, height: number): boolean =>
   close.terms.locktime > height || !isRelayed(simpleClosing(data, close));
@@ -61,11 +61,12 @@ export function leadingClose(data: ChannelData): SignedClose | undefined {
 }
 
 /**
- * Returns the terms of a closing transaction in which `closer` pays the fee at `feeratePerKw`. Returns undefined if
- * `closer` cannot afford the fee. The channel's opener is an exception: it pays as much of the fee as it can, because
- * it would have to pay for a force close anyway.
+ * Returns the terms of a closing transaction in which `closer` pays the fee at `feeratePerKw`. If `closer` cannot
+ * afford the full fee, the result depends on its role:
+ * - The channel's opener pays as much as it can, because the opener would have to pay for a force close anyway.
+ * - For the accepter, the result is undefined.
  *
- * If `closer` has the greater balance, the fee must not reduce its output to dust
+ * If `closer` has the greater balance, the fee must not reduce the closer's output to dust
  * (BOLT 2, "Closing Negotiation: closing_complete and closing_sig").
  */
 export function termsAt(data: ChannelData, closer: Side, feeratePerKw: number): CloseTerms | undefined {

@@ -47,8 +47,8 @@ const variantsIn = (message: CloseMessage): ClosingVariant[] =>
   closingVariants.filter((variant) => message[variant] !== undefined);
 
 /**
- * Chooses which variant of the peer's closing transaction we sign. We accept the variant that omits our output only if
- * our output would be dust.
+ * Chooses which variant of the peer's closing transaction we sign. We agree to omit our output only if the output would
+ * be dust.
  */
 function chosenVariant({ toLocalMsat, localShutdownScript }: ChannelData, message: CloseMessage): ClosingVariant {
   if (toSatFloor(toLocalMsat) < dustThreshold(localShutdownScript)) return 'closerOutputOnly';

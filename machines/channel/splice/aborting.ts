@@ -23,7 +23,10 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
   return constructionFault(context) ?? tooLate(context);
 }
 
-/** Returns why a splice or dual-funding attempt failed, for the cases in which we do not initiate a tx_abort. */
+/**
+ * Returns the failure reason for a splice or dual-funding attempt, for example that the peer aborted or disconnected.
+ * If we send tx_abort first, `ownReason` applies instead.
+ */
 function otherReason(context: ChannelContext, event: ChannelEvent): string {
   const { data } = context;
   if (event.type === 'abortSplice') return event.reason;
@@ -65,7 +68,10 @@ export const abortingActions = {
   noteEcho: always(({ environment }) => (checksSplices(environment.policy) ? { data: { hasEchoedAbort: true } } : {})),
   forgetEcho: always(({ data }) => (data.hasEchoedAbort === true ? { data: { hasEchoedAbort: undefined } } : {})),
   dropNegotiation: always((context, event) => dropNegotiation(context.data, otherReason(context, event))),
-  /** A spend of the funding output cancels any negotiation in progress. */
+  /**
+   * Cancels any splice or dual-funding negotiation because the channel is closing, for example after a spend of the
+   * funding output.
+   */
   leaveAttempt: always(({ data }) => dropNegotiation(data, 'the channel is being closed')),
   dropUnsigned: always((context, event) => dropUnsigned(context.data, otherReason(context, event))),
 };

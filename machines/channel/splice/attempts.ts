@@ -23,20 +23,26 @@ export const attemptName = (data: Attempts): string => (isDualFundingPending(dat
 export const attemptWithTxid = (data: Attempts, txid: Txid): Splice | undefined =>
   attemptsOf(data).find(({ funding }) => equals(funding.txid, txid));
 
-/** Returns the data update that replaces the list of attempts. */
+/** Returns an update to the channel data that sets the pending splice or dual-funding transactions to `attempts`. */
 export function withAttempts(data: Attempts, attempts: readonly Splice[]): Attempts {
   if (isDualFundingPending(data)) return { openingAttempts: attempts };
   return { splices: attempts.length === 0 ? undefined : attempts };
 }
 
-/** Returns an update to the channel data that merges `fields` into `attempt`. */
+/**
+ * Merges `fields` into the pending splice or dual-funding transaction `attempt`. Returns the resulting update to the
+ * channel data.
+ */
 export const withAttempt = (data: Attempts, attempt: Splice, fields: Partial<Splice>): Attempts =>
   withAttempts(
     data,
     attemptsOf(data).map((each) => (each === attempt ? { ...each, ...fields } : each)),
   );
 
-/** Returns whether we have sent tx_signatures for this attempt. Once we have, the transaction could confirm. */
+/**
+ * Returns whether we have sent tx_signatures for this splice or dual-funding transaction. If so, the transaction could
+ * confirm.
+ */
 export const hasSigned = ({ remoteSignatures, signsFirst, localSignatures }: Splice): boolean =>
   remoteSignatures !== undefined || (signsFirst && localSignatures !== undefined);
 

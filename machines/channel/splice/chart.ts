@@ -5,24 +5,26 @@ import { channelSetup } from '../setup.ts';
 const at = (state: string): string => `#channel.funding.${state}`;
 
 /**
- * The state that we return to after an attempt is signed or aborted. If no signed attempt exists, the region then moves
- * straight on from `pending` to `single`.
+ * The state that we return to after a splice or dual-funding attempt is signed or aborted. If no signed transaction is
+ * waiting to confirm, the statechart moves straight on from `pending` to `single`.
  */
 const back = at('pending');
 const isPendingClose = stateIn({ connection: 'refusing' });
 const isDisconnected = and([not(online), not(reestablishing)]);
 /**
- * Passes once both sides have locked the splice, but not while we are still processing channel_reestablish. The peer
- * can report its lock in that message. If we acted on the lock immediately, quiescence would end while the channel
- * still counts as offline. We would then sign the deferred HTLC removals without having sent them.
+ * This guard passes once both sides have locked the splice and we have finished processing channel_reestablish.
+ *
+ * The second condition matters because the peer can report its lock in channel_reestablish. Acting on the lock
+ * immediately would end quiescence while the channel still counts as offline. The HTLC removals that we deferred during
+ * quiescence would not be sent, but our next commitment_signed would cover them.
  */
 const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSplices']))]);
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
 /**
- * Passes while a dual-funded channel is being opened. Unlike a splice, the funding transaction and its RBF attempts
- * need no quiescence, since the channel cannot have updates yet.
+ * This guard passes while a dual-funded channel is being opened. The channel cannot have updates yet. Unlike a splice,
+ * the funding transaction can therefore be negotiated or fee-bumped without quiescence.
  */
 const isOpening = and([
   'isDualFundingPending',
@@ -51,7 +53,10 @@ const proposal = [
   { guard: isResponder, ...check },
 ] as const;
 
-/** Either side may fee-bump a dual-funding transaction by RBF (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf"). */
+/**
+ * Handles the peer's tx_init_rbf for a dual-funding transaction. Either side may start such an RBF attempt
+ * (BOLT 2, "Fee bumping: tx_init_rbf and tx_ack_rbf").
+ */
 const replacementOfOpening = [
   { guard: and([isOpening, not('declinesSplice')]), ...check },
   { guard: 'isDualFundingPending', ...decline },
@@ -69,7 +74,7 @@ const requestSplice = {
   actions: ['forgetEcho', 'noteRequest', 'askForQuiescence'],
 } as const;
 
-/** The events that are handled while no attempt is being negotiated or signed. */
+/** The transitions that apply while no splice or dual-funding transaction is being negotiated or signed. */
 const atRest = {
   splice: requestSplice,
   tx_abort: [
@@ -78,13 +83,14 @@ const atRest = {
     { guard: isAtWork },
   ],
   tx_signatures: [
-    // The transaction confirmed before the peer's tx_signatures arrived. We still need those signatures to rebroadcast
-    // the transaction after a reorg.
+    // Accept the peer's tx_signatures even if the transaction has already confirmed. We would need the signatures to
+    // rebroadcast the transaction after a reorg.
     { guard: and(['lacksSignatures', not('breaksRule')]), actions: ['receiveSpliceSignatures', 'broadcastSplice'] },
     { guard: 'repeatsSignatures' },
   ],
-  // This transition only changes the state. The tx_abort must go out before any retransmitted message, so
-  // `resumeSplice` sends it.
+  // The peer's `next_funding` names a transaction that we do not know, so we abort that transaction. This transition
+  // only changes the state. The action `resumeSplice` sends the tx_abort, because tx_abort must precede all
+  // retransmitted messages.
   channel_reestablish: {
     guard: and([reestablishing, isAtWork, 'namesUnknownSplice']),
     target: at('aborting'),
@@ -92,9 +98,9 @@ const atRest = {
 } as const;
 
 /**
- * Locks a splice once it has enough confirmations. If we are online, we send splice_locked. If we are disconnected, our
- * next channel_reestablish reports the lock. During the channel_reestablish exchange we postpone the lock, because it
- * is too late to report it in that message (BOLT 2, "Message Retransmission").
+ * Locks a splice once it has enough confirmations. If the peer is connected, we send splice_locked. If the peer is
+ * offline, our next channel_reestablish reports the lock. While we wait for the peer's channel_reestablish, we postpone
+ * locking, because it is too late to report the lock in our own channel_reestablish (BOLT 2, "Message Retransmission").
  */
 const lockWhenDeep = [
   { guard: and(['isSpliceDeep', online]), actions: 'sendLock' },
@@ -116,10 +122,10 @@ const abortIfFaulty = {
 } as const;
 
 /**
- * The transitions that apply until we send tx_signatures. Up to that point we may still abort the attempt and forget it
- * (BOLT 2, "The tx_abort Message").
+ * The transitions that apply until we send tx_signatures. Up to that point we may still abort the transaction and
+ * forget it (BOLT 2, "The tx_abort Message").
  *
- * An earlier attempt may confirm while we are signing an RBF attempt:
+ * While we are signing an RBF attempt, an earlier version of the transaction may confirm. We handle that as follows:
  * - For a splice, we keep signing. The peer may have signed already, and if we aborted, the peer would stay quiescent
  *   until splice_locked.
  * - For a dual-funded open, we abort. No quiescence is involved, and the RBF attempt must be abandoned before
@@ -129,9 +135,11 @@ const unsigned = {
   always: [{ guard: and(['isOpeningDecided', online]), ...abortUnsigned }, dropIfTooLate],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // If the peer is offline, we drop the attempt now. We send tx_abort later, when the peer mentions the attempt in
-    // channel_reestablish. A running node raises `abortSplice` at this stage only for dual funding, but older journals
-    // also contain the event for splices.
+    // If the peer is offline, we drop the unsigned transaction now. We send tx_abort later, when the peer names the
+    // transaction in channel_reestablish.
+    //
+    // At this stage, a running node raises `abortSplice` only for dual funding. For a splice, the event occurs here
+    // only when we replay an older journal.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -230,7 +238,8 @@ export const funding = channelSetup.createStateConfig({
             { guard: and([isInitiator, 'isSpliceConfirmed']), ...abortNegotiation },
             { guard: isInitiator, target: 'proposed', actions: 'proposeSplice' },
           ],
-          // We have not proposed our splice yet, so a tx_abort from the peer must refer to an earlier attempt.
+          // We have not proposed our splice yet, so a tx_abort from the peer can only refer to an earlier splice
+          // attempt. We echo the message and carry on with our splice.
           on: { tx_abort: echoOnce },
         },
         proposed: {
@@ -289,7 +298,7 @@ export const funding = channelSetup.createStateConfig({
         'and an open channel stays quiescent until it is finished. ' +
         '(BOLT 2, "Message Retransmission")',
       initial: 'awaitingCommitment',
-      // The peer may repeat its commitment_signed on a new connection.
+      // Ignore a duplicate commitment_signed. The peer may retransmit the message after reconnecting.
       on: { commitment_signed: {} },
       states: {
         awaitingCommitment: {
@@ -355,8 +364,9 @@ export const funding = channelSetup.createStateConfig({
           ],
           on: {
             tx_abort: echoOnce,
-            // A tx_init_rbf here means that the peer has dropped the current attempt. We cannot drop that attempt,
-            // because we have already sent tx_signatures. So we decline the new attempt.
+            // By sending tx_init_rbf now, the peer shows that it has abandoned the transaction being signed. We cannot
+            // abandon that transaction, because we have already sent tx_signatures. We therefore decline the RBF
+            // attempt.
             tx_init_rbf: { guard: 'isDualFundingPending', actions: ['sendAbort', 'noteEcho'] },
             tx_signatures: [
               refuse,

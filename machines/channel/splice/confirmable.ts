@@ -1,10 +1,10 @@
 /**
- * Checks that a splice is likely to confirm before we sign it. A signed splice cannot be canceled. Until it confirms,
- * it limits the channel's payments and blocks a mutual close.
+ * Before we sign a splice, we check that it is likely to confirm. A signed splice cannot be canceled. While
+ * unconfirmed, it limits the channel's payments and blocks a mutual close.
  *
- * These checks cannot cover the peer's witnesses, because the peer reveals its witnesses only after it has our
- * signature (BOLT 2, "The tx_signatures Message"). The peer could also broadcast the splice with different witnesses
- * that are oversized or invalid. We contain that risk by limiting HTLCs while a splice is pending.
+ * These checks cannot cover the peer's witnesses, because the peer reveals them only after receiving our signature
+ * (BOLT 2, "The tx_signatures Message"). The peer could also broadcast the splice with different witnesses that are
+ * oversized or invalid. We mitigate that risk by limiting HTLCs while a splice is pending.
  */
 import { addedBy, isSameOutpoint, type AddedInput, type Construction } from '../../interactive/construction.ts';
 import type { Fault } from '../../interactive/rules.ts';
@@ -22,8 +22,8 @@ export const MAX_PEER_SPLICE_WEIGHT = 30_000;
  */
 export const MAX_LOCKTIME_BLOCKS = 6;
 /**
- * The peer's feerate must be at least a quarter of our estimate for confirmation within one day. We leave this margin
- * because the peer's estimate may differ from ours, and its operator may be willing to wait longer.
+ * The peer's feerate must be at least a quarter of our estimate for confirmation within one day. We accept such a low
+ * feerate because the peer's estimate may differ from ours, and the peer's operator may be willing to wait longer.
  */
 export const PLAUSIBLE_TARGET_BLOCKS = 144;
 const PLAUSIBLE_PART = 1 / 4;
@@ -128,8 +128,8 @@ export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | und
 }
 
 /**
- * Returns whether the values that the node approved match the values in `dueCheck`. They can differ if the approval was
- * meant for an earlier, aborted attempt.
+ * Returns whether an approval covers the feerate, locktime and input that are currently awaiting approval (see
+ * `dueCheck`). A mismatch is possible if the approval was meant for an earlier splice that has since been aborted.
  */
 export function isDue(data: ChannelData, { feeratePerKw, locktime, coin }: SpliceCheck): boolean {
   const due = dueCheck(data);

@@ -1,7 +1,7 @@
 /**
  * While a splice is pending, a channel has several funding outputs, any of which may become final. A *view* is a copy
- * of the channel's data, adjusted as if one of those outputs were the only funding output (see `onSplice`). The code
- * that validates updates, signs commitments and classifies spends works on views, and so needs no special cases for
+ * of the channel's data, adjusted as if one of those outputs were the only funding output (see `onSplice`). We use
+ * views to validate updates, sign commitments and classify spends. That code therefore needs no special cases for
  * splices.
  */
 import { equals } from 'uint8arrays/equals';
@@ -39,9 +39,9 @@ export const lockedSplice = (data: ChannelData): Splice | undefined =>
   data.splices?.find(({ isLockedLocally, isLockedRemotely }) => isLockedLocally && isLockedRemotely);
 
 /**
- * Returns whether we are deferring the peer's splice_locked because a reorg has undone the splice's confirmations. The
- * peer has already discarded the old funding output, while we still need it. No commitment can be updated until the
- * splice has enough confirmations again.
+ * Returns whether we are deferring the peer's splice_locked because a reorg has undone the splice's confirmations. In
+ * this situation the peer has already discarded the old funding output, but we still need commitments for that output.
+ * The commitments therefore cannot be updated until the splice has enough confirmations again.
  */
 export const hasDeferredLock = ({ splices }: ChannelData): boolean =>
   splices?.some(({ isLockDeferred }) => isLockDeferred) === true;
@@ -59,7 +59,10 @@ export const feeOf = ({ amountSat, inputs, outputs }: Contribution): Sat =>
 export const capacityAfter = (data: ChannelData, { contribution, remoteContributionSat }: Splice): Sat =>
   capacityBefore(data) + contribution.amountSat + remoteContributionSat;
 
-/** Returns the channel reserve for `capacitySat`: 1% of the capacity, but at least the higher of both dust limits. */
+/**
+ * Returns the channel reserve for `capacitySat`. The reserve is 1% of the capacity, but never below either side's dust
+ * limit.
+ */
 export const reserveFor = (capacitySat: Sat, { local, remote }: NegotiatedChannel): Sat =>
   maxOf(capacitySat / 100n, maxOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
 
@@ -147,8 +150,8 @@ export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefin
 }
 
 /**
- * Returns the channel as it would be without any of its splices. The channel id and the static backup are both derived
- * from the original funding output.
+ * Returns the channel as it would be without any of its splices. This recovers the original funding output, which we
+ * need because the channel id and the static backup are derived from it.
  */
 export function onFirstFunding(data: ChannelData): ChannelData {
   const before = beforeLastSplice(data);
@@ -156,9 +159,9 @@ export function onFirstFunding(data: ChannelData): ChannelData {
 }
 
 /**
- * Returns one view of the channel for each funding output that needs commitment signatures. The current funding output
- * comes first, followed by the pending splices. Once both sides have locked a splice, only the view for that splice is
- * returned.
+ * Returns the channel's data once for each funding output that needs commitment signatures, adjusted to that output.
+ * The current funding output comes first, followed by the pending splices. Once both sides have locked a splice, the
+ * result contains only the entry for that splice.
  */
 export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedChannel[] {
   if (channel.splices === undefined) return [channel];
@@ -168,7 +171,8 @@ export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedCh
 }
 
 /**
- * An update must be valid for the current funding output and for every pending splice (BOLT 2, "Splice Completion").
+ * Checks `rule` for the current funding output and for every pending splice, and returns the first violation. An update
+ * must be valid for all of these funding outputs (BOLT 2, "Splice Completion").
  */
 export function violationOnAnyFunding(data: ChannelData, rule: (channel: NegotiatedChannel) => Verdict): Verdict {
   for (const channel of onEachFunding(negotiated(data))) {

@@ -62,8 +62,8 @@ function lockSplice(context: ChannelContext, isOnline: boolean): Step {
   const spliceTxid = spliceToLock(context)?.funding.txid;
   if (spliceTxid === undefined) return {};
   const message = { type: 'splice_locked', channelId: channelIdOf(data), spliceTxid } as const;
-  // Only one attempt can be locked, so clear the flag on all others. We may have locked a different attempt before a
-  // reorg.
+  // Clear `isLockedLocally` on all other RBF attempts of this splice, since only one attempt can be locked. We may have
+  // locked a different attempt before a reorg.
   const splices = splicesOf(data).map((each): Splice => ({
     ...each,
     isLockedLocally: equals(each.funding.txid, spliceTxid) || undefined,
@@ -99,7 +99,10 @@ function lockViolation({ data }: ChannelContext, { spliceTxid }: MessageOf<'spli
   return must(isKnown, 'splice_unknown', 'splice_locked for a pending splice', 'one for another transaction');
 }
 
-/** Switches the channel to the splice that both sides have locked. The other attempts can no longer confirm. */
+/**
+ * Switches the channel to the splice that both sides have locked. Discards the splice's other RBF attempts, which can
+ * no longer confirm.
+ */
 function completeSplice({ data }: ChannelContext): Step {
   const splice = lockedSplice(data);
   return splice === undefined ? {} : { data: onSplice(data, splice) };
@@ -117,14 +120,14 @@ function switchToSplice({ data }: ChannelContext): Step {
   return { data: { ...onSplice(data, splice), unlockedSplice: { splices, localSignatures, confirmation } } };
 }
 
-/** Returns to the previous funding output after a reorg has removed the last splice. */
+/** Switches the channel back to the previous funding output after a reorg has removed the last splice. */
 function undoSplice({ data }: ChannelContext): Step {
   const before = beforeLastSplice(data);
   return before === undefined ? {} : { data: before };
 }
 
 /**
- * Returns whether the channel was closed by a commitment, and we have no evidence of data loss. Such evidence could
+ * Returns true if a commitment closed the channel and there is no evidence that we have lost data. Such evidence could
  * come from the peer, or from the confirmed commitment itself.
  */
 const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: ChannelData): boolean =>
@@ -132,10 +135,13 @@ const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: Channel
   ending?.perCommitmentPoint !== undefined &&
   (ending.owner === 'remote' || ending.commitmentNumber === localCommitmentNumber);
 
-/** Returns whether a confirmed transaction spends the output of a splice that is not locked yet. */
+/** Returns whether a confirmed transaction spends the new funding output of a splice before the splice is locked. */
 const spendsSplice = (data: ChannelData, event: FundingSpent): boolean => spends(event, confirmedSplice(data)?.funding);
 
-/** Returns whether a deep reorg has replaced a locked splice with another spend of an earlier funding output. */
+/**
+ * Returns whether a confirmed transaction double-spends a locked splice, by spending a former funding output. This can
+ * happen only after a deep reorg has removed the splice.
+ */
 const spendsFormerFunding = (data: ChannelData, event: FundingSpent | SpliceFound): boolean =>
   data.confirmation === undefined && data.formerFundings?.some(({ funding }) => spends(event, funding)) === true;
 
@@ -194,8 +200,8 @@ export const lockingActions = {
   tellFundingChanged: tell(() => ({ type: 'fundingChanged' })),
   forgetResolution: always(() => ({ data: { ending: undefined, outputs: [] } })),
   /**
-   * Raises the spend event a second time, after the channel has switched to the spent funding output. The statechart's
-   * other regions can then recognize the spend.
+   * Raises the current event again. The event reports a spend of a funding output, and the channel has only just
+   * switched to that output. The statechart's other regions can recognize the spend only after the switch.
    */
   repeatSpend: tell(({ event }) => event),
   deferAnnouncement: step('announcement_signatures', deferAnnouncement),

@@ -1,10 +1,10 @@
 /**
- * Protects the peer's reserve after a splice. Core Lightning keeps the original reserve when the capacity grows, so we
- * cannot enforce a higher reserve as a protocol rule. A malicious peer could exploit this: it could open a small
- * channel, splice in, and later cheat with almost nothing at stake.
+ * Makes the peer keep an adequate channel reserve after a splice. If the reserve did not grow with the capacity, a
+ * malicious peer could open a small channel, splice in, and later cheat with almost nothing at stake.
  *
- * So we compute a reserve from the new capacity, and fail back any HTLC that would take the peer below that reserve.
- * The channel stays open.
+ * We cannot enforce a higher reserve as a protocol rule, because Core Lightning keeps the original reserve when the
+ * capacity grows. Instead we compute a reserve from the new capacity, and fail back any HTLC that would take the peer
+ * below that reserve. The channel stays open.
  */
 import { maxOf, minOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import type { HtlcRows } from '../../htlc/htlc-table.ts';
@@ -15,8 +15,8 @@ import { channelReserve, type ChannelPolicy } from '../policy.ts';
 import { onEachFunding, reserveFor } from './funding-views.ts';
 
 /**
- * Returns how far the peer's balance exceeds the reserve for the spliced capacity, after deducting the peer's pending
- * HTLCs. Returns undefined if the channel has no past or pending splice.
+ * Returns the peer's spare balance: its balance minus its pending HTLCs and its channel reserve. The reserve is
+ * computed from the capacity after the splice. Returns undefined if the channel has no past or pending splice.
  */
 function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelPolicy): Msat | undefined {
   if (channel.formerFundings === undefined && channel.splices === undefined) return undefined;

@@ -21,7 +21,10 @@ type Reestablish = MessageOf<'channel_reestablish'>;
  */
 const RETRANSMIT = 1;
 
-/** Returns the latest attempt if we have sent commitment_signed for it and still await the peer's tx_signatures. */
+/**
+ * Returns the latest splice or dual-funding transaction if signing is unfinished: we have sent commitment_signed, but
+ * have not received the peer's tx_signatures.
+ */
 function unfinishedSplice(data: ChannelData): Splice | undefined {
   const last = isOpeningDecided(data) ? undefined : attemptsOf(data).at(-1);
   return last?.remoteSignatures === undefined && last?.confirmation === undefined ? last : undefined;
@@ -63,8 +66,8 @@ export function namesUnknownSplice(data: ChannelData, { nextFunding }: Reestabli
 }
 
 /**
- * Returns whether the peer asks us to retransmit commitment_signed for the last attempt. A peer that lacks our
- * commitment_signed cannot have sent tx_signatures yet.
+ * Returns whether the peer asks us to retransmit commitment_signed for the latest splice. Such a peer cannot have sent
+ * tx_signatures yet, because it needs our commitment_signed first.
  */
 const lacksOurCommitment = (data: ChannelData, { nextFunding }: Reestablish): boolean =>
   nextFunding !== undefined &&
@@ -94,12 +97,11 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
-  // Once a funding transaction of a dual-funded channel has confirmed, we ignore a request to retransmit
-  // commitment_signed. The peer will drop its unfinished attempt when it sees the block, and may have sent
-  // channel_ready before our response would arrive.
+  // Ignore a request to retransmit commitment_signed once a dual-funding transaction has confirmed. The peer will stop
+  // signing when it sees the confirmation, and may send channel_ready before our retransmission could arrive.
   //
-  // The exception is when we already have the peer's tx_signatures. Core Lightning requests commitment_signed even in
-  // that case, and does not accept channel_ready until we retransmit our tx_signatures.
+  // However, we do respond if we already have the peer's tx_signatures. Core Lightning requests commitment_signed even
+  // in that case, and does not accept channel_ready until we retransmit our tx_signatures.
   if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {

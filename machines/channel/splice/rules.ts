@@ -46,8 +46,8 @@ export type Acceptance = MessageOf<'splice_ack' | 'tx_ack_rbf'>;
  */
 export const MAX_REPLACEMENTS = 10;
 /**
- * The maximum number of entries in `abortedSplices`. We must remember every attempt that was aborted after we signed a
- * commitment for it, so without a limit the stored channel could keep growing.
+ * The maximum number of entries in `abortedSplices`. Once we have signed a commitment for a splice, we must remember
+ * that splice even if it is aborted. Without a limit, repeated aborts could make the stored channel grow indefinitely.
  */
 export const MAX_ABORTED_SPLICES = 100;
 
@@ -95,12 +95,12 @@ function termsViolation({ data, htlcs }: ChannelContext, message: Proposal | Acc
 
 /** Returns our reason for declining the peer's proposal, or undefined if there is none. */
 export function proposalFault(channel: SplicedChannel, message: Proposal): Fault {
-  // The peer may not replace a splice that we initiated. We contribute nothing to the peer's RBF attempts, so the
+  // Decline the peer's RBF attempt if we initiated the splice. We contribute nothing to the peer's RBF attempts, so the
   // replacement would silently cancel our user's splice.
   if (splicesOf(channel.data).some(({ isInitiator }) => isInitiator))
     return 'the pending splice was begun by this node, which replaces it itself';
-  // Commitments use locktimes in the timestamp range. If a splice did too, a watchtower or a node restored from backup
-  // could mistake the splice for a commitment.
+  // Reject a locktime in the timestamp range, because commitments use that range. A watchtower or a node restored from
+  // backup could mistake such a splice for a commitment.
   if (message.locktime >= LOCKTIME_THRESHOLD) return `expected a block height as the locktime, got ${message.locktime}`;
   const { data } = channel;
   if (data.spliceRequest !== undefined) return 'both sides have asked for a replacement at once: try again';
@@ -145,9 +145,11 @@ function attemptFault({ data, environment: { policy } }: SplicedChannel, feerate
     return 'the funding transaction is not confirmed yet';
   if (confirmedSplice(data) !== undefined || splices.some((each) => each.isLockedLocally || each.isLockedRemotely))
     return 'the pending splice is already confirmed';
-  // We can lack the peer's tx_signatures if the splice confirmed before that message arrived, and a reorg then removed
-  // the splice. We must not start another attempt in that state. After a reconnection, the two sides could send
-  // different `next_funding` txids, and the mismatch would fail the channel (BOLT 2, "Message Retransmission").
+  // Do not start an RBF attempt while we lack the peer's tx_signatures for the previous attempt. Otherwise the two
+  // sides could send different `next_funding` txids after a reconnection, which would fail the channel
+  // (BOLT 2, "Message Retransmission").
+  //
+  // The signatures can be missing if the splice confirmed before they arrived, and a reorg then removed the splice.
   if (last !== undefined && last.remoteSignatures === undefined && checksSplices(policy))
     return `the signatures of the pending ${name} have not all arrived: reconnect first`;
   if (splices.length > MAX_REPLACEMENTS) return `a ${name} can be replaced at most ${MAX_REPLACEMENTS} times`;
@@ -214,7 +216,10 @@ export function withdrawableSat(channel: SplicedChannel): Sat {
   return maxOf(toSatFloor(balanceMsat - keptMsat), 0n);
 }
 
-/** Checks the transaction under construction. Returns the reason to abort it, or undefined if there is none. */
+/**
+ * Checks the transaction under construction. Returns the reason to abort, or undefined if the transaction is acceptable
+ * so far.
+ */
 export function constructionFault(channel: SplicedChannel): Fault {
   const { data } = channel;
   const { spliceConstruction, spliceRequest } = data;
@@ -225,8 +230,8 @@ export function constructionFault(channel: SplicedChannel): Fault {
   const amounts = { local: spliceRequest?.contribution.amountSat ?? 0n, remote: built.remoteContributionSat };
   const hasOutputs = (side: Side): boolean =>
     addedBy(built, side).outputs.length > ((side === 'local') === built.isInitiator ? 1 : 0);
-  // This check matters only when older journals are replayed. Under current rules, `transactionFault` has already
-  // rejected the peer's input.
+  // Reject inputs from the peer if our splice spends our own UTXOs. This check matters only when we replay an older
+  // journal. Under the current rules, `transactionFault` has already rejected such inputs.
   const hasOwnInputs =
     built.isInitiator && !isDualFundingPending(data) && (spliceRequest?.contribution.inputs.length ?? 0) > 0;
   if (hasOwnInputs && addedBy(built, 'remote').inputs.length > 0)
@@ -245,15 +250,15 @@ export function constructionFault(channel: SplicedChannel): Fault {
 }
 
 /**
- * Rejects a transaction with the same txid as an earlier attempt. We make an exception if the earlier attempt was
- * aborted, and we would now sign the same commitment as we did then.
+ * Rejects a transaction with the same txid as an earlier splice or dual-funding attempt. Repeating an aborted attempt
+ * is allowed only if we would sign the same commitment as before.
  *
  * A transaction does not show who contributed which input, and our funding key never changes. Without this check, the
- * peer could use those facts to steal from us:
- * 1. The peer adds our UTXOs to an attempt as if they were its own inputs.
+ * peer could therefore steal from us:
+ * 1. The peer adds our UTXOs to a transaction, pretending to own them.
  * 2. We sign a commitment that credits the value of those UTXOs to the peer. The peer then aborts.
- * 3. Later we contribute the same UTXOs ourselves, and sign an identical transaction. The commitment from step 2 is now
- *    valid.
+ * 3. Later we contribute the same UTXOs ourselves, and sign an identical transaction. The peer can now broadcast the
+ *    commitment from step 2.
  */
 function repetitionFault(data: ChannelData, txid: Txid, localContributionSat: Sat): Fault {
   const aborted = data.abortedSplices?.find((each) => equals(each.txid, txid));

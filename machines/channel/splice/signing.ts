@@ -16,7 +16,7 @@ import { isUndecided } from './funding-views.ts';
 import type { Splice } from './splice-data.ts';
 import { inputsOf, signingOf } from './transaction.ts';
 
-/** Returns the attempt whose signatures are being exchanged. */
+/** Returns the latest splice or dual-funding transaction. During signing, this is the transaction being signed. */
 export function lastSplice(data: ChannelData): Splice {
   const last = attemptsOf(data).at(-1);
   if (last === undefined) throw new RangeError('expected a splice');
@@ -48,8 +48,8 @@ function receiveSignatures({ data }: ChannelContext, message: MessageOf<'tx_sign
 }
 
 /**
- * Sends our tx_signatures, after which the transaction could confirm. In a dual-funded open, we therefore also record
- * the transaction as the channel's current funding transaction.
+ * Sends our tx_signatures. In a dual-funded open, also records the transaction as the channel's current funding
+ * transaction, because the transaction can confirm as soon as we have signed it.
  */
 function signSplice({ data }: ChannelContext): Step {
   const splice = lastSplice(data);
@@ -60,8 +60,8 @@ function signSplice({ data }: ChannelContext): Step {
 }
 
 /**
- * Broadcasts the latest fully signed splice. Does nothing if any of the channel's attempts, or a closing transaction,
- * has already confirmed.
+ * Broadcasts the latest fully signed splice or dual-funding transaction. Does nothing once any version of that
+ * transaction has confirmed, or once the channel has closed on chain.
  */
 function broadcastSplice({ data }: ChannelContext): Step {
   const splice = attemptsOf(data).findLast(({ remoteSignatures }) => remoteSignatures !== undefined);
@@ -91,7 +91,10 @@ function witnessesFault(data: ChannelData, { txid, witnesses }: MessageOf<'tx_si
   return stacks.every(signsAll) ? undefined : 'expected SIGHASH_ALL in each signature';
 }
 
-/** A wrong signature for the shared input fails the channel (BOLT 2, "The tx_signatures Message", in "Channel Splicing"). */
+/**
+ * Validates the peer's tx_signatures. If the signature for the shared input is invalid, we fail the channel
+ * (BOLT 2, "The tx_signatures Message", in "Channel Splicing").
+ */
 function signaturesViolation({ data }: ChannelContext, message: MessageOf<'tx_signatures'>): Verdict {
   const fault = witnessesFault(data, message);
   if (fault !== undefined) return new ChannelViolation('splice_witnesses', fault);

@@ -45,22 +45,29 @@ export interface SpliceConstruction {
   readonly remoteFundingPubkey: Uint8Array;
   readonly state: InteractiveState;
   readonly data: Construction;
-  /** The outpoint of the peer's newest input. Set until the node has looked up that outpoint on chain. */
+  /**
+   * The outpoint of the input that the peer added most recently. It is cleared once our node has looked up the outpoint
+   * on chain.
+   */
   readonly coin?: Funding | undefined;
-  /** The message that we will send once the node has looked up `coin`. If absent, we will send tx_complete. */
+  /**
+   * Our delayed reply to the peer's tx_add_input. We send the reply once our node has looked up the input (`coin`) on
+   * chain. If this field is absent, the reply is tx_complete.
+   */
   readonly answer?: Addition | undefined;
 }
 
 /**
- * The values in the peer's splice that the node checks against the chain. The first check covers the feerate and
- * locktime. Another check follows whenever the peer adds an input, with the input's outpoint in `coin`.
+ * The values that our node checks against the chain when the peer proposes a splice. The first check covers the feerate
+ * and locktime. We check again each time the peer adds an input, and `coin` is then the outpoint of that input.
  */
 export interface SpliceCheck extends Pick<SpliceRequest, 'feeratePerKw' | 'locktime'> {
   readonly coin?: Funding | undefined;
 }
 
 /**
- * The contents of the peer's tx_signatures: a witness for each of its inputs, and its signature for the shared input.
+ * The contents of the peer's tx_signatures: a witness for each of the peer's inputs, and the peer's signature for the
+ * shared input.
  */
 export interface SpliceSignatures {
   readonly witnesses: readonly Uint8Array[];
@@ -97,8 +104,9 @@ export interface Splice {
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
   /**
-   * Set if the peer's splice_locked arrived after a reorg had undone the confirmations that led us to lock the splice.
-   * We apply the peer's lock once the splice is deep enough again.
+   * Set while we defer the peer's splice_locked. This happens if we locked the splice, and a reorg then undid its
+   * confirmations before the peer's message arrived. We apply the peer's lock once the splice has enough confirmations
+   * again.
    */
   readonly isLockDeferred?: true | undefined;
   /** Set if an input of the splice was double-spent, in the block at `blockHeight`. */
@@ -128,7 +136,10 @@ export interface FormerFunding {
    * commitment once it is revoked.
    */
   readonly lastRemoteCommitmentNumber: number;
-  /** The reserve that each side required of the other. */
+  /**
+   * The channel reserves for this funding output. We required `localReserveSatoshis` of the peer, and the peer required
+   * `remoteReserveSatoshis` of us.
+   */
   readonly localReserveSatoshis: Sat;
   readonly remoteReserveSatoshis: Sat;
   /**
@@ -172,14 +183,17 @@ export interface SpliceData {
    */
   readonly splices?: readonly Splice[] | undefined;
   /**
-   * The attempts that were aborted after we signed a commitment for them. The list is cleared when a splice is locked.
-   * The aborted attempts spend the same funding output as that splice, so they can never confirm.
+   * The splice or dual-funding attempts that were aborted after we had signed a commitment for them. We clear the list
+   * when a splice is locked, because the aborted attempts conflict with the locked splice and can no longer confirm.
    */
   readonly abortedSplices?: readonly AbortedSplice[] | undefined;
   /** The funding outputs that splices have replaced, oldest first. */
   readonly formerFundings?: readonly FormerFunding[] | undefined;
   readonly unlockedSplice?: UnlockedSplice | undefined;
-  /** We have echoed a tx_abort when there was nothing to abort. Reset by each new attempt or connection. */
+  /**
+   * Set once we have echoed a tx_abort although there was nothing to abort. We then ignore further such messages.
+   * Cleared when the peer reconnects, or when a new splice or RBF attempt starts.
+   */
   readonly hasEchoedAbort?: true | undefined;
   readonly commitmentBatch?: CommitmentBatch | undefined;
 }

@@ -110,7 +110,10 @@ function notePeerInput(context: ChannelContext, message: MessageOf<'tx_add_input
   return { data: { spliceConstruction: { ...construction, coin, ...(answer && { answer }) } } };
 }
 
-/** Sends the response that was delayed while the node checked the peer's terms or input. */
+/**
+ * Sends our response to the peer's proposal or tx_add_input. We held this response back while the node checked the
+ * peer's message against the chain.
+ */
 function answerChecked(context: ChannelContext): Step {
   const { coin, answer, ...spliceConstruction } = constructionOf(context.data);
   if (coin === undefined) return { effects: [acceptance(context, 0n)] };
@@ -181,8 +184,9 @@ export const begin = (construction: SpliceConstruction): Step => advance(constru
 const construct = ({ data }: ChannelContext, event: InteractiveEvent): Step => advance(constructionOf(data), event);
 
 /**
- * Stores the completed transaction, and signs a version of the peer's current commitment that spends the new funding
- * output (BOLT 2, "The commitment_signed Message", in "Channel Splicing").
+ * Stores the completed transaction, and signs the peer's commitment for the new funding output. That commitment has the
+ * same number and HTLCs as the peer's current commitment (BOLT 2, "The commitment_signed Message", in "Channel
+ * Splicing").
  */
 function commitToSplice({ data, htlcs }: ChannelContext): Step {
   const { remoteFundingPubkey, data: built } = constructionOf(data);
@@ -229,13 +233,13 @@ function signsFirst(
 export const abortMessage = (data: ChannelData, reason: string): ChannelEffect =>
   send({ type: 'tx_abort', channelId: channelIdOf(data), data: printable(reason) });
 
-/** Forgets the attempt that is being negotiated. */
+/** Discards the splice or dual-funding attempt that is being negotiated. */
 export const dropNegotiation = (data: ChannelData, reason: string): Step =>
   dropped(data, { spliceRequest: undefined, spliceConstruction: undefined }, reason);
 
 /**
- * Reports an aborted attempt. If it was the only attempt of a dual-funded channel, the channel fails with the same
- * reason.
+ * Reports an aborted splice or dual-funding attempt. If a dual-funded channel is left without any funding transaction,
+ * fails the channel with `reason` instead.
  */
 function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string): Step {
   if ({ ...data, ...change }.openingAttempts?.length !== 0)
@@ -244,8 +248,9 @@ function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string
 }
 
 /**
- * Drops the last attempt. We have not sent tx_signatures for it, so it cannot confirm. We still record its txid in
- * `abortedSplices`, to prevent the theft described at `repetitionFault`.
+ * Drops the latest splice or dual-funding transaction. The transaction cannot confirm, because we have not sent
+ * tx_signatures. We still record the txid in `abortedSplices`, because the peer could misuse our commitment signature
+ * if we later signed the same transaction (see `repetitionFault`).
  */
 export function dropUnsigned(data: ChannelData, reason: string): Step {
   const attempts = withAttempts(data, attemptsOf(data).slice(0, -1));

@@ -19,13 +19,13 @@ import { must, type Verdict } from '../violation.ts';
 /** lnd, eclair and Runnel cap the commitment feerate at 10 sat/vB, unless their mempool's minimum feerate is higher. */
 export const USUAL_FEERATE_PER_KW = 2_500;
 /**
- * We expect an honest opener's commitment feerate to be at most this multiple of our fee estimate. Core Lightning, for
- * example, sets the commitment feerate to its own fee estimate, without the usual cap.
+ * We expect an honest opener's commitment feerate to be at most this multiple of our fee estimate. We cannot rely on
+ * the usual cap of 10 sat/vB: Core Lightning, for example, uses its uncapped fee estimate as the commitment feerate.
  */
 const ORDINARY_MULTIPLE = 2;
 /**
- * The lowest fee estimate that the limits in this file use. A lower estimate is raised to this value, so a channel
- * stores its estimate only if the estimate is higher.
+ * A floor for the fee estimate. The limits in this file treat any lower estimate as this value. A channel therefore
+ * needs to store its estimate only if the estimate is above the floor.
  */
 const MIN_ESTIMATE_PER_KW = USUAL_FEERATE_PER_KW / ORDINARY_MULTIPLE;
 /**
@@ -62,7 +62,10 @@ const ordinaryFeerate = (data: Estimated): number => ORDINARY_MULTIPLE * estimat
 /** Returns the highest commitment feerate that we propose automatically. */
 export const highestProposal = (data: Estimated): number => PROPOSED_MULTIPLE * ordinaryFeerate(data);
 
-/** Returns the upper limit for an increase of the commitment feerate. The limit applies to both sides. */
+/**
+ * Returns the highest value to which the commitment feerate may be raised. The limit applies both to our update_fee and
+ * to the peer's.
+ */
 export const highestFeerate = (data: Estimated, policy: ChannelPolicy): number =>
   boundsFees(policy)
     ? Math.min(TOLERATED_MULTIPLE * ordinaryFeerate(data), policy.maxFeeratePerKw)
@@ -79,18 +82,21 @@ export const highestPendingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData)
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
- * Returns the fee estimate that the channel should use, given the node's new estimate `feeratePerKw`. If the node's
- * estimate falls, we lower the channel's estimate no further than the commitment feerate. The opener may be slow to
- * reduce that feerate after a fee spike. In the meantime, a lower estimate would tighten the fee exposure limit and
- * could make us reject the opener's HTLCs.
+ * Returns the fee estimate that the channel should use, given the node's new estimate `feeratePerKw`.
+ *
+ * When fees fall, we do not lower the channel's estimate below the commitment feerate, because the opener may be slow
+ * to send update_fee. A lower estimate would tighten our limit on the commitment fee plus dust. With the commitment
+ * feerate still high, that limit could make us reject the opener's HTLCs.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, MIN_ESTIMATE_PER_KW, Math.min(estimateOf(data), highestPendingFeerate(data)));
 
 /**
- * Returns the fee exposure limit. It is the fee of an anchor commitment with `MAX_HTLCS` HTLCs at `ordinaryFeerate`,
- * plus the maximum dust exposure. A zero-fee commitment never reaches this limit: its only exposure is dust, and it
- * cannot hold enough dust HTLCs.
+ * Returns the limit on a commitment's fee exposure (fee plus dust). The limit is the sum of:
+ * - the fee of an anchor commitment with `MAX_HTLCS` HTLCs at `ordinaryFeerate`
+ * - the maximum dust exposure
+ *
+ * A zero-fee commitment is exposed only through dust, and cannot hold enough dust HTLCs to reach this limit.
  */
 export const exposureLimitMsat = (data: Estimated, policy: DustLimit): Msat =>
   toMsat(commitmentFee('anchors', ordinaryFeerate(data), MAX_HTLCS)) + policy.maxDustHtlcExposureMsat;
@@ -116,16 +122,19 @@ function exposureMsat(channel: NegotiatedChannel, htlcs: HtlcRows, update: Updat
 }
 
 /**
- * Returns the fee exposure limit for our own updates. If the feerate is above `ordinaryFeerate`, we allow ourselves
- * only half of the full limit. We leave the other half for the peer, because our only way to reject a peer's update is
- * to disconnect.
+ * Returns the limit on fee exposure (commitment fee plus dust) for our own updates. If the feerate is above
+ * `ordinaryFeerate`, we allow ourselves only half of the full limit. The other half is headroom for the peer's updates.
+ * If a peer's update exceeded the full limit, we could reject it only by disconnecting.
  */
 function ownLimitMsat(channel: NegotiatedChannel, policy: DustLimit, update: Update): Msat {
   const { feeratePerKw = highestPendingFeerate(channel) } = update;
   return exposureLimitMsat(channel, policy) / (feeratePerKw > ordinaryFeerate(channel) ? 2n : 1n);
 }
 
-/** Checks an update by one side against the fee exposure limit. */
+/**
+ * Checks that `update` keeps the fee exposure (commitment fee plus dust) within the limit. `by` is the side that sends
+ * the update.
+ */
 export function exposureViolation(
   channel: NegotiatedChannel,
   policy: ChannelPolicy,
@@ -141,8 +150,8 @@ export function exposureViolation(
 }
 
 /**
- * Returns whether the fee exposure is near its limit. While this is true, we fail back new incoming HTLCs to keep the
- * exposure below the limit.
+ * Returns whether the fee exposure (commitment fee plus dust) is near its limit. If so, we fail back new incoming HTLCs
+ * to keep the exposure below the limit.
  */
 export const isNearExposureLimit = (channel: NegotiatedChannel, policy: DustLimit, htlcs: HtlcRows): boolean =>
   exposureMsat(channel, htlcs, {}) > ownLimitMsat(channel, policy, {});

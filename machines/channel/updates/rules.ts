@@ -123,10 +123,12 @@ function offerViolationOn(
 }
 
 /**
- * Returns whether we offered an HTLC that is not yet in our own commitment. When we check whether the peer can afford
- * an update, we leave such HTLCs out of the commitment fee. The peer may have sent its update before it saw them.
- * BOLT 2, "Updating Fees: update_fee", describes this race. Rejecting the update would not help, since the peer would
- * retransmit the same update after every reconnection.
+ * Returns true for HTLCs that we have offered but that are not yet in our own commitment. The peer may not have seen
+ * these HTLCs yet.
+ *
+ * When we check whether the peer can afford an update, we leave these HTLCs out of the commitment fee. Otherwise we
+ * could reject an update just because it crossed with our HTLCs. The peer would then retransmit the same update after
+ * every reconnection. BOLT 2, "Updating Fees: update_fee", describes this race.
  */
 const isNewToPeer = ({ direction, state }: StateSums): boolean =>
   direction === 'offered' && stageOf(state, 'local') === 'before';
@@ -186,8 +188,8 @@ function addViolation(
         `the sender to keep at least ${keepMsat} msat`,
         ours.remoteMsat,
       ),
-    // We must enforce the fee exposure limit now. If we accepted the HTLC and failed it back later, the peer would
-    // already have our signature for a commitment that exceeds the limit.
+    // Enforce the limit on fee exposure (commitment fee plus dust) as soon as the HTLC arrives. Failing the HTLC back
+    // later would not help, because by then the peer would have our signature for a commitment that exceeds the limit.
     () => exposureViolation(channel, policy, htlcs, 'remote', { amountMsat: message.amountMsat }),
   );
 }

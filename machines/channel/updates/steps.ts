@@ -55,8 +55,8 @@ function refuseHtlc({ data, htlcs, environment }: ChannelContext, add: AddHtlcCo
 /**
  * Adds an HTLC that the peer offers (BOLT 2, "Adding an HTLC: update_add_htlc"). The caller has checked `addViolation`.
  *
- * We store the path key only if the channel has `option_route_blinding`. Older journals lack that feature, and
- * replaying them must still produce the same state.
+ * We store the path key only if the channel has `option_route_blinding`. This condition exists for older journals, in
+ * which the channel lacks that feature. Replaying such a journal must reproduce the original state, without path keys.
  */
 function receiveAdd({ data, htlcs }: ChannelContext, message: MessageOf<'update_add_htlc'>): Step {
   const { id, amountMsat, paymentHash, cltvExpiry, onionRoutingPacket } = message;
@@ -167,8 +167,8 @@ export function signedUpdates({ data, htlcs }: ChannelContext): ChannelEffect[] 
 }
 
 /**
- * Returns the messages for all our fulfills and fails that no commitment_signed covers yet. This includes HTLCs that we
- * decided to remove before the current connection began.
+ * Returns the messages for our unsigned fulfills and fails, meaning those not yet covered by a commitment_signed. This
+ * includes removals that we decided on before the current connection began.
  */
 export const waitingRemovals = ({ data, htlcs }: ChannelContext): ChannelEffect[] =>
   removalMessages(data, htlcs.inState('SENT_REMOVE_HTLC'));
