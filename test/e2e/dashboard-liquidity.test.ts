@@ -1,3 +1,5 @@
+/** A shop without coins buys channels in the browser, from a provider that it knows only by gossip. */
+
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -10,7 +12,6 @@ import type { TestMesh } from '../../src/devnet/testing/test-mesh.ts';
 import { topologyOf } from '../../src/devnet/topology/topology.ts';
 import { describeInBrowser, startBrowser, Visitor } from '../harness/browser.ts';
 import { compilePrograms } from '../harness/cluster/programs.ts';
-/** A shop without coins buys channels in the browser, from a provider that it knows only by gossip. */
 import { submits } from '../harness/owner.ts';
 
 /** `./scripts/screenshots` names a folder. */

@@ -1,5 +1,6 @@
-import { formatSat } from '../../common/amounts.ts';
 /** Renders backups for people. */
+
+import { formatSat } from '../../common/amounts.ts';
 import { harmless, list, table, time } from '../../common/text.ts';
 import type { Output } from '../../features/all/contract.ts';
 

@@ -1,5 +1,6 @@
-import { formatSat } from '../../common/amounts.ts';
 /** Renders the reason for a channel's end, and the transactions of its end, for people. */
+
+import { formatSat } from '../../common/amounts.ts';
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 

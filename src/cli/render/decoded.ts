@@ -1,5 +1,6 @@
-import { grouped } from '../../common/amounts.ts';
 /** Renders the fields of messages and events for people. */
+
+import { grouped } from '../../common/amounts.ts';
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 

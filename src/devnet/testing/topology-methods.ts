@@ -1,5 +1,6 @@
-import { formatSat } from '../../common/amounts.ts';
 /** Gives both kinds of mesh their methods for the topology: it checks what a test passes, and names the nodes. */
+
+import { formatSat } from '../../common/amounts.ts';
 import {
   channelSchema,
   checked,

@@ -1,5 +1,6 @@
-import { formatMsat } from '../../../common/amounts.ts';
 /** Remembers on a request that it is being paid for. So its handler finds the meter, and no second price charges it. */
+
+import { formatMsat } from '../../../common/amounts.ts';
 import { formatPrice } from '../../../common/currencies.ts';
 import { PaywallError } from '../errors.ts';
 import { costOf, type Tariff } from '../prices.ts';

@@ -1,5 +1,6 @@
-import { grouped } from '../../../common/amounts.ts';
 /** Offers the actions that only the server of a cluster has: on its processes and chain. */
+
+import { grouped } from '../../../common/amounts.ts';
 import { MAX_BLOCKS } from '../../../devnet/cluster/choices.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { go } from '../api/location.ts';

@@ -1,5 +1,6 @@
-import { formatMsat } from '../../../common/amounts.ts';
 /** Settles, cancels and refunds invoices. */
+
+import { formatMsat } from '../../../common/amounts.ts';
 import { msatOf } from '../../../common/short-amounts.ts';
 import { ApiFailure } from '../api/failure.ts';
 import { isForeign, nameOfNode } from '../api/server.ts';

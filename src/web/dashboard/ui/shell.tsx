@@ -1,5 +1,6 @@
-import { effect, signal } from '@preact/signals';
 /** Shows the frame around every view: the links, the state of the node, and the node's name. */
+
+import { effect, signal } from '@preact/signals';
 import { labelOf } from '../../../devnet/cluster/choices.ts';
 import { formatRoute, type View } from '../../../devnet/cluster/dashboard-route.ts';
 import { connection } from '../api/events.ts';

@@ -1,6 +1,7 @@
+/** What the overview lists. */
+
 import { expect, it } from 'vitest';
 import { contract } from '../../../../src/features/all/contract.ts';
-/** What the overview lists. */
 import { refundStatusOf } from '../../../../src/web/dashboard/lib/refunds.ts';
 import { activityOf, type Recent } from '../../../../src/web/dashboard/views/overview/activity.ts';
 

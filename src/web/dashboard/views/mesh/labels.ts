@@ -1,9 +1,10 @@
+/** Decides which names and numbers the picture has room for. What is selected or on a route comes first. */
+
 import { toSatFloor, type Msat } from '../../../../../protocols/units.ts';
 import { formatWholeSat } from '../../../../common/short-amounts.ts';
 import { endsOf, pointAlong, pointOf, radiusOf, shapeScaleOf, type Ends } from './geometry.ts';
 import { around, beside, crosses, LabelBoard, type Label, type Line, type Measure } from './label-board.ts';
 import type { PlacedChannel, PlacedNode } from './layout.ts';
-/** Decides which names and numbers the picture has room for. What is selected or on a route comes first. */
 import { titleOf } from './model.ts';
 import type { Scene } from './scene.ts';
 

@@ -1,3 +1,8 @@
+/**
+ * Places the nodes. A small mesh is stretched to fill the canvas, and a larger one is laid out by d3's forces. The code
+ * that draws also advances the forces, so that nothing moves without being drawn.
+ */
+
 import {
   forceCollide,
   forceLink,
@@ -11,10 +16,6 @@ import {
 } from 'd3-force';
 import type { NodeColour } from '../../lib/node-colour.ts';
 import { arrangement, type Pair } from './arrangement.ts';
-/**
- * Places the nodes. A small mesh is stretched to fill the canvas, and a larger one is laid out by d3's forces. The code
- * that draws also advances the forces, so that nothing moves without being drawn.
- */
 import { FEW_NODES, marginOf, MAX_FIT, shapeScaleOf, textScaleOf, type Point } from './geometry.ts';
 import { coloursOf, realNodes, type Mesh, type MeshChannel, type MeshNode } from './model.ts';
 

@@ -1,9 +1,10 @@
+/** Joins a node's latest payments, receipts and forwards into one list, in which nodes have their names. */
+
 import type { Msat } from '../../../../../protocols/units.ts';
 import { isPayeeHidden } from '../../../../api/hidden-payee.ts';
 import { formatMsat } from '../../../../common/amounts.ts';
 import { msatOf } from '../../../../common/short-amounts.ts';
 import type { Output } from '../../api/types.ts';
-/** Joins a node's latest payments, receipts and forwards into one list, in which nodes have their names. */
 import { refundStatusOf } from '../../lib/refunds.ts';
 import { harmless, nameOr } from '../../lib/text.ts';
 
