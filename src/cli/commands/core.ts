@@ -306,7 +306,7 @@ export const coreCommands = [
   }),
   commands({
     topic: { word: 'access', title: 'Access' },
-    groups: { token: 'Make, list and revoke tokens with limits, for shops, apps and Prometheus' },
+    groups: { token: 'Make, list and revoke restricted tokens, for shops, apps and Prometheus' },
     entries: {
       createtoken: { text: ({ token }) => token },
       tokens: { text: renderTokens },

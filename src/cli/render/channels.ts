@@ -58,7 +58,7 @@ function stateOf(channel: Output<'channels'>['channels'][number]): string {
   const { closing, error, zeroConf, waitsForFunding, splice } = channel;
   const state = lifecycleText(channel.state);
   if (channel.doubt !== undefined && !closing?.confirmations)
-    return `${state} (state ${channel.doubt === 'unconfirmed' ? 'unverified' : channel.doubt})`;
+    return `${state} (state ${channel.doubt === 'unconfirmed' ? 'unverified' : 'possibly stale'})`;
   if (channel.state === 'normal' && error === undefined && zeroConf !== undefined && zeroConf !== 'confirmed')
     return `${state} (funding ${zeroConf})`;
   if (waitsForFunding === true && error === undefined) return `${state} (funding unconfirmed)`;

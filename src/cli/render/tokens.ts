@@ -1,4 +1,4 @@
-/** Renders tokens with limits for people. */
+/** Renders restricted tokens for people. */
 import { formatMsat } from '../../common/amounts.ts';
 import { table, time } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
@@ -16,7 +16,7 @@ export function renderTokens({ tokens }: Output<'tokens'>): string {
       budget && formatMsat(budget.leftMsat),
       expired ? 'has expired' : (time(expiresAt) ?? 'never'),
     ]),
-    'No tokens with limits; `runnel token create --can read` makes one.',
+    'No restricted tokens; `runnel token create --can read` makes one.',
   );
 }
 

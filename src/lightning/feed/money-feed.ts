@@ -10,7 +10,7 @@ export interface NewEntry {
   readonly type: string;
   /** The payment hash or the txid. */
   readonly subject: Uint8Array;
-  /** The token with limits that made the payment. */
+  /** The restricted token that made the payment. */
   readonly tokenId?: number | undefined;
   readonly amountMsat?: Msat | undefined;
   /** A copy of the subject, if its own rows may change or go. */

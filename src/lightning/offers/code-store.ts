@@ -10,7 +10,7 @@ export interface Code<State extends string = string> {
   readonly state: State;
   /** The owner's name for the code. */
   readonly label: string | undefined;
-  /** The token with limits that made the code, or undefined for the one that may do all. */
+  /** The restricted token that made the code, or undefined for the one that may do all. */
   readonly tokenId: number | undefined;
   readonly createdAtMs: number;
   readonly expiresAtMs: number | undefined;

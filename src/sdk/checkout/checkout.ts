@@ -67,7 +67,9 @@ export function checkout({ name, path = CHECKOUT_PATH, ordersPerMinute = {}, ...
   if (!/^(\/[\w.~-]+)+\/?$/.test(path))
     throw new PaywallError('paywall_option', `path: expected a path such as /checkout; got ${path}`);
   const prefix = path.replace(/\/$/, '');
-  const onProblem = options.onProblem ?? (({ message }: Error) => process.emitWarning(message, 'CheckoutWarning'));
+  const onProblem =
+    options.onProblem ??
+    (({ message, code }: PaywallError) => process.emitWarning(message, { type: 'CheckoutWarning', code }));
   const checked = checkOptions({ ...options, onProblem, challengesPerMinute: ordersPerMinute });
   const [seller, proxies] = [new Seller(checked), new Proxies(checked.proxies)];
   const rate = new ChallengeRate(systemClock, checked.challengesPerMinute);

@@ -97,7 +97,7 @@ export class Seller {
     if (invoice.unpayable !== true || systemClock.now() < this.#warnedAtMs + WARNING_MS) return invoice;
     this.#warnedAtMs = systemClock.now();
     const reason = `${invoice.inboundWarning}${await this.#minimumNote(invoice.amountMsat)}`;
-    onProblem(new PaywallError('paywall_node', `the node at ${place} turns a buyer away: ${reason}`));
+    onProblem(new PaywallError('paywall_node', `the node at ${place} cannot serve a buyer: ${reason}`));
     return invoice;
   }
 

@@ -89,7 +89,7 @@ function connect({ stream, probe }: EventSource, withToken: string): () => void 
   const attempt = (): void => {
     send('GET', probe).then(
       () => tasks.isStopped || open(),
-      // The server knows a token with limits that may not read this path, and sends it the events that it may hear.
+      // The server knows a restricted token that may not read this path, and sends it the events that it may hear.
       (error) => tasks.isStopped || (error instanceof ApiFailure && error.code === 'right_missing' ? open() : later()),
     );
   };

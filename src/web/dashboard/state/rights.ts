@@ -8,7 +8,7 @@ import type { MethodName, Output } from '../api/types.ts';
 
 const known = signal<{ readonly of: string; readonly rights: Output<'showtoken'> } | undefined>(undefined);
 
-/** Returns undefined until the node has answered. Clusters and towers have no tokens with limits. */
+/** Returns undefined until the node has answered. Clusters and towers have no restricted tokens. */
 export function rights(): Output<'showtoken'> | undefined {
   if (served.value?.kind !== 'node') return { all: true };
   return known.value?.of === token.value ? known.value?.rights : undefined;

@@ -12,7 +12,7 @@ export interface Page {
   readonly title: string;
   /** The page comes before the core's pages of its section. */
   readonly isFirst?: true;
-  /** No token with limits may see the page. */
+  /** No restricted token may see the page. */
   readonly isForOwner?: true;
   /** The page is about other programs, which cannot reach a node of the playground. */
   readonly notInPlayground?: true;

@@ -9,7 +9,7 @@ interface Watching {
 }
 
 /**
- * Returns a function that loads what a node has to do with towers. Most nodes are no tower, and a token with limits may
+ * Returns a function that loads what a node has to do with towers. Most nodes are no tower, and a restricted token may
  * see neither list. So what the node has refused once is left out, and not asked for again.
  */
 export function towerLoads(client: NodeClient): (abort: AbortSignal) => Promise<Watching> {
