@@ -61,6 +61,12 @@ it("adds up to a new shop's balance, with the price of its channel and the fee o
   expect(refundStatusOf({ ...sale, refundedMsat: '1712000' })).toBe('partly refunded');
 });
 
+it('does not call a sale refunded while the price of its channel is still owed', () => {
+  const sale = { paidMsat: '1000000000', liquidityFeeMsat: '9000000' };
+  expect(refundStatusOf({ ...sale, refundedMsat: '991000000' })).toBe('partly refunded');
+  expect(refundStatusOf({ ...sale, refundedMsat: '999990000' })).toBe('refunded');
+});
+
 it("tells a payer's message from the node's own description", () => {
   const paid = { ...invoice, status: 'paid', label: undefined, description: undefined } as const;
   const invoices = [
