@@ -192,4 +192,14 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.find('row', /^unconfirmed withdrawal/).waitFor();
     expect((await alice.transactions({ limit: 1 })).transactions).toMatchObject([{ outSat, feeSat }]);
   });
+
+  it('offers to send, open and close on the mesh, with nothing selected', SLOW, async () => {
+    await visitor.goTo('#/mesh');
+    await visitor.clicks('button', 'Close a channel');
+    const buttons = await visitor.page.locator('.mesh-actions > button').allTextContents();
+    expect(buttons).toEqual(['Send', 'Open …', 'Close a channel …']);
+    await visitor.clicks('button', 'Close the channel');
+    await visitor.sees('Closing the channel with bob');
+    await expect.poll(async () => (await alice.channel({ channel: 'bob' })).state).toBe('closing');
+  });
 });

@@ -143,7 +143,7 @@ const places: readonly (readonly [hash: string, heading: RegExp])[] = [
   ['#/connections', /^Wallet apps$/],
   ['#/webhooks', /^Webhooks$/],
   ['#/trade', /^Sold by route$/],
-  ['#/streams', /^Streams$/],
+  ['#/streams', /^Stream channels$/],
   ['#/charts', /^Statecharts$/],
   ['#/chart/htlc', /^HTLC$/],
 ];

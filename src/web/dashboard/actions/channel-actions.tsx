@@ -4,7 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { DOUBT_WARNINGS } from '../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { isForeign, nameOfNode, nodeClient } from '../api/server.ts';
-import { clusterMesh, isPlayground } from '../api/server.ts';
+import { clusterMesh, isCluster, isPlayground } from '../api/server.ts';
 import type { NodeClient } from '../api/types.ts';
 import { nameOr, satText, shortId } from '../lib/text.ts';
 import { Check, Field, Form, FormAction } from '../ui/action.tsx';
@@ -36,15 +36,16 @@ export function OpenChannel(props: {
   readonly client: NodeClient;
   readonly nodeId?: string;
   readonly name?: string;
+  readonly button?: string;
   readonly class?: string;
 }) {
-  const { client, name } = props;
+  const { client, name, button = 'Open channel' } = props;
   return (
     <SpendAction
       client={client}
       needs="open"
       title={name === undefined ? 'Open a channel' : `Open a channel with ${name}`}
-      button="Open channel"
+      button={button}
       class={props.class}
       quote={async (fields) => {
         const terms = {
@@ -178,9 +179,10 @@ export function ForceClose(props: Closing) {
   );
 }
 
-/** Lets the user choose any open channel of a cluster, and the node that closes it. */
+/** Lets the user choose any open channel, and in a cluster also the node that closes it. */
 export const CloseAnyChannel = () => (
   <DialogButton
+    needs="close"
     title="Close a channel"
     button={
       <>
@@ -198,7 +200,8 @@ function ChannelChoice() {
   const client = nodeClient(actor.value);
   const loader = useLoader(
     `open channels ${actor.value}`,
-    async (abort) => (actor.value === undefined ? [] : (await client.call('channels', {}, abort)).channels),
+    async (abort) =>
+      isCluster.value && actor.value === undefined ? [] : (await client.call('channels', {}, abort)).channels,
     () => false,
   );
   const open = (loader.data.value ?? [])
@@ -211,18 +214,20 @@ function ChannelChoice() {
   const channel = open.find(({ channelId }) => channelId === chosen.value) ?? open[0];
   return (
     <div class="stack">
-      <div class="field">
-        <label for="field-closer">Closing node</label>
-        <select
-          id="field-closer"
-          value={actor.value}
-          onChange={({ currentTarget }) => (actor.value = currentTarget.value)}
-        >
-          {names.map((name) => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-      </div>
+      {isCluster.value && (
+        <div class="field">
+          <label for="field-closer">Closing node</label>
+          <select
+            id="field-closer"
+            value={actor.value}
+            onChange={({ currentTarget }) => (actor.value = currentTarget.value)}
+          >
+            {names.map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </select>
+        </div>
+      )}
       <div class="field">
         <label for="field-channel">Channel with</label>
         <select

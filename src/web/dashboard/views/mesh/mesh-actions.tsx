@@ -1,24 +1,25 @@
 import { withResolvers } from '../../../../common/runtime/with-resolvers.ts';
-import { CloseAnyChannel } from '../../actions/channel-actions.tsx';
+import { CloseAnyChannel, OpenChannel } from '../../actions/channel-actions.tsx';
 import { isPreparing } from '../../actions/cluster-actions.tsx';
 import { msatField, type Fields } from '../../actions/fields.ts';
+import { Send } from '../../actions/payment-actions.tsx';
 import { outcomeOf } from '../../actions/spending.ts';
 import { AddChannel, NodeChoice } from '../../actions/topology-actions.tsx';
 import { onEvent } from '../../api/events.ts';
 import { ApiFailure } from '../../api/failure.ts';
 import { go, route } from '../../api/location.ts';
-import { nodeClient } from '../../api/server.ts';
+import { isCluster, nodeClient } from '../../api/server.ts';
 import { Field, FormAction } from '../../ui/action.tsx';
 import { toast } from '../../ui/toasts.tsx';
 import { placeOf } from './chosen-payment.ts';
 
-/** The everyday actions of a cluster, which need no selection. */
+/** The everyday actions, which need no selection. */
 export function MeshActions() {
   if (isPreparing()) return null;
   return (
     <div class="buttons mesh-actions">
-      <Pay />
-      <AddChannel />
+      {isCluster.value ? <Pay /> : <Send client={nodeClient()} />}
+      {isCluster.value ? <AddChannel /> : <OpenChannel client={nodeClient()} button="Open …" />}
       <CloseAnyChannel />
     </div>
   );

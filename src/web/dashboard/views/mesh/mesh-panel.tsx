@@ -4,7 +4,7 @@ import { formatRoute } from '../../../../devnet/cluster/dashboard-route.ts';
 import { CloseChannel, ConnectPeer, ForceClose, OpenChannel } from '../../actions/channel-actions.tsx';
 import { NodeControls, StartCheat } from '../../actions/cluster-actions.tsx';
 import { LinkControl, LinkShapeControl } from '../../actions/link-actions.tsx';
-import { InvoiceAndPay, Keysend, Send } from '../../actions/payment-actions.tsx';
+import { InvoiceAndPay, Keysend } from '../../actions/payment-actions.tsx';
 import { Receive } from '../../actions/receive-actions.tsx';
 import { RemoveChannels, RemoveNode } from '../../actions/topology-actions.tsx';
 import { clusterMesh, isCluster, nodeClient } from '../../api/server.ts';
@@ -62,7 +62,6 @@ function NodePanel({ node, mesh }: { readonly node: MeshNode; readonly mesh: Mes
       {node.isOwn ? (
         <div class="buttons">
           <Receive client={nodeClient()} />
-          <Send client={nodeClient()} />
         </div>
       ) : (
         <ActOn node={node} />

@@ -78,7 +78,7 @@ export function MeshPage() {
         <p class="muted">
           {counted(realNodes(mesh).length, 'node')}, {counted(mesh.channels.size, 'channel')}
         </p>
-        {isCluster.value && <MeshActions />}
+        <MeshActions />
         <div class="end buttons">
           <button type="button" aria-expanded={hasLists} onClick={toggleLists}>
             Find

@@ -71,7 +71,7 @@ export function Streams() {
   return (
     <>
       <div class="page-head">
-        <h1>Streams</h1>
+        <h1>Stream channels</h1>
         <p class="muted">Unidirectional (Spilman) channels, in which a payment is one signature</p>
         <label class="check end">
           <input
