@@ -65,3 +65,10 @@ describe('a signature', () => {
     expect(writeInvoiceRequest(request)).toBe(vector.bolt12);
   });
 });
+
+it.each([
+  ['lno1qqb', 'The offer has an invalid bech32 character at position 7.'],
+  ['lno1qQ', 'The offer mixes upper and lower case.'],
+  ['lni1qq', 'The offer does not begin with lno1.'],
+  ['lno1p', 'The offer is cut off, or has an extra character.'],
+])('says what is wrong with the text %s', (text, message) => expect(() => readOffer(text)).toThrow(message));
