@@ -25,3 +25,7 @@ it('the HTTP reference has one section for each method, with its route and all i
     for (const field of Object.keys(input.shape)) expect(own[0]).toMatch(new RegExp(`^\\| \`${field}\\??\``, 'm'));
   }
 });
+
+it('the introduction says that the examples use placeholders', () => {
+  expect(pages['README.md']).toContain('are placeholders');
+});

@@ -87,7 +87,8 @@ const indexPage = (chapters: { title: string; file: string; own: Operation[] }[]
   '```\nAPI=http://127.0.0.1:9737\nAUTH="Authorization: Bearer $(cat ~/.runnel/api-token)"\ncurl -H "$AUTH" "$API/v1/info"\n```',
   "[The API guide](../../building/api.md) explains tokens, pagination, idempotency and the TypeScript client. A method's name\n" +
     'is also its name in that client. [Objects](objects.md) describes the responses that several methods share.',
-  '- A field with `?` after its name is optional.\n' +
+  '- The ids, hashes, addresses and invoices in the examples are placeholders. Replace them with your own.\n' +
+    '- A field with `?` after its name is optional.\n' +
     '- An amount is a decimal string, in the unit that ends the name of its field.\n' +
     '- Each time in a response is repeated in ISO 8601: `createdAt` comes with `createdAtIso`. The tables omit those fields.\n' +
     '- A failed request has a status of 400 or above, and an [Error](objects.md#error) as its body.',
