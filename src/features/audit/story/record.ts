@@ -94,7 +94,7 @@ export class StoryRecord {
     };
     if (event.type === 'blockConnected') this.#spends.push(...(event.transactions ?? []));
     if (payments.failed !== known.payments.failed)
-      this.#marks.add({ sequence, kind: 'failure', label: 'payment failed' });
+      this.#marks.add({ sequence, kind: 'failure', label: 'attempt failed' });
     for (const mark of marksBetween(before, snapshot)) this.#marks.add({ sequence, ...mark });
     // A restored channel has no balances before its end shows them.
     if (data.isRecovered && data.fundingSpend === undefined) return;

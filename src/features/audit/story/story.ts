@@ -175,7 +175,7 @@ function paymentsText(facts: ChannelFacts): string | undefined {
   const made = listed([paid(NAMES.node, NAMES.peer, offered), paid(NAMES.peer, NAMES.node, received)]);
   const none =
     data.fundingSpend === undefined ? 'no payment was completed' : 'no payment was completed before the close';
-  const failures = failed.count > 0 ? `; ${counted(failed.count, 'payment')} failed` : '';
+  const failures = failed.count > 0 ? `; ${counted(failed.count, 'attempt')} failed` : '';
   return sentence(`${since}${made === '' ? none : made}${failures}`);
 }
 

@@ -308,7 +308,7 @@ it.each([
 it('a plot of 100,000 entries stays small, and keeps its end and its rare marks', () => {
   const marks = new Thinned<{ sequence: number; label: string }>(100, ({ label }) => label);
   for (let sequence = 0; sequence < 100_000; sequence++)
-    marks.add({ sequence, label: sequence === 777 ? 'splice in' : 'payment failed' });
+    marks.add({ sequence, label: sequence === 777 ? 'splice in' : 'attempt failed' });
   expect(marks.items.length).toBeLessThanOrEqual(100);
   expect([marks.items[0], marks.items.at(-1)?.sequence]).toEqual([{ sequence: 777, label: 'splice in' }, 99_999]);
 });
