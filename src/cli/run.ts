@@ -82,8 +82,7 @@ async function callAndPrint(command: MethodCommand, call: Call<unknown>): Promis
     call.note(`written to ${harmless(call.out)}\n`);
     call.warned(output);
   } else {
-    const nodeIds = call.json ? undefined : command.nodeIds?.(output);
-    call.print(call.name, output as never, nodeIds && (await lookUpAliases(call.client, nodeIds)));
+    call.print(call.name, output as never, call.json ? undefined : await lookUpAliases(call.client, command, output));
   }
   await call.printQr(output);
   command.after?.(output, call);

@@ -61,7 +61,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
 
   /** Resolves when the tower has the penalty of every commitment that mallory has revoked since it was added. */
   const caughtUp = () =>
-    expect.poll(() => runnel('towers'), patiently).toMatch(/state +covering\n +last updated +[0-4]\.\d s ago/);
+    expect.poll(() => runnel('towers'), patiently).toMatch(/state +watching\n +last updated +[0-4]\.\d s ago/);
 
   /** Waits for transactions, mines a block, and returns those that it holds beside its coinbase. */
   async function intoBlock(): Promise<Transaction[]> {
@@ -122,7 +122,7 @@ describe.skipIf(lnd.path === undefined || bitcoind === undefined)("lnd's tower",
     await bob.restart();
     await usable();
     await pay(1_000_000n, SESSION_UPDATES / 2);
-    expect(await runnel('towers')).toMatch(/state +away/);
+    expect(await runnel('towers')).toMatch(/state +offline/);
     await tower.start();
     await caughtUp();
     expect(lndHas(/State update \d+ accepted/g)).toBe(SESSION_UPDATES + 40);

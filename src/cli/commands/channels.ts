@@ -15,13 +15,21 @@ import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
 import { followChannel, followSplice } from '../follow.ts';
 import { CLOSES } from '../links.ts';
 import { renderClose } from '../render/channels.ts';
+import { fullNodeName } from '../render/names.ts';
 import { contributionFacts, renderBegunSplice } from '../render/splices.ts';
 import { readSplice } from '../splice-words.ts';
 import { satFromText } from '../verbs.ts';
 
 export const open: CommandOf<'open'> = {
-  text: ({ channelId, fundingOutpoint, dualFunding, warning }) =>
-    list({ channel: channelId, funding: fundingOutpoint, ...contributionFacts(dualFunding), warning }),
+  text: ({ channelId, fundingOutpoint, dualFunding, warning }, peers) =>
+    list({
+      channel: channelId,
+      funding: fundingOutpoint,
+      peer: peers?.get(channelId),
+      ...contributionFacts(dualFunding),
+      warning,
+    }),
+  peerName: fullNodeName,
   fee: ({ amountSat, feeratePerKw }) => ({ action: 'open', amountSat, feeratePerKw }),
   options: {
     wait: {

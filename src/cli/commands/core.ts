@@ -26,6 +26,7 @@ import { renderCode } from '../render/codes.ts';
 import { renderFeed } from '../render/feed.ts';
 import { renderSignature, renderSigner } from '../render/messages.ts';
 import { renderMoment } from '../render/moment.ts';
+import { shortNodeName } from '../render/names.ts';
 import {
   briefInfo,
   renderConnected,
@@ -44,7 +45,7 @@ import {
   renderPayout,
   renderPayouts,
 } from '../render/offers.ts';
-import { briefOverview, renderForwards, renderOverview } from '../render/overview.ts';
+import { briefForwards, briefOverview, renderForwards, renderOverview } from '../render/overview.ts';
 import {
   briefPayment,
   hopIds,
@@ -53,8 +54,9 @@ import {
   renderOrder,
   renderPayment,
   renderPayments,
+  renderResolvedInvoice,
 } from '../render/payments.ts';
-import { renderPending } from '../render/pending.ts';
+import { briefPending, renderPending } from '../render/pending.ts';
 import { renderProbes } from '../render/probes.ts';
 import { renderRate } from '../render/rates.ts';
 import { renderDnsRecord, renderReceive } from '../render/receive.ts';
@@ -162,7 +164,7 @@ export const coreCommands = [
       setpolicy: { text: renderPolicies },
       quiesce: { text: renderQuiescent },
       close,
-      pending: { text: renderPending },
+      pending: { text: renderPending, brief: briefPending },
     },
   }),
   commands({
@@ -177,8 +179,8 @@ export const coreCommands = [
       invoices,
       order: { text: renderOrder, after: noteInbound },
       holdinvoice: { text: renderInvoice, after: noteInbound },
-      settleinvoice: { text: renderInvoice },
-      cancelinvoice: { text: renderInvoice },
+      settleinvoice: { text: renderResolvedInvoice },
+      cancelinvoice: { text: renderResolvedInvoice },
       refund,
     },
   }),
@@ -268,7 +270,7 @@ export const coreCommands = [
       probe,
       probes: { text: renderProbes },
       graph: { text: renderGraph },
-      forwards: { text: renderForwards, options: { csv } },
+      forwards: { text: renderForwards, brief: briefForwards, peerName: shortNodeName, options: { csv } },
     },
   }),
   commands({

@@ -9,10 +9,10 @@ import { lifecycleText, renderChanges, renderState } from '../../common/state-te
 import { list, paragraph, section, table, time, type Cell } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { msatCell, satCell } from './cells.ts';
-import { renderClosingTree, renderWhy } from './closing.ts';
+import { channelStateText, renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { fullNodeName } from './names.ts';
-import { closeFacts, renderPendingBody } from './pending.ts';
+import { closeFacts, closeResult, briefProgress, renderPendingBody } from './pending.ts';
 import { contributionFacts, renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
 
 type Channel = Output<'channel'>;
@@ -67,8 +67,8 @@ function stateOf(channel: Output<'channels'>['channels'][number]): string {
     return `${state} (dual-funded)`;
   if (closing === undefined) return error === undefined ? state : `${state} (!)`;
   const { kind, confirmations, confirmationsNeeded } = closing;
-  if (confirmations >= confirmationsNeeded) return `${state} (${kind})`;
-  return `${state} (${kind}), ${confirmations}/${confirmationsNeeded}`;
+  if (confirmations >= confirmationsNeeded) return channelStateText(channel.state, kind);
+  return `${channelStateText(channel.state, kind)}, ${confirmations}/${confirmationsNeeded}`;
 }
 
 /** Says what a call of `close` did, and what happens next. */
@@ -113,10 +113,14 @@ export function briefChannel(channel: Channel): string {
   const { pending, state, splice } = channel;
   const isOnChain = pending !== undefined && (pending.closing !== undefined || state === 'fallenBehind');
   const lastSplice = channel.formerFundings?.at(-1);
+  const result = pending && closeResult(pending);
+  const status = {
+    state: channelStateText(state, pending?.closing?.kind),
+    progress: pending && briefProgress(pending),
+  };
+  const close = isOnChain ? closeFacts(pending) : {};
   return list({
-    state: lifecycleText(state),
-    progress: pending?.text,
-    ...(isOnChain && closeFacts(pending)),
+    ...(result === undefined ? { ...status, ...close } : { result, ...close, ...status }),
     ...problemFacts(channel),
     // The reason of a close already includes its error.
     ...(isOnChain && pending.reason?.text.includes(channel.error ?? '') && { error: undefined }),
@@ -152,7 +156,7 @@ export function renderChannel(channel: Channel): string {
       funding: channel.fundingOutpoint,
       confirmations: `${channel.fundingConfirmations} of ${channel.minimumDepth}`,
       'zero-conf': channel.zeroConf && `funding ${channel.zeroConf}`,
-      state: lifecycleText(channel.state),
+      state: channelStateText(channel.state, channel.closing?.kind),
       statechart: renderState(channel.stateValue),
       connection: connectionOf(channel),
       ...problemFacts(channel),

@@ -1,11 +1,31 @@
 /** Renders the reason for a channel's end, and the transactions of its end, for people. */
 
 import { formatSat } from '../../common/amounts.ts';
+import { lifecycleText } from '../../common/state-text.ts';
 import { harmless } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 
 type Channel = Output<'channel'>;
 type ClosingNode = NonNullable<Channel['closingTree']>;
+
+type ClosingKind = NonNullable<Channel['closing']>['kind'];
+
+const KIND_TEXTS: Readonly<Record<ClosingKind, string>> = {
+  mutual: 'cooperative',
+  local: 'by us',
+  remote: 'by the peer',
+  remoteNext: 'by the peer',
+  revoked: 'revoked commitment',
+  ahead: 'newer commitment',
+  unknown: 'unknown transaction',
+};
+
+/** Names a channel's state and, once it has a closing transaction, the kind of its close. */
+export function channelStateText(state: Channel['state'], kind: ClosingKind | undefined): string {
+  if (kind === undefined) return lifecycleText(state);
+  const isForced = (state === 'closing' || state === 'closed') && kind !== 'mutual' && kind !== 'unknown';
+  return `${isForced ? 'force ' : ''}${lifecycleText(state)} (${KIND_TEXTS[kind]})`;
+}
 
 /** Returns the reason as a sentence, with the evidence below it. */
 export function renderWhy({ text, evidence }: NonNullable<Channel['why']>): string {

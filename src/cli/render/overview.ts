@@ -1,10 +1,11 @@
 /** Renders the overview of the node and the payments that it forwarded, for people. */
 import { formatMsat, formatSat } from '../../common/amounts.ts';
-import { localTimeToMs } from '../../common/local-time.ts';
+import { localTime, localTimeToMs } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { msatIfAny, satCell, satIfAny } from './cells.ts';
+import type { Aliases } from './names.ts';
 import { withTotal } from './payments.ts';
 import { renderAlarms } from './pending.ts';
 
@@ -133,19 +134,31 @@ function balanceBar({ localMsat, remoteMsat }: Overview['liquidity'][number]): s
   return `${'█'.repeat(ours)}${'░'.repeat(BAR_WIDTH - ours)}`;
 }
 
-export function renderForwards({ forwards, total, feeMsat, limitedFeeMsat, lostMsat }: Output<'forwards'>): string {
+export const briefForwards = (output: Output<'forwards'>, peers?: Aliases): string =>
+  renderForwards(output, peers, true);
+
+export function renderForwards(
+  { forwards, total, feeMsat, limitedFeeMsat, lostMsat }: Output<'forwards'>,
+  peers?: Aliases,
+  isBrief = false,
+): string {
+  const channelCell = ({ channelId, shortChannelId }: (typeof forwards)[number]['incoming' | 'outgoing']) => {
+    const id = shortChannelId ?? channelId?.slice(0, 16);
+    const peer = channelId && peers?.get(channelId);
+    return peer ? `${peer} (${id})` : id;
+  };
   const rows = forwards.map((forward) => [
-    localTimeToMs(forward.createdAtMs),
+    (isBrief ? localTime : localTimeToMs)(forward.createdAtMs),
     forward.failureCode === undefined
       ? forward.status
       : `${forward.status} (${forward.failureCode}${forward.limit === undefined ? '' : `: the peer's share of ${forward.limit}`})`,
-    forward.incoming.shortChannelId ?? forward.incoming.channelId?.slice(0, 16),
-    forward.outgoing.shortChannelId,
+    channelCell(forward.incoming),
+    channelCell(forward.outgoing),
     formatMsat(forward.outgoing.amountMsat),
     formatMsat(forward.feeMsat),
-    forward.paymentHash,
+    ...(isBrief ? [] : [forward.paymentHash]),
   ]);
-  const titles = ['TIME', 'STATUS', 'FROM', 'TO', 'AMOUNT', 'FEE', 'PAYMENT HASH'];
+  const titles = ['TIME', 'STATUS', 'FROM', 'TO', 'AMOUNT', 'FEE', ...(isBrief ? [] : ['PAYMENT HASH'])];
   const shown = withTotal(table(titles, rows, 'No such forwards.'), rows.length, total);
   const lost = lostMsat === 0n ? '' : `, ${formatMsat(lostMsat)} lost`;
   const limited = limitedFeeMsat === undefined ? '' : `${formatMsat(limitedFeeMsat)} earned by these forwards\n`;

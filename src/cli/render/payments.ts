@@ -48,8 +48,16 @@ const recordLines = ({ message, records }: Output<'settleinvoice'>) => ({
   records: records?.map(({ type, hex, text }) => `${type}: ${text ?? hex}`),
 });
 
-export function renderInvoice(invoice: Output<'settleinvoice'>): string {
-  return list({
+export const renderInvoice = (invoice: Output<'settleinvoice'>): string => list(invoiceFacts(invoice));
+
+/** Renders an invoice that was just settled or canceled, with that result first. */
+export function renderResolvedInvoice(invoice: Output<'settleinvoice'>): string {
+  const { status, ...rest } = invoiceFacts(invoice);
+  return list({ status, ...rest });
+}
+
+function invoiceFacts(invoice: Output<'settleinvoice'>): Parameters<typeof list>[0] {
+  return {
     invoice: invoice.invoice,
     'payment hash': invoice.paymentHash,
     amount: anyOr(invoice.amountMsat),
@@ -75,7 +83,7 @@ export function renderInvoice(invoice: Output<'settleinvoice'>): string {
     preimage: invoice.preimage,
     ...recordLines(invoice),
     expires: time(invoice.expiresAt),
-  });
+  };
 }
 
 export function renderOrder(order: Output<'order'>): string {

@@ -3,10 +3,10 @@ import { maxOf, sumOf } from '../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import { localTime } from '../../common/local-time.ts';
-import { lifecycleText } from '../../common/state-text.ts';
 import { counted, list, paragraph, section, table } from '../../common/text.ts';
 import type { Output } from '../../sdk/client/client.ts';
 import { satCell, satIfAny } from './cells.ts';
+import { channelStateText } from './closing.ts';
 import { bumpCommand, contributionFacts, renderAttempts, renderPendingSplices } from './splices.ts';
 import { renderStreams } from './streams.ts';
 
@@ -14,27 +14,36 @@ type Pending = Output<'pending'>;
 type PendingChannel = Pending['channels'][number];
 type Alarm = Pending['alarms'][number];
 
-export function renderPending({
-  channels,
-  splices = [],
-  deadlines,
-  waitingHtlcs = [],
-  transactions,
-  streams = [],
-  alarms,
-  totals,
-  blockHeight,
-}: Pending): string {
+export const renderPending = (pending: Pending): string => pendingText(pending, () => false);
+
+/** Summarizes the cooperative closes that have paid out, and renders everything else in full. */
+export const briefPending = (pending: Pending): string => pendingText(pending, isPaidOut);
+
+function pendingText(
+  {
+    channels,
+    splices = [],
+    deadlines,
+    waitingHtlcs = [],
+    transactions,
+    streams = [],
+    alarms,
+    totals,
+    blockHeight,
+  }: Pending,
+  isBrief: (channel: PendingChannel) => boolean,
+): string {
   const parts = [
     ...(alarms.length > 0 ? [section('ALARMS', renderAlarms(alarms))] : []),
-    ...channels.map(renderPendingChannel),
+    ...channels.map((channel) => renderPendingChannel(channel, isBrief(channel))),
     ...renderPendingSplices(splices),
     ...(transactions.length > 0 ? [section('unconfirmed transactions', renderTransactions(transactions))] : []),
     ...(streams.length > 0 ? [section('stream channels', renderStreams({ streams }))] : []),
     ...(waitingHtlcs.length > 0 ? [section('HTLCs in open channels', renderWaiting(waitingHtlcs))] : []),
     ...(deadlines.length > 0 ? [section('HTLCs that expire soon', renderDeadlines(deadlines))] : []),
   ];
-  if (channels.length > 0) parts.push(section(`total, at height ${blockHeight}`, list(totalFacts(totals, channels))));
+  if (!channels.every(isBrief))
+    parts.push(section(`total, at height ${blockHeight}`, list(totalFacts(totals, channels))));
   return parts.length === 0 ? `Nothing is pending at height ${blockHeight}.` : parts.join('\n\n');
 }
 
@@ -51,22 +60,49 @@ export function renderAlarms(alarms: readonly Alarm[]): string {
 /**
  * Renders one channel: what it is doing, the transaction that ends it, and the outputs and HTLCs that depend on that.
  */
-function renderPendingChannel(channel: PendingChannel): string {
+function renderPendingChannel(channel: PendingChannel, isBrief: boolean): string {
   const { shortChannelId, channelId, alias, nodeId, state } = channel;
   return section(
-    `channel ${shortChannelId ?? channelId.slice(0, 16)} with ${alias ?? nodeId.slice(0, 12)}: ${lifecycleText(state)}`,
-    renderPendingBody(channel),
+    `channel ${shortChannelId ?? channelId.slice(0, 16)} with ${alias ?? nodeId.slice(0, 12)}: ${channelStateText(state, channel.closing?.kind)}`,
+    isBrief
+      ? list({ result: closeResult(channel), ...closeFacts(channel), progress: briefProgress(channel) })
+      : renderPendingBody(channel),
   );
+}
+
+const isPaidOut = ({ closing, totals }: PendingChannel): boolean =>
+  closing?.kind === 'mutual' && closing.confirmations > 0 && totals.limboSat === 0n;
+
+/** Returns the result of a confirmed close. Breaches and closes after data loss have none, so their state comes first. */
+export function closeResult({ closing, totals }: PendingChannel): string | undefined {
+  if (!closing?.confirmations || ['revoked', 'ahead', 'unknown'].includes(closing.kind)) return undefined;
+  const confirmed = `the ${closing.kind === 'mutual' ? 'cooperative' : 'force'} close is confirmed`;
+  if (totals.limboSat > 0n) return `${confirmed}, and ${formatSat(totals.limboSat)} is still pending`;
+  const isBack = totals.recoveredSat > 0n && totals.lostSat === 0n && !closing.toOtherWallet;
+  return isBack ? `${confirmed}, and our funds are in the wallet` : confirmed;
+}
+
+/** The API's text begins with its own name for the state, which the screen already shows. */
+const progressText = ({ text }: PendingChannel): string => text.replace(/^(opening:|closing by) /, '');
+
+/** After a payout, "1 of 100 confirmations" would read as if the funds were still locked. */
+export function briefProgress(channel: PendingChannel): string {
+  const { closing, text } = channel;
+  // The text of a frozen channel is its error, which must stay visible.
+  return isPaidOut(channel) && closing?.blocksLeft && text.startsWith('closing by ')
+    ? `nothing to do; the node watches for a reorg for ${counted(closing.blocksLeft, 'more block')}`
+    : progressText(channel);
 }
 
 /** Renders a pending channel without its title. */
 export function renderPendingBody(channel: PendingChannel): string {
   const { closing, confirmations, confirmationsNeeded, outputs, totals, dualFunding } = channel;
   const bump = closing?.bump;
+  const depth = `${confirmations} of ${confirmationsNeeded ?? 0} confirmations`;
   const facts = list({
-    progress: channel.text,
+    progress: progressText(channel),
     why: reasonOf(channel),
-    funding: confirmations === undefined ? undefined : `${confirmations} of ${confirmationsNeeded ?? 0} confirmations`,
+    funding: confirmations === undefined || channel.text.includes(depth) ? undefined : depth,
     ...contributionFacts(dualFunding),
     'to fee-bump': dualFunding && bumpCommand(dualFunding),
     'closing transaction': closing?.txid,

@@ -7,6 +7,13 @@ import type { Output } from '../../sdk/client/client.ts';
 
 type Tower = Output<'towers'>['towers'][number];
 
+const STATE_NAMES: Readonly<Record<Tower['state'], string>> = {
+  connecting: 'connecting',
+  covering: 'watching',
+  away: 'offline',
+  refused: 'refused',
+};
+
 const channels = (count: number): string => `${count} channel${count === 1 ? '' : 's'}`;
 
 export const renderTowers = ({ towers, cover }: Output<'towers'>): string =>
@@ -27,7 +34,7 @@ function renderTower({
   return section(
     `${name} (${own ? 'your own' : 'third party'})`,
     list({
-      state: awaySinceMs === undefined ? state : `${state}, since ${localTime(awaySinceMs)}`,
+      state: awaySinceMs === undefined ? STATE_NAMES[state] : `${STATE_NAMES[state]}, since ${localTime(awaySinceMs)}`,
       problem,
       'last updated': coveredAtMs === undefined ? undefined : ago(Date.now() - coveredAtMs),
       'may lack':

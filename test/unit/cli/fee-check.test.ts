@@ -36,7 +36,8 @@ describe('a fee of more than a tenth of the amount', () => {
       expect(refusing.questions).toEqual(['The fee is 562\u202f000 sat, 1124 % of 50\u202f000 sat. Pay it? [y/N] ']);
       expect(names()).toEqual(['estimatefee']);
       expect(await run(args, person('y'))).toMatchObject({ status: 0, stderr: '' });
-      expect(names()).toEqual(['estimatefee', 'estimatefee', name]);
+      const aliasLookup = name === 'open' ? ['channels'] : [];
+      expect(names()).toEqual(['estimatefee', 'estimatefee', name, ...aliasLookup]);
     },
   );
 

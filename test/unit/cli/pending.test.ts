@@ -25,7 +25,7 @@ describe('runnel pending', () => {
     expect(status).toBe(0);
     const places = [
       'ALARMS',
-      'channel 103x1x0 with bob: closing',
+      'channel 103x1x0 with bob: force closing (by us)',
       'OUTPUT',
       'HTLCs that expire soon',
       'total, at height 109',
@@ -110,7 +110,7 @@ describe('other verbs', () => {
       .split('\n')
       .slice(1, 4)
       .map((line) => line.split(/ {2,}/)[2]);
-    expect(states).toEqual(['closing (local), 2/100', 'closed (local)', 'normal (!)']);
+    expect(states).toEqual(['force closing (by us), 2/100', 'force closed (by us)', 'normal (!)']);
   });
 
   it('getinfo shows alarms, and how many channels close', async () => {

@@ -48,7 +48,7 @@ it('answers briefly from a payment to its audit, and in full with --verbose', as
   await mesh.wait(5_000);
   await mesh.mine(1);
   const closed =
-    /^state +closing\n.*\nclosing transaction +\w{64}\nclosing fee +\S+ sat.*\nback in the wallet +\d+\u202f\d{3} sat/;
+    /^result +the cooperative close is confirmed, and our funds are in the wallet\nclosing transaction +\w{64}\nclosing fee +\S+ sat.*\nback in the wallet +\d+\u202f\d{3} sat/;
   await check(['close', 'bob', '--wait'], closed, /our commitment \d[^]*last journal entries/);
   const file = join(dataDir, 'channel.audit');
   await run(['audit', 'export', 'bob', '--out', file], { environment });
@@ -166,4 +166,31 @@ describe('a printed amount', () => {
     for (let width = 78; width < 90; width++)
       expect(paragraph(`${'x'.repeat(width)} ${printed} more`)).toContain(printed);
   });
+});
+
+it.each(['settleinvoice', 'cancelinvoice'] as const)('answers %s with the status first', (name) => {
+  expect(render(name, exampleOutput(name))).toMatch(/^status /);
+});
+
+it.each([
+  ['covering', 'watching'],
+  ['away', 'offline'],
+])('calls a tower that is %s "%s", as the dashboard does', (state, name) => {
+  const { cover, towers } = exampleOutput('towers');
+  expect(render('towers', { cover, towers: [{ ...towers[0], state }] })).toMatch(new RegExp(`state +${name}\n`));
+});
+
+it('names the peers of forwards, and leaves the payment hash to --verbose', async () => {
+  const { incoming, paymentHash } = exampleOutput('forwards').forwards[0]!;
+  const channel = { ...exampleOutput('channel'), channelId: incoming.channelId!, alias: 'erin' };
+  await start({ channels: async () => ({ channels: [channel] }) });
+  const { stdout } = await runnel('forwards');
+  expect(stdout).toContain(`erin (${incoming.shortChannelId})`);
+  expect(stdout).not.toMatch(/.{100}/);
+  expect((await runnel('forwards', '--verbose')).stdout).toContain(paymentHash);
+});
+
+it('reports a funded channel even if the lookup of its peer fails', async () => {
+  await start({ channels: () => Promise.reject(new ApiError('forbidden', 'right_missing', 'no permission')) });
+  expect(await runnel('open', BOB, '100000')).toMatchObject({ status: 0, stdout: expect.stringMatching(/^channel /) });
 });
