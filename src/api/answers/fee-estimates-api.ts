@@ -80,7 +80,7 @@ export function feeEstimatesApi(node: ApiNode): Pick<NodeApi, 'estimatefee'> {
   const splice = async (input: Input<'estimatefee'>): Promise<Estimate> => {
     const feerate = await spliceFeerate(node, input.feeratePerKw);
     const chosen = input.feeratePerKw === undefined && { feeratePerKw: feerate };
-    const channel = findLiveChannel(node, input.channel ?? '');
+    const channel = findLiveChannel(node, input.channel ?? '', { preferOpen: true });
     if (input.action === 'spliceIn') {
       const { feeSat, amountSat } = planIn(node, channel, input.amountSat, feerate);
       // The wallet chooses the same UTXOs as for a channel that takes as much from it.

@@ -70,7 +70,7 @@ export function channelsApi(node: ApiNode): Methods {
     },
 
     async setpolicy({ channel: ref, feeBaseMsat, ...changes }) {
-      const chosen = ref === undefined ? [...node.channels.all()] : [findLiveChannel(node, ref)];
+      const chosen = ref === undefined ? [...node.channels.all()] : [findLiveChannel(node, ref, { preferOpen: true })];
       const choice = defined({
         ...changes,
         ...(feeBaseMsat !== undefined && { feeBaseMsat: Number(feeBaseMsat) }),

@@ -28,13 +28,13 @@ export function spliceApi(node: ApiNode): Pick<NodeApi, 'spliceIn' | 'spliceOut'
   return {
     async spliceIn({ channel: ref, amountSat, feeratePerKw, maxTotalSat }) {
       const feerate = await spliceFeerate(node, feeratePerKw);
-      const channel = findLiveChannel(node, ref);
+      const channel = findLiveChannel(node, ref, { preferOpen: true });
       return begin(node, channel, planIn(node, channel, amountSat, feerate), maxTotalSat);
     },
 
     async spliceOut({ channel: ref, amountSat, address, feeratePerKw, maxTotalSat, breakLease }) {
       const feerate = await spliceFeerate(node, feeratePerKw);
-      const channel = findLiveChannel(node, ref);
+      const channel = findLiveChannel(node, ref, { preferOpen: true });
       const lease = breakLease === true ? undefined : node.slots.soldChannels.leaseWarning(channel);
       if (lease !== undefined) {
         throw new ApiError('refused', 'channel_leased', `${lease}, and a splice out would shrink it`, {
@@ -211,7 +211,7 @@ export function quiescenceApi(node: ApiNode): Pick<NodeApi, 'quiesce'> {
   return {
     quiesce: async ({ channel: ref }) => {
       const channelIndex = await node.dispatcher.inTurn((turn) => {
-        const channel = findLiveChannel(node, ref);
+        const channel = findLiveChannel(node, ref, { preferOpen: true });
         requireQuiescible(channel);
         turn.dispatch({ to: 'channel', channelIndex: channel.index, event: { type: 'quiesce' } });
         return channel.index;

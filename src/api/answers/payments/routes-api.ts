@@ -43,7 +43,7 @@ export function routesApi(node: ApiNode): Methods {
     rebalance: async ({ from, to, ...request }, caller) => {
       const scidOf = (ref: string | undefined): bigint | undefined => {
         if (ref === undefined) return undefined;
-        const { data } = findChannel(node, ref).snapshot;
+        const { data } = findChannel(node, ref, { preferOpen: true }).snapshot;
         const shortChannelId = ownIdOf(data);
         if (shortChannelId === undefined || !data.localReady)
           throw new ApiError(

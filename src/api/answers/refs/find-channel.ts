@@ -1,11 +1,12 @@
 import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
-import { lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
+import { isBeforeClose, lifecycleOf } from '../../../../machines/channel/lifecycle.ts';
 import { attemptsOf } from '../../../../machines/channel/splice/attempts.ts';
 import { formatScid } from '../../../../protocols/gossip/short-channel-id.ts';
 import { displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
+import { lifecycleText } from '../../../common/state-text.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import { ApiError } from '../../errors.ts';
 import { parseChannelRef, type ChannelRef } from '../../fields.ts';
@@ -16,17 +17,32 @@ import { nodesCalled } from './find-node.ts';
 
 type Parts = OwnChannels & NodeNames;
 
+interface Choice {
+  /**
+   * Ignores a peer's closing channels if exactly one other channel with that peer matches. `close` must not set this:
+   * repeating `close alice` could then close a new channel.
+   */
+  readonly preferOpen?: boolean;
+}
+
 /**
  * Finds the one channel that a person means, which may be over. A channel's own names come first: its peer's alias or
  * id counts only where no channel has that name. Throws `ApiError` if there is no such channel, or more than one.
  */
-export function findChannel(node: Parts, ref: string): ShownChannel {
+export function findChannel(node: Parts, ref: string, { preferOpen }: Choice = {}): ShownChannel {
   const word = ref.trim();
   const matches = matchesOf(node, word);
+  const [open, ...otherOpen] = matches.filter(({ snapshot }) => isBeforeClose(lifecycleOf(snapshot.value)));
+  // Any node can copy an alias, so we never choose between peers.
+  if (preferOpen && open && otherOpen.length === 0 && new Set(matches.map(peerOf)).size === 1) return open;
   const found = onlyCandidate(
     'channel',
     word,
-    matches.map((shown) => ({ id: channelIdOfShown(shown), label: labelOf(node, shown), value: shown })),
+    matches.map((shown) => ({
+      id: channelIdOfShown(shown),
+      label: `${labelOf(node, shown)}: ${lifecycleText(lifecycleOf(shown.snapshot.value))}`,
+      value: shown,
+    })),
   );
   if (found !== undefined) return found;
   throw new ApiError('notFound', 'channel_not_found', `no channel matches ${word}`, {
@@ -35,8 +51,8 @@ export function findChannel(node: Parts, ref: string): ShownChannel {
 }
 
 /** Finds a channel that is not over yet. Throws as `findChannel` does, and also `channel_closed`. */
-export function findLiveChannel(node: Parts, ref: string): LiveChannel {
-  const { live, snapshot } = findChannel(node, ref);
+export function findLiveChannel(node: Parts, ref: string, choice?: Choice): LiveChannel {
+  const { live, snapshot } = findChannel(node, ref, choice);
   if (live !== undefined) return live;
   throw new ApiError('conflict', 'channel_closed', `the channel is already ${lifecycleOf(snapshot.value)}`);
 }
