@@ -1,5 +1,7 @@
 /** For 100 blocks after a close, a peer's alias matches both the old channel and a new one. */
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, onTestFinished } from 'vitest';
+import { startInProcess } from '../../../src/devnet/testing/in-process/mesh.ts';
+import { topologyOf } from '../../../src/devnet/topology/topology.ts';
 import { makeFolder, run, stop } from '../../harness/cli/in-process.ts';
 import { meshFor } from '../../harness/mesh/test-meshes.ts';
 
@@ -38,4 +40,25 @@ it('chooses the open channel where only that makes sense, and never for a close'
   await mesh.alice.setpolicy({ channel: 'bob', feeBaseMsat: 7n });
   await mesh.alice.estimatefee({ action: 'spliceOut', channel: 'bob', amountSat: 50_000n });
   await mesh.alice.spliceOut({ channel: 'bob', amountSat: 50_000n });
+}, 120_000);
+
+it("does not choose the open channel of a node that copies another peer's alias", async () => {
+  const topology = topologyOf({
+    channels: [
+      ['alice', 'bob', 1_000_000n],
+      ['bob', 'carol', 1_000_000n],
+      ['alice', 'carol', 1_000_000n],
+    ],
+  });
+  const { mesh } = await startInProcess(topology, {
+    seed: 'copied alias',
+    date: 'today',
+    adjust: (node) =>
+      node.profile?.alias === 'carol' ? { ...node, profile: { ...node.profile, alias: 'bob' } } : node,
+  });
+  onTestFinished(() => mesh.stop());
+  const alice = mesh.node('alice');
+  await alice.close({ channel: (await mesh.node('bob').getinfo()).nodeId });
+  await mesh.wait(5_000);
+  await expect(alice.spliceOut({ channel: 'bob', amountSat: 50_000n })).rejects.toThrow('2 channels match bob');
 }, 120_000);
