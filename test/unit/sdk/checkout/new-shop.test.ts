@@ -43,8 +43,11 @@ it('logs a CheckoutWarning for an unpayable order, with the minimum if the order
 
   const minimum = formatMsat((await shop.receivable({})).purchase!.minMsat);
   expect(warn.mock.calls).toEqual([
-    [expect.stringMatching(`The amount is 2\u202f500 sat, and the minimum .* is ${minimum}$`), 'CheckoutWarning'],
-    [expect.not.stringContaining('minimum'), 'CheckoutWarning'],
+    [
+      expect.stringMatching(`The amount is 2\u202f500 sat, and the minimum .* is ${minimum}$`),
+      { type: 'CheckoutWarning', code: 'paywall_node' },
+    ],
+    [expect.not.stringContaining('minimum'), { type: 'CheckoutWarning', code: 'paywall_node' }],
   ]);
 }, 600_000);
 
