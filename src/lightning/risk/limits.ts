@@ -3,11 +3,11 @@ import { DEFAULT_MAX_UNBACKED_SAT } from '../fees/fee-reserve.ts';
 import type { LightningOptions } from '../options.ts';
 import type { Stake, Threat } from './stakes.ts';
 
-/** The default node-wide limit is this multiple of the per-peer limit. */
+/** By default, the node-wide risk limit is `PEERS_AT_LIMIT` times the per-peer risk limit. */
 const PEERS_AT_LIMIT = 10n;
 /**
- * Part of the default node-wide limit is reserved for peers with small exposure. A peer's exposure counts as small if
- * it is at most the reserved amount divided by `SMALL_PEERS`.
+ * We reserve part of the default node-wide risk limit for peers with whom we have little money at risk. A peer
+ * qualifies if our exposure to it is at most the reserved amount divided by `SMALL_PEERS`.
  */
 const SMALL_PEERS = 100n;
 
@@ -17,18 +17,18 @@ export interface RiskLimit {
   /**
    * True if the node's owner has not configured this limit.
    *
-   * Under a default limit, one zero-conf channel per peer does not count toward the limit. The owner must have opened,
-   * sold or allowed that channel. We exempt the channel because it may carry payments of any size, so any fixed default
-   * could be too low.
+   * A default limit exempts one zero-conf channel per peer, provided that the owner opened, sold or allowed that
+   * channel. Such a channel may carry payments of any size, so any fixed default could be too low for it.
    */
   readonly isDefault: boolean;
   /**
    * The maximum total value of unbacked HTLCs that we accept. An HTLC is unbacked if we lack the UTXOs to pay for
    * claiming it on chain.
    *
-   * The actual total can still exceed this maximum. If our fee reserve later falls short, HTLCs that we have already
-   * accepted become unbacked, and a peer can provoke such a shortfall. Unbacked HTLCs therefore count towards `maxSat`
-   * only up to `maxUnbackedSat`. Otherwise they could use up all of `maxSat`, and block dust payments.
+   * The actual total can still exceed this maximum, because HTLCs that we have already accepted become unbacked if our
+   * fee reserve falls short. A peer can provoke such a shortfall. The unbacked HTLCs could then use up the whole risk
+   * limit (`maxSat`), leaving no room for dust HTLCs. To prevent that, we count at most `maxUnbackedSat` of unbacked
+   * HTLCs towards `maxSat`.
    */
   readonly maxUnbackedSat: Sat;
 }
@@ -71,8 +71,8 @@ export function riskLimits(options: LimitOptions): RiskLimits {
 
 /**
  * Returns how high the node's total exposure may rise when we take on risk with one peer. `peerMsat` is our exposure to
- * that peer. The last 10 % of the default node-wide limit is reserved for peers with small exposure, so that a few
- * large peers cannot block all micropayments.
+ * that peer. The last 10 % of the default node-wide limit is available only if `peerMsat` is small. Otherwise, a few
+ * peers could use up the whole limit and block all micropayments.
  */
 export function nodeCeilingMsat({ maxSat, isDefault }: RiskLimit, peerMsat: Msat): Msat {
   const keptMsat = isDefault ? toMsat(maxSat) / PEERS_AT_LIMIT : 0n;
@@ -96,8 +96,8 @@ export function countedMsat(stakes: readonly Stake[], { isDefault, maxUnbackedSa
 }
 
 /**
- * For each peer, returns the index of the zero-conf channel with the highest exposure. Only channels approved by the
- * node's owner are considered.
+ * For each peer, finds the zero-conf channel in which we have the most money at risk, and returns the channel's index.
+ * Only channels approved by the node's owner are considered.
  */
 function largestChosen(stakes: readonly Stake[]): Map<NodeId, number> {
   const sums = new Map<number, Msat>();

@@ -51,15 +51,18 @@ const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a s
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
 
 /**
- * Lists the outgoing HTLCs that other forwards have requested in the current turn. Includes only HTLCs that have not
- * been offered to the peer yet.
+ * Lists the outgoing HTLCs that we are about to offer for other forwards. These HTLCs were requested in the current
+ * turn, but the outgoing channels have not added them yet.
  */
 type Asked = () => readonly OutgoingHtlc[];
 
 interface Request {
   readonly isForward: boolean;
   readonly asked: Asked;
-  /** Exposure that counts towards the limits but is not yet included in the channels' running totals. */
+  /**
+   * The value of outgoing HTLCs that we are about to offer, excluding HTLCs that are exempt from the risk limits. The
+   * channels' running totals do not include this amount yet.
+   */
   readonly unlistedMsat: Msat;
 }
 
@@ -75,14 +78,14 @@ export interface RiskParts {
   readonly accepted: () => AcceptedHtlc[];
   readonly purchases: Slots['purchases']['stakes'];
   /**
-   * Returns whether a channel's dust HTLCs are within budget. This budget applies only to channels that we sold as an
-   * LSP.
+   * Returns whether the value of a channel's dust HTLCs fits within `provider.unpaid_budget_sat`. This budget applies
+   * only to channels that we sold as an LSP.
    */
   readonly mayCarryDust: Slots['soldChannels']['mayCarryDust'];
 }
 
 export interface LimitedSum extends RiskSum {
-  /** How much of the total counts towards the limit. */
+  /** The portion of the total exposure that counts towards `limitSat`. */
   readonly countedSat: Sat;
   readonly limitSat: Sat;
 }
@@ -94,8 +97,8 @@ export interface RiskReport extends LimitedSum {
    */
   readonly worstFeesSat: Sat;
   /**
-   * The exposure to each peer. A forward counts for both its incoming and its outgoing peer, since either peer could
-   * steal it. In the node's total, the forward counts only once.
+   * Our exposure to each peer. A forwarded HTLC is listed under both the incoming and the outgoing peer, since either
+   * peer could steal its value. The node-wide total includes that HTLC only once.
    */
   readonly peers: ReadonlyMap<NodeId, LimitedSum>;
 }
@@ -123,7 +126,7 @@ export class RiskAccount {
     this.#limits = riskLimits(options);
   }
 
-  /** Returns our maximum loss if all peers cheat now, excluding on-chain fees. */
+  /** Returns the most that we could lose if all our peers cheated now. On-chain fees are not included. */
   totalSat(): Sat {
     return riskSum(this.#stakes(this.#conditions())).totalSat;
   }
@@ -176,9 +179,12 @@ export class RiskAccount {
   /** Returns the largest non-dust HTLC that the risk limits currently allow us to accept over a channel. */
   receivableMsat({ data, nodeId: peer }: LiveChannel): Msat {
     if (this.#parts.canRelay?.(data) === false) return 0n;
-    // Ordinary HTLCs (risk category `htlcs`) are exempt from the risk limits, so any amount is allowed. To classify the
-    // HTLC, we assume that our wallet could afford to enforce it on chain. If the wallet could not, a separate limit on
-    // unbacked HTLCs would apply. By default, that separate limit is lower than the risk limits.
+    // Any amount is allowed if the HTLC would fall into the ordinary risk category, `htlcs`, which is exempt from the
+    // risk limits.
+    //
+    // This check assumes that our wallet can afford to enforce the HTLC on chain. HTLCs that we cannot afford to
+    // enforce are subject to a separate limit, `maxUnbackedSat`. By default, `maxUnbackedSat` is stricter than the risk
+    // limits.
     if (partOfHtlc(data, MAX_MSAT, this.#conditionsIfBacked()) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
     const stakes = this.#stakes(conditions);
@@ -224,8 +230,8 @@ export class RiskAccount {
     const fault = exposureFault(channel, this.#parts.reserve.maxUnbackedSat);
     if (fault !== undefined) return `${fault}, or raise channel.max_unbacked_sat`;
     const conditions = this.#conditions();
-    // Compare our exposure with and without the splice. Both cases set `isSplicing` explicitly. We cannot use the
-    // current channel data as the baseline: if the peer proposed the splice, that data already includes it.
+    // Compare our exposure with and without the splice. We override `isSplicing` in both calculations. The unmodified
+    // channel data would be the wrong baseline, because a splice proposed by the peer is already recorded in that data.
     const stakesIf = (isSplicing: boolean): Stake[] =>
       this.#stakes({ ...conditions, assumed: { channelIndex: channel.index, isSplicing } });
     return this.#excess(channel.nodeId, stakesIf(false), stakesIf(true));

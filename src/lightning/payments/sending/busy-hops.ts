@@ -24,25 +24,28 @@ import type { LivePart, LivePayment } from './live-payment.ts';
 import { MAX_QUEUED } from './payment-queue.ts';
 
 /**
- * The maximum number of failures per payment that we blame on a busy hop (a hop without free HTLC slots). We treat any
- * further failure as a lack of liquidity. This cap limits how long a malicious node can delay the payment.
+ * The maximum number of times that one payment may attribute a failure to a busy hop (a hop without free HTLC slots).
+ * We attribute any further failure to a lack of liquidity. This cap limits how long a malicious node can delay the
+ * payment.
  */
 export const MAX_BUSY_REFUSALS = 32;
 /**
- * The threshold for suspecting that our own payments have made a hop busy. When a payment fails at a hop, we look at
- * the HTLCs of our other payments over that hop. We suspect those HTLCs if either of these holds:
+ * The threshold for suspecting that our own payments have used up a hop's HTLC slots. When a payment fails at a hop, we
+ * look at the HTLCs that our other payments have sent over that hop. We suspect those HTLCs of causing the failure in
+ * either of these cases:
  * - There are at least `FEW_HTLCS` of them.
  * - They add up to at least 10 % of the failed payment's amount.
  */
 const FEW_HTLCS = 5;
 /**
- * A hop's HTLC slots may stay full for this long after an HTLC settles. A forwarding node relays the preimage before it
- * frees the HTLC's slot.
+ * How long an HTLC may keep occupying a slot at a remote hop after we see the HTLC settle. This lag arises because a
+ * forwarding node relays the preimage before it frees the slot.
  */
 const LINGER_MS = 2_000;
 /**
- * How long a waiting payment avoids all channels of a busy hop. If none of our HTLCs gets through the hop for this
- * long, the payment may try the hop's parallel channels, or smaller parts.
+ * When a hop runs out of HTLC slots, a waiting payment may have to avoid every channel between the hop's two nodes. We
+ * lift that restriction if none of our HTLCs gets through the hop for this long. The payment may then try a parallel
+ * channel, or split into smaller parts.
  */
 const PATIENCE_MS = 5_000;
 /** The polling interval for waiting payments, and the minimum delay before retrying a hop that just failed an HTLC. */
@@ -58,7 +61,7 @@ interface Flight {
    * same timestamp.
    */
   readonly sequence: number;
-  /** Whether the hop may already have been full of our other HTLCs when we sent this HTLC. */
+  /** Whether our other HTLCs may already have used up the hop's HTLC slots when we sent this HTLC. */
   readonly isCrowded: boolean;
 }
 
@@ -70,11 +73,11 @@ interface Hop {
   /** The hop's latest failure. Set only if we blamed that failure on a lack of HTLC slots. */
   lastRefusal?: { readonly atMs: number; readonly sequence: number } | undefined;
   /**
-   * The sequence number of the first failure in the hop's current run of failures. It is cleared when an HTLC gets
-   * through.
+   * The sequence number of the first in a series of consecutive failures at this hop. We clear this field when an HTLC
+   * gets through the hop.
    *
-   * We use this number to find our other HTLCs that were in flight over the hop at the first failure. If all of those
-   * HTLCs fail too, we conclude that the hop lacks liquidity rather than slots.
+   * The number tells us which of our other HTLCs were in flight over the hop at the time of that first failure. If all
+   * of those HTLCs fail too, we conclude that the hop lacks liquidity rather than HTLC slots.
    */
   firstFailureSequence?: number | undefined;
   /** The number of waiting payments that may retry because slots were freed. */
@@ -86,9 +89,10 @@ interface Detour {
   readonly exclusions: Exclusions[];
   readonly sinceMs: number;
   /**
-   * Whether the payment avoids all channels of the busy hop, rather than only the channel that failed. We set this flag
-   * if our other HTLCs over the hop add up to at least the amount of the failed part. In that case, neither a smaller
-   * part nor a parallel channel would help.
+   * Whether the payment avoids every channel between the hop's two nodes, rather than only the channel that failed.
+   *
+   * We set this flag if our other HTLCs between the two nodes add up to at least the amount of the failed part. We then
+   * prefer to wait for a free HTLC slot, since we do not expect a smaller part or a parallel channel to help.
    */
   avoidsHop: boolean;
 }
@@ -104,8 +108,8 @@ interface Refused {
  */
 function hopsOf({ invoice, payee }: LivePayment, { hops, blindedPath }: Route): string[] {
   const keys = hops.slice(1).map(({ nodeId }, at) => `${hops[at]?.nodeId}/${nodeId}`);
-  // Include `payee` in the hop's key only for BOLT 12. For a blinded BOLT 11 invoice, `payee` is an ephemeral signing
-  // key, which does not identify the recipient.
+  // Include `payee` in the map key only for a BOLT 12 invoice. A blinded BOLT 11 invoice is signed with an ephemeral
+  // key, so its `payee` does not identify the recipient.
   if (blindedPath !== undefined && blindedPath.hiddenHops > 0)
     keys.push(`${hops.at(-1)?.nodeId}/blinded/${isBolt12(invoice) ? payee : ''}`);
   return keys;
@@ -192,14 +196,18 @@ export class BusyHops {
     this.#refused.set(payment, { count: count + 1, detours: detours.set(key, detour) });
   }
 
-  /** Returns the payment's temporary route exclusions, which apply only while hops are busy. */
+  /**
+   * Returns the exclusions that keep the payment's routes away from busy hops (hops without free HTLC slots). These
+   * exclusions are temporary.
+   */
   exclusionsOf(payment: LivePayment): Exclusions[] {
     return [...this.#detoursOf(payment)].flatMap(([, { exclusions }]) => exclusions);
   }
 
   /**
-   * Returns the channels of `route` that the payment should not use. These channels belong to busy hops that the
-   * payment avoids entirely, including any parallel channels (see `Detour.avoidsHop`).
+   * Returns the channels of `route` that the payment should not use. When a hop runs out of HTLC slots, a payment may
+   * have to avoid every channel between the hop's two nodes (see `Detour.avoidsHop`). This method finds such channels
+   * in `route`.
    */
   avoidedIn(payment: LivePayment, route: Route): ChannelDirection[] {
     const detours = this.#refused.get(payment)?.detours;
@@ -317,7 +325,10 @@ export class BusyHops {
     return false;
   }
 
-  /** Makes the payment's exclusions for a hop permanent, since the hop turned out to lack liquidity. */
+  /**
+   * Called when a hop turns out to lack liquidity rather than HTLC slots. The payment has so far avoided the hop only
+   * temporarily, and this method makes those route exclusions permanent.
+   */
   #excludePermanently(payment: LivePayment, key: string): void {
     const detours = this.#refused.get(payment)?.detours;
     for (const exclude of detours?.get(key)?.exclusions ?? [])

@@ -31,7 +31,7 @@ interface KeyRow {
   readonly payment_hash: Uint8Array;
 }
 
-/** The id stored for the full-access token. No restricted token has this id. */
+/** The token id that we store for the full-access API token. No restricted token has this id. */
 const OWNER = 0;
 
 /**

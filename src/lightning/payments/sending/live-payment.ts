@@ -30,13 +30,13 @@ export interface LivePayment extends Omit<StoredPayment, 'state' | 'data'> {
   readonly replacesFailed: boolean;
 }
 
-/** One part of a payment in memory. */
+/** An in-memory payment, together with one of its MPP parts. */
 export interface LivePart {
   readonly payment: LivePayment;
   readonly part: PaymentPart;
 }
 
-/** Creates a payment. The `search` event starts it. */
+/** Creates a payment without starting it. To start the payment, send it the `search` event. */
 export function newPayment(plan: PaymentPlan, createdAtMs: number, replacesFailed: boolean): LivePayment {
   const { purpose, paymentHash, amountMsat, deadlineMs, maxAttempts } = plan;
   const { payee, tokenId, isKeysend, refundOf, invoice, description, search } = plan;
@@ -83,7 +83,7 @@ export function livePayment({ state, data, ...rest }: StoredPayment): LivePaymen
   };
 }
 
-/** Returns the row that is to be saved. */
+/** Converts an in-memory payment to the form that we store in the database. */
 export function storedPayment(payment: LivePayment): StoredPayment {
   const { payee, tokenId, isKeysend, refundOf, invoice, description, createdAtMs, finishedAtMs } = payment;
   const { actor, search, partSecrets, learnt } = payment;

@@ -3,7 +3,10 @@ import { outstanding } from '../../../../machines/payment/payment.machine.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { parseReference, type LivePart, type LivePayment } from './live-payment.ts';
 
-/** The payments in memory, indexed by payment hash, by HTLC request reference, and by HTLC. */
+/**
+ * Holds the in-memory payments. We can look up a payment by its hash, by one of its HTLCs, or by the id of a request to
+ * add an HTLC (see `referenceOf`).
+ */
 export class LivePayments {
   readonly #byKey = new Map<string, LivePayment>();
   readonly #byHtlc = new Map<string, LivePart>();

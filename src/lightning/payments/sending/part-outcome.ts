@@ -57,7 +57,7 @@ export function readPartSuccess(
   return { type: 'settled', route, heldMs };
 }
 
-/** Reports that the HTLC was never sent: our own channel refused or lost it. */
+/** Reports that the HTLC was never sent, because our own channel refused or dropped the HTLC. */
 export function notSent(route: Route, code: string, reason: string): PartReport {
   return {
     outcome: { type: 'not_sent', route },
@@ -92,8 +92,8 @@ export function notTaken(route: Route, code: ReturnCode): PartReport {
 }
 
 /**
- * The numeric failure code of `incorrect_or_unknown_payment_details` (BOLT 4). Comparing codes recognizes this failure
- * regardless of its data fields.
+ * The numeric failure code of `incorrect_or_unknown_payment_details` (BOLT 4). We match on the numeric code, so that we
+ * recognize this failure whatever its data fields contain.
  */
 const UNKNOWN_DETAILS = PERM | 15;
 
@@ -156,7 +156,7 @@ function describe(route: Route, hopIndex: number, failure: FailureMessage): Paym
       cause: `this node's chain is behind: it is at block ${heightOf(route)}, and the payee at ${height}`,
     }),
   };
-  // A failure without the NODE flag concerns the failing node's outgoing channel.
+  // If a forwarding node returns a failure without the NODE flag, we blame that node's outgoing channel.
   return isPayee || failureFlags(failure).node ? said : withChannel(route, hopIndex + 1, said);
 }
 

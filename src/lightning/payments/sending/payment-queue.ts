@@ -14,8 +14,8 @@ export const MAX_QUEUED = 5_000;
 const GRAPH_WAIT = { minMs: 1_000, perPaymentMs: 200 };
 
 /**
- * Queues payments that cannot be sent yet. A payment waits either for a route to appear, as during gossip sync, or for
- * a free HTLC slot in one of our channels. Free slots are assigned first in, first out.
+ * Queues payments that cannot be sent yet. Some payments wait for a route to appear, for example during gossip sync.
+ * Others wait for a free HTLC slot in one of our channels. Free slots go to the payments in order of arrival.
  */
 export class PaymentQueue {
   readonly #timers: Tasks;
@@ -46,8 +46,8 @@ export class PaymentQueue {
   }
 
   /**
-   * Makes the payment wait for gossip sync. Calls `search` after the retry interval or at the payment's deadline,
-   * whichever comes first.
+   * Makes the payment wait for gossip sync. Calls `search` once the retry interval has passed or the payment's deadline
+   * is reached, whichever comes first.
    */
   addForGraph(payment: LivePayment, nowMs: number, search: () => void): void {
     const waitMs = Math.max(GRAPH_WAIT.minMs, GRAPH_WAIT.perPaymentMs * this.#forGraph.add(payment).size);
@@ -56,7 +56,9 @@ export class PaymentQueue {
     });
   }
 
-  /** Finds a channel that is no longer full, and dequeues the payment that has waited longest for that channel. */
+  /**
+   * Finds a channel that has a free HTLC slot again, and dequeues the payment that has waited longest for that channel.
+   */
   takeNext(fullChannels: readonly bigint[]): LivePayment | undefined {
     for (const [shortChannelId, [payment]] of this.#byChannel) {
       if (payment === undefined || fullChannels.includes(shortChannelId)) continue;

@@ -21,9 +21,9 @@ import { checkCustomRecords } from './custom-records.ts';
 import { defaultMaxFeeMsat } from './fee-limit.ts';
 import { readPayable, type Payable, type PayerNetwork } from './payable.ts';
 
-/** The limits of a payment's fee, time and parts. */
+/** Limits on a payment's fee, duration and number of parts. */
 export interface PaymentLimits {
-  /** The default is 1 % of the amount, and at least 5 sat. */
+  /** The maximum routing fee. The default is 1 % of the amount or 5 sat, whichever is greater. */
   readonly maxFeeMsat?: Msat;
   /** The maximum number of blocks for which funds may be locked. The default is BOLT 4's limit, 2016. */
   readonly maxCltvExpiryDelta?: number;
@@ -37,7 +37,7 @@ export interface PaymentLimits {
 
 export interface PayRequest extends PaymentLimits {
   readonly invoice: string;
-  /** Needed if the invoice has no amount. */
+  /** The amount to pay. Required if the invoice has no amount. */
   readonly amountMsat?: Msat;
 }
 

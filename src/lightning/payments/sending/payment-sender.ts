@@ -73,8 +73,8 @@ export class PaymentSender {
   }
 
   /**
-   * Returns the payment if it was part of our most recent write to the database. We cache these payments because the
-   * API reads them back immediately to build its responses.
+   * Returns the payment with this hash, but only if our most recent database write included the payment. We cache newly
+   * written payments because the API reads them back immediately to build its responses.
    */
   justWritten(paymentHash: Uint8Array): StoredPayment | undefined {
     return this.#written.get(hashKey(paymentHash));
@@ -186,8 +186,8 @@ export class PaymentSender {
     const queued = this.#queue.takeNext(this.#options.directory.fullChannels());
     const payment = queued ?? this.#busy.takeNext();
     if (payment === undefined) return false;
-    // Skip the payment if it has left the `queued` state. That can happen when one of its parts ends after we have
-    // loaded the payment.
+    // Skip the payment if it is no longer in the `queued` state. This can happen to a queued payment that we restored
+    // from the database, if one of its parts has since settled or failed.
     if (payment.actor.state !== 'queued') return true;
     // Check the deadline here too. It may have passed even though its timer has not fired yet.
     const isLate = this.#options.clock.now() >= payment.actor.data.deadlineMs;
@@ -215,9 +215,10 @@ export class PaymentSender {
       const stored = storedPayment(payment);
       store.save(stored, payment.saved);
       if (purchases.buyerOf(payment) !== undefined) purchases.save(stored);
-      // Compute the state change relative to the version of the payment that we wrote last, so that a success is
-      // reported only once. The same payment can appear several times in this loop: one block may settle several parts
-      // of a payment that we had marked as failed, and each of those parts loads its own copy of the payment.
+      // Compare the payment with its most recently written state, so that we report a success only once. This matters
+      // because the same payment can appear several times in this loop. For example, we may mark a payment as failed
+      // and then see several of its parts settle in one block. We load a separate copy of the payment for each of those
+      // parts.
       const change = paymentChange(stored, (this.#written.get(payment.key) ?? actor.saved)?.state);
       if (change !== undefined) this.#options.onMoney?.(change);
       payment.saved = { parts: actor.markSaved().data.parts, search: payment.search };

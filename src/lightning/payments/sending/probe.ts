@@ -10,11 +10,11 @@ import {
   type PaymentPlan,
 } from './payment-request.ts';
 
-/** A request for a probe, which tests whether a payment would reach the payee without paying anything. */
+/** A request for a probe. A probe costs nothing, and tests whether a payment would reach the payee. */
 export interface ProbeRequest extends Omit<PaymentLimits, 'maxParts'> {
   /** A node id in hex, or a BOLT 11 invoice. */
   readonly target: string;
-  /** Needed unless the target is an invoice with an amount. */
+  /** The amount to probe with. Required unless `target` is an invoice with an amount. */
   readonly amountMsat?: Msat;
 }
 

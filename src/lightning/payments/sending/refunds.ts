@@ -38,7 +38,7 @@ export interface RefundsOptions {
 /** How long a refund waits for the HTLCs of the original payment to be irrevocably settled. */
 const SETTLING_MS = 10_000;
 
-/** Plans refunds. The refunds of an invoice, including fees, never exceed the amount that the payer paid. */
+/** Plans refunds. The total cost of an invoice's refunds, including fees, never exceeds what the payer paid us. */
 export class Refunds {
   readonly #options: RefundsOptions;
   readonly #settled: SettledInvoices;
@@ -82,9 +82,10 @@ export class Refunds {
     });
     if (returned.amountMsat === undefined) {
       const all = this.#planAll(takenMsat, request.maxFeeMsat, limited);
-      // A full refund includes the LSP's fee. We never received that amount, because the LSP deducted it from the
-      // payment. A new node may therefore lack the funds for a full refund. If we find no route for the full amount, we
-      // refund everything except the LSP's fee. The fee can be refunded later.
+      // A full refund includes the LSP's fee, which the LSP deducted from the original payment. Since we never received
+      // that part of the payment, our node may lack the funds for a full refund, especially if the node is new. If we
+      // find no route for the full amount, we therefore refund everything except the LSP's fee. The fee can be refunded
+      // later.
       const mayLeaveFee = request.amountMsat === undefined && liquidityFeeMsat > 0n && liquidityFeeMsat < leftMsat;
       if (!mayLeaveFee || this.#feeOf(all) !== undefined) return all;
       return this.#planAll(leftMsat - liquidityFeeMsat, request.maxFeeMsat, limited);
@@ -121,8 +122,8 @@ export class Refunds {
   }
 
   /**
-   * Returns the invoice to refund. Throws `PaymentError` unless the invoice is irrevocably settled and the token is
-   * allowed to refund it.
+   * Returns the invoice to refund. Throws `PaymentError` if the invoice is not irrevocably settled, or if the caller's
+   * API token is not allowed to refund the invoice.
    */
   #invoiceOf(paymentHash: Uint8Array, tokenId: number | undefined): StoredInvoice {
     const invoice = this.#options.invoices.get(paymentHash);

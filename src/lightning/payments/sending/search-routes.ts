@@ -28,7 +28,7 @@ import type { LivePayment } from './live-payment.ts';
  */
 const MAX_DETOURS = 10;
 
-/** The calls that payments make to the router. */
+/** The router methods that the payment code uses. */
 export interface PaymentRouter extends Pick<Router, 'nodeAt'> {
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute;
   reportOutcome(outcome: AttemptOutcome): RetryAdvice;
@@ -47,9 +47,9 @@ export interface RouteSources {
 const STILL_LOADING = 'this node is still loading the graph';
 
 /**
- * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busy` lists our own
- * channels that cannot take another HTLC right now. If every route needs one of these channels or a busy remote hop,
- * the returned event makes the payment wait.
+ * Finds routes for the unsent amount of a payment, and returns the result as a statechart event. `busy` lists those of
+ * our channels that cannot take another HTLC right now. Remote hops can be busy too, if they have run out of HTLC
+ * slots. If no route avoids all busy channels and hops, the returned event makes the payment wait.
  */
 export function searchRoutes(
   { router, directory, clock, isGraphLoading, awaitsPeer }: RouteSources,
@@ -92,9 +92,9 @@ export function searchRoutes(
     if (best === undefined) return { type: 'routeBusy' };
     const shortChannelId = busy.find((id) => best.parts.some(({ route }) => route.hops[0]?.shortChannelId === id));
     if (shortChannelId === undefined) return routesFound(best);
-    // The best route starts with one of our channels that cannot take another HTLC right now (`busy`). Search for an
-    // alternative route, unless all our usable channels are busy. In that case the search could not succeed, and
-    // unsuccessful searches are the slowest.
+    // The best route starts with a channel in `busy`, which cannot take another HTLC right now. Search for a route that
+    // avoids our busy channels. We skip this search if all our usable channels are busy, because the search would fail,
+    // and failed searches take the longest.
     if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
       if (other !== undefined) return routesFound(other);
@@ -136,7 +136,7 @@ const routesFound = ({ parts }: FoundParts): PaymentEvent => ({
   routes: parts.map(({ route }) => route),
 });
 
-/** Returns the router's request for the remaining amount: the payment's amount minus the parts in flight. */
+/** Returns a route request for the unsent amount, which is the payment's amount minus the parts in flight. */
 function requestForRest(request: RouteRequest, data: PaymentData): RouteRequest {
   return requestBeside(
     { ...request, amountMsat: data.amountMsat },
@@ -156,8 +156,9 @@ function requestAt(request: RouteRequest, height: number): RouteRequest {
 }
 
 /**
- * Adjusts a request for the `routes` that are already in flight. Their amounts are subtracted from the request's
- * amount, and their fees from its fee limit. The liquidity used by these routes is marked as reserved.
+ * Adjusts a route request to account for the `routes` that are already in flight. We subtract the amounts of those
+ * routes from the requested amount, and subtract the routes' fees from the fee limit. We also mark the liquidity used
+ * by the routes as reserved.
  */
 export function requestBeside(request: RouteRequest, routes: readonly Route[]): RouteRequest {
   if (routes.length === 0) return request;

@@ -68,8 +68,9 @@ export class Archived {
   }
 
   /**
-   * Finds an archived invoice whose preimage is public. If the invoice had blinded paths, the result includes a
-   * `substituteHash`. We handle later HTLCs under that hash, so that we behave as if the invoice had never existed.
+   * Looks up a payment hash among the archived invoices whose preimages are public. If the invoice had blinded paths,
+   * the result includes a `substituteHash`, which we use in place of the payment hash for any later HTLC. We thereby
+   * behave as if the invoice had never existed, and do not reveal that the invoice was ours.
    */
   invoice(paymentHash: Uint8Array): { readonly substituteHash: Uint8Array | undefined } | undefined {
     const sql = 'SELECT stand_in_hash FROM archived_invoices WHERE hash_start = ?';
@@ -81,7 +82,7 @@ export class Archived {
     this.#database.run('INSERT OR IGNORE INTO archived_invoices VALUES (?, ?)', startOf(paymentHash), substituteHash);
   }
 
-  /** Returns the archived total for one subject (a token or channel), or for all subjects. */
+  /** Returns a total over archived records. If `subject` is given, the total covers only that API token or channel. */
   total(name: TotalName, subject?: number): ArchivedTotal {
     const row = this.#database.get<{ total: number | null; amount_msat: Msat | null }>(
       `SELECT SUM(total) AS total, SUM(amount_msat) AS amount_msat FROM archived_totals
@@ -92,7 +93,7 @@ export class Archived {
     return { total: row?.total ?? 0, amountMsat: row?.amount_msat ?? 0n };
   }
 
-  /** Adds one archived record to a total. */
+  /** Adds an archived record to the running total called `name`. The count grows by 1, and the sum by `amountMsat`. */
   count(name: TotalName, subject = 0, amountMsat: Msat = 0n): void {
     this.#database.run(
       `INSERT INTO archived_totals VALUES (?, ?, 1, ?)

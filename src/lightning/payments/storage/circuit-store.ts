@@ -161,7 +161,7 @@ export class CircuitStore {
     return { total, feeMsat: earnedMsat - lostMsat, forwards: rows.map((row) => forwardRecord(fromRow(row))), next };
   }
 
-  /** Returns the forwarding fees earned in a period, by one channel or by all. */
+  /** Returns the forwarding fees earned in a period, optionally filtered by channel. */
   earnedWithin(limits: Page): Msat {
     const conditions: Condition[] = [
       ["state = 'settled'"],

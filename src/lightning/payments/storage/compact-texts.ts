@@ -33,8 +33,9 @@ export const readInvoice = (text: string | null, { paymentHash, paymentSecret }:
   text?.replace(/[*#]/g, (mark) => spelled(mark === '*' ? paymentHash : (paymentSecret ?? new Uint8Array())));
 
 /**
- * Encodes a route as its totals followed by its hops, separated by semicolons. For the final hop, we store only the
- * channel and the expiry. The first two totals are also parsed in SQL, by `PART_MSAT` and `PART_FEE_MSAT`.
+ * Encodes a route as text. The route's totals come first, then one entry per hop, with semicolons as separators. For
+ * the final hop, we store only the channel and the expiry. The SQL expressions `PART_MSAT` and `PART_FEE_MSAT` depend
+ * on this format, since they parse the first two totals.
  */
 export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
   const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
@@ -113,8 +114,8 @@ export function endedSearchText({ details, request }: PaymentSearch, routes: rea
 }
 
 /**
- * Decodes a stored `PaymentSearch`. For a completed payment, we no longer store the payment's limits, nor the values of
- * the final hop's TLV records. The result has zeros in their place.
+ * Decodes a stored `PaymentSearch`. Once a payment has completed, we stop storing its limits and the values of the
+ * final hop's TLV records. This function fills those missing fields with zeros.
  */
 export function readSearch(text: string, payee: NodeId, amountMsat: Msat): PaymentSearch {
   const kept = decodeJson(text) as EndedSearch | Omit<PaymentSearch, 'maxParts'>;

@@ -32,7 +32,7 @@ export type Hashed = keyof typeof ROWS;
 
 /**
  * Returns the payments, probes, invoices or forwards whose payment hash begins with these hex digits. If `tokenId` is
- * given, the search covers only that token's payments and probes.
+ * given, the search covers only the payments and probes made with that API token.
  */
 export function searchHashes(database: Database, kind: Hashed, digits: string, tokenId?: number): HashMatch[] {
   const ofToken = tokenId === undefined ? '' : `AND token_id = ${tokenId}`;

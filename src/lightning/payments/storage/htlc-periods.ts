@@ -21,8 +21,8 @@ interface PeriodRow {
 }
 
 /**
- * Returns one period for each channel that carried an HTLC with this payment hash. `channelIndexes` must list all of
- * our channels, since the `invoice_channels` table can only be searched by channel.
+ * Returns when HTLCs with this payment hash passed through our channels, as one time period per channel.
+ * `channelIndexes` must list all of our channels, since the `invoice_channels` table can only be searched by channel.
  */
 export function htlcPeriods(
   database: Database,
@@ -50,8 +50,8 @@ export function htlcPeriods(
       paymentHash,
     )
     .flatMap((row) => (row.outgoing_channel === null ? [row] : [row, { ...row, channel_index: row.outgoing_channel }]));
-  // Merge all periods of a channel into one. Otherwise the result would be unbounded, since a peer can send us any
-  // number of forwards with the same hash.
+  // For each channel, merge the time periods of all matching HTLCs into a single period. Otherwise the result could
+  // grow without bound, since a peer can send us any number of forwards with the same hash.
   const periods = new Map<number, HtlcPeriod>();
   for (const { channel_index: channelIndex, since_ms, until_ms } of [...ofPayment, ...ofInvoice, ...ofForwards]) {
     const { sinceMs = since_ms, untilMs = until_ms } = periods.get(channelIndex) ?? {};

@@ -25,7 +25,7 @@ export interface StoredInvoice {
   readonly preimage: Uint8Array | undefined;
   /** For each part, the onion secret that we share with the sender. Keyed by the part's `htlcKey`. */
   readonly partSecrets: ReadonlyMap<string, Uint8Array>;
-  /** Undefined for a keysend payment. */
+  /** The invoice string. Undefined for a keysend payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
   readonly descriptionHash?: Uint8Array | undefined;

@@ -27,7 +27,7 @@ export type Labelled = 'invoice' | 'payment';
 interface NewLabel {
   readonly kind: Labelled;
   readonly paymentHash: Uint8Array;
-  /** Undefined if the label is removed. */
+  /** The new label, or undefined to remove the existing label. */
   readonly label: string | undefined;
 }
 
@@ -40,7 +40,10 @@ export class Labels {
   /** The labels that were changed in this turn and are not on disk yet. */
   readonly #new = new Map<string, NewLabel>();
 
-  /** False if we know that no labels exist. Most nodes have no labels, and can skip several queries per payment. */
+  /**
+   * False if we know that no labels exist. Most nodes have no labels, and this flag saves those nodes several queries
+   * per payment.
+   */
   #hasAny: boolean;
 
   constructor(database: Database) {

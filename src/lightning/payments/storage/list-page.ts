@@ -89,9 +89,9 @@ const PAID: Partial<Record<keyof typeof positions, readonly [column: string, Rea
 /**
  * Returns the SQL conditions that filter rows by settlement time.
  *
- * SQLite scans a list in order of creation time, so a filter on settlement time does not shorten the scan. We therefore
- * look up the earliest and latest creation time of the matching rows, and add that range to the conditions. A caller
- * that already knows this range can pass it as the `made` parameter.
+ * SQLite scans the rows in order of creation time, so a filter on settlement time alone would not shorten the scan. We
+ * therefore look up the earliest and latest creation time of the matching rows, and add that range to the conditions. A
+ * caller that already knows this range can pass it as the `made` parameter.
  */
 export function paidWithin(
   database: Database,

@@ -25,7 +25,9 @@ export interface PartSecrets {
   readonly channelIndex: number;
   /** One shared secret for each hop, used to decrypt error packets. */
   readonly sharedSecrets: readonly Uint8Array[];
-  /** SHA-256 of the part's onion. Used to find the HTLC if the HTLC's id is not known. */
+  /**
+   * The SHA-256 hash of the part's onion. If we do not know the id of the part's HTLC, we find the HTLC by this hash.
+   */
   readonly onionHash: Uint8Array;
 }
 
@@ -225,7 +227,7 @@ export class PaymentStore {
     return sums?.refunded_msat ?? 0n;
   }
 
-  /** Lists payments, optionally filtered by token. */
+  /** Lists payments, optionally filtered by API token. */
   list({ status, ...page }: PaymentQuery = {}): PaymentList {
     const { total, stored, next } = this.#page('payment', status && WHERE[status], page);
     return { total, payments: stored.map(paymentRecord), next };

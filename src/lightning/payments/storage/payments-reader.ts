@@ -147,7 +147,7 @@ export class PaymentsReader {
     return this.stores.circuits.totals();
   }
 
-  /** Returns the forwarding fees earned in a period, by one channel or by all. */
+  /** Returns the forwarding fees earned in a period, optionally filtered by channel. */
   earnedWithin(limits: Page): Msat {
     return this.stores.circuits.earnedWithin(limits);
   }

@@ -204,8 +204,8 @@ export const paymentsMigrations: readonly Migration[] = [
     sql: 'ALTER TABLE invoices ADD COLUMN custom_records BLOB;',
   },
   {
-    // Orders rows by time, so that new rows share a database page. If rows were ordered by hash, each new row would
-    // land on a random page and add a 4 kB write to the commit.
+    // This migration orders the rows by time, so that new rows share a database page. If rows were ordered by hash,
+    // each new row would land on a random page and add a 4 kB write to the commit.
     name: 'rows in the order of time',
     sql: `
       ALTER TABLE payment_parts RENAME TO parts_by_hash;

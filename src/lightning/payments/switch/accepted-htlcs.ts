@@ -14,8 +14,8 @@ export interface AcceptedHtlc {
 }
 
 /**
- * Lists the incoming HTLCs that we have accepted. Omits an HTLC that we are in the process of failing. Such an HTLC
- * puts no money at risk, since we have paid nothing in exchange for it.
+ * Lists the incoming HTLCs that we have accepted, except for those that we are now failing. A failing HTLC puts no
+ * money at risk, since we have paid nothing in exchange for it.
  */
 export function acceptedHtlcs(circuits: Iterable<LiveCircuit>, invoices: Iterable<LiveInvoice>): AcceptedHtlc[] {
   const accepted: AcceptedHtlc[] = [];

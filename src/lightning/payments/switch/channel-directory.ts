@@ -46,7 +46,8 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const view = (channel: LiveChannel): OwnChannel[] => {
     const { data, lifecycle, htlcs } = channel;
     const { remote } = data;
-    // Omit a channel that is not funded yet. It already has an scid alias, but payers cannot know about the channel.
+    // Omit channels that are not funded yet. Although such a channel already has an scid alias, no payer can know about
+    // the channel yet.
     if (remote === undefined || (data.shortChannelId === undefined && !data.localReady)) return [];
     const peer = channel.nodeId;
     const capacityMsat = toMsat(data.fundingSatoshis);

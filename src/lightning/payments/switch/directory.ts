@@ -85,9 +85,8 @@ export interface ChannelDirectory {
    */
   isPaused(channelIndex: number): boolean;
   /**
-   * Returns whether a forward over this channel stays within the limits on money at risk. The callback `asked` returns
-   * the outgoing HTLCs of other forwards that are requested but not yet offered. Those HTLCs also count toward the
-   * limits.
+   * Returns whether a forward over this channel stays within the limits on money at risk. The `asked` callback lists
+   * the outgoing HTLCs that we are about to offer for other forwards. Those HTLCs also count toward the limits.
    */
   mayForward(channelIndex: number, forward: CircuitData, asked: () => readonly OutgoingHtlc[]): boolean;
   /** Returns how many HTLCs the channel's peer accepts at once. */
@@ -120,8 +119,8 @@ export interface ChannelDirectory {
    * - The HTLC leaves the peer below the channel reserve after a splice.
    * - Our chain tip is stale.
    *
-   * `asked` returns the outgoing HTLCs that are requested but not yet offered. For a forward, `asked` may be omitted,
-   * since `mayForward` takes those HTLCs into account later.
+   * The `asked` callback lists the outgoing HTLCs that we are about to offer. If the incoming HTLC is a forward, the
+   * caller may omit `asked`, since `mayForward` takes those outgoing HTLCs into account later.
    */
   mustRejectHtlc(
     channelIndex: number,
@@ -130,8 +129,8 @@ export interface ChannelDirectory {
     asked?: () => readonly OutgoingHtlc[],
   ): boolean;
   /**
-   * Checks whether a channel close has made an incoming HTLC unclaimable, even with the preimage. If so, the result
-   * says whether the close has confirmed. Otherwise the result is undefined.
+   * Checks whether we have lost an incoming HTLC in a channel close, so that even the preimage cannot claim the HTLC.
+   * Returns undefined if the HTLC is not lost. Otherwise, the result says whether the close has confirmed.
    */
   lossOf(htlc: HtlcLocation): HtlcLoss | undefined;
   /** Returns the HTLCs that we offered and that are still in the channel, in any state. */

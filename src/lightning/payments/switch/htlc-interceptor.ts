@@ -53,7 +53,7 @@ export class HtlcInterceptor {
   readonly #timers: Tasks;
   /** The held HTLCs. After we fail an HTLC, it stays in this map until the failure is committed to disk. */
   readonly #kept = new Map<string, Kept>();
-  /** The keys of the HTLCs that are failed in the current turn. */
+  /** The keys of the held HTLCs that we are failing in the current turn. */
   readonly #failing = new Set<string>();
   #terms: InterceptTerms = { share: 0 };
   #endHeight = Infinity;

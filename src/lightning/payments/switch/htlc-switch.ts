@@ -69,7 +69,7 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   readonly #maskedFailures: MaskedFailures;
   readonly #replayLog: OnionReplayLog;
   readonly #receiver: IncomingHtlcs;
-  /** The latest turn that the actors took part in. */
+  /** The most recent turn in which the switch did any work. We use this field to detect the start of a new turn. */
   #turn: Turn | undefined;
   #listener: PaymentsListener | undefined;
 
@@ -236,9 +236,9 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs `work` in a turn. The first call in each turn also cleans up after earlier turns: it reconciles any requests
-   * to add an HTLC that are still unanswered. Those requests will never get a response, because a channel responds only
-   * within the turn of the request.
+   * Runs `work` in a turn. The first call in each turn also follows up on earlier turns, in which we may have asked a
+   * channel to add an HTLC without getting a response. We cannot simply wait for that response, because a channel
+   * responds either in the same turn as the request or not at all.
    */
   #within<T>(turn: Turn, work: () => T): T {
     return this.#currentTurn.within(turn, () => {
@@ -252,8 +252,8 @@ export class HtlcSwitch implements TurnParticipant<PaymentsEvent> {
   }
 
   /**
-   * Runs a timer's callback in a turn. We ignore the error if the turn fails. A failed turn is followed by a reset or a
-   * restart, and both set the timers again.
+   * Runs a timer's callback in a turn. If the turn fails, we can safely ignore the error: the switch is then reset or
+   * the node restarts, and in both cases the timers are scheduled again.
    */
   #later(work: () => void): void {
     this.command(work).catch(() => {});

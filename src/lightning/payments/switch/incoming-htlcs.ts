@@ -40,9 +40,9 @@ export interface IncomingHtlcsOptions {
 }
 
 /**
- * The delays between attempts to accept an incoming payment. Until other HTLCs settle, our fee reserve may be too small
- * to enforce the payment's HTLC on chain. We hold such a payment, and check again after each delay. If the reserve
- * still falls short after the last delay, we fail the payment.
+ * The delays between attempts to accept an incoming payment. While other HTLCs are pending, our on-chain fee reserve
+ * may be too small to cover the payment's HTLC as well. In that case we hold the payment, and check again after each
+ * delay. If the fee reserve still falls short after the last delay, we fail the payment.
  *
  * We do not fail the payment right away, because an lnd payer would then avoid our node for an hour. Waiting is safe,
  * since we have not revealed the preimage.
@@ -219,9 +219,10 @@ export class IncomingHtlcs {
   }
 
   /**
-   * Returns the failure to send when the incoming channel's state makes us reject an HTLC. BOLT 4 has no failure code
-   * for this case. `temporary_node_failure` comes closest, but it makes lnd avoid all our channels for an hour. We
-   * therefore use that code only if we are the final hop. For a forward, we blame the outgoing channel instead.
+   * Returns the failure to send when we reject an HTLC because of the incoming channel's state. BOLT 4 has no failure
+   * code for this case. `temporary_node_failure` comes closest, but an lnd payer reacts to that code by avoiding all
+   * our channels for an hour. We therefore use that code only if we are the final hop. For a forward, we blame the
+   * outgoing channel instead.
    */
   #rejectionFailure(instruction: Instruction): FailureMessage {
     if (instruction.type !== 'forward') return { type: 'temporary_node_failure' };

@@ -101,11 +101,12 @@ function readBlinded(htlc: HtlcDetails, onion: PeeledOnion, keys: Unblinding, si
   try {
     const first = readHop(htlc, onion, keys, htlc.pathKey === undefined);
     let instruction = first?.instruction;
-    // A forward to ourselves is a dummy hop, so peel that hop too. Our blinded paths have at most one dummy hop.
+    // If the onion tells us to forward to our own node, the next hop is a dummy hop, and we peel that layer too. Our
+    // blinded paths have at most one dummy hop.
     //
-    // We accept a dummy hop only if the HTLC came with a `path_key`. Without a `path_key`, the incoming channel would
-    // not mask our failures as `invalid_onion_blinding`. An introduction node receives HTLCs without a `path_key`, so
-    // we add no dummy hop to a path that starts at our own node.
+    // We accept a dummy hop only if the HTLC came with a `path_key`, because only then does the incoming channel mask
+    // our failures as `invalid_onion_blinding`. When we are the introduction node, HTLCs arrive without a `path_key`.
+    // For that reason, we never add a dummy hop to a path that starts at our own node.
     if (htlc.pathKey !== undefined && instruction?.type === 'forward' && instruction.next.to === hexOf(signer.nodeId))
       instruction = readDummy(instruction.next, htlc.paymentHash, signer);
     if (first !== undefined && instruction !== undefined) return { instruction, lastExpiry: first.lastExpiry };

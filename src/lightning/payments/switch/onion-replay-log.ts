@@ -4,22 +4,22 @@ import { u64, type Database } from '../../../common/storage/database.ts';
 
 interface SeenOnion extends HtlcLocation {
   readonly replayKey: Uint8Array;
-  /** The highest HTLC expiry with which this onion would be accepted. */
+  /** The highest `cltv_expiry` that we would accept for an HTLC carrying this onion. */
   readonly cltvExpiry: number;
 }
 
 /**
- * We store only this many bytes of a replay key, which is enough to identify an onion. Rows written by earlier versions
- * contain the whole key.
+ * We store only the first `KEY_BYTES` bytes of each replay key. That prefix is enough to identify an onion. Rows
+ * written by earlier versions contain the whole key.
  */
 const KEY_BYTES = 16;
 
 /**
  * Remembers the onions that we received, so that we never accept an onion twice (BOLT 4, "Onion Decryption").
  *
- * Each entry also records which HTLC carried the onion. After a restart, a channel reports its pending HTLCs again, and
- * this record keeps us from mistaking them for replays. An entry is kept until its HTLC has expired (see
- * `onionReplayKey`).
+ * Each entry also records which HTLC carried the onion. We need this information because a channel reports its pending
+ * HTLCs again after a restart, and we must not mistake those HTLCs for replays. An entry is kept until its HTLC has
+ * expired (see `onionReplayKey`).
  */
 export class OnionReplayLog {
   readonly #database: Database;

@@ -13,8 +13,9 @@ export interface Share {
  * Splits `amountMsat` among the shares. Returns one amount per share, in the order of `shares`. The amounts add up to
  * exactly `amountMsat`.
  *
- * Shares marked `isFee` are deducted first, and are rounded down. The rest is divided among the other shares. There, we
- * round the running total rather than each amount, so no msat is lost and each amount is off by less than 1 msat.
+ * Shares marked `isFee` are deducted first, and are rounded down. The remainder is divided among the other shares. When
+ * dividing the remainder, we round the running total rather than each amount. That way, no msat is lost and each amount
+ * is off by less than 1 msat.
  */
 export function splitAmount(amountMsat: Msat, shares: readonly Share[]): Msat[] {
   const feeOf = ({ split }: Share): Msat => (amountMsat * BigInt(split)) / 100n;

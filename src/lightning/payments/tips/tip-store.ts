@@ -108,9 +108,9 @@ export class TipStore {
   }
 
   /**
-   * Saves a tip after its statechart has handled an event, and deletes the tip if we owe nothing more. We do not
-   * overwrite the stored amounts owed, because `add` may have increased them in the same turn. Instead, we adjust them
-   * by the difference between `after` and `before`.
+   * Saves a tip after its statechart has handled an event, and deletes the tip if we owe nothing more. We adjust the
+   * stored amounts by the difference between `after` and `before`. Overwriting the amounts would be wrong, because
+   * `add` may have increased them in the same turn.
    */
   update(before: Tip, after: Tip): void {
     this.#database.run(
@@ -136,9 +136,9 @@ export class TipStore {
 }
 
 /**
- * Returns the latest plausible due time for a tip, given the longest wait that we ever schedule. A stored due time
- * beyond this limit means that the system clock was wrongly set to the future when we scheduled the tip. We treat such
- * a tip as due now.
+ * Returns the latest plausible due time for a tip. We never schedule a tip more than `LONGEST_WAIT_MINUTES` ahead. If a
+ * stored due time is later than that, the system clock must have been set too far ahead when we scheduled the tip. We
+ * treat such a tip as due now.
  */
 const latestDueMs = (nowMs: number): number => nowMs + LONGEST_WAIT_MINUTES * 60_000;
 
