@@ -15,7 +15,7 @@ export interface PaymentFailure {
   /** The node that reported the failure, if known. */
   readonly nodeId?: NodeId;
   readonly shortChannelId?: bigint;
-  /** True if the part never left this node. Such a failure says nothing about the route. */
+  /** True if the payment part failed before its HTLC left our node. Such a failure says nothing about the route. */
   readonly isLocal?: true;
 }
 
@@ -69,13 +69,13 @@ export type PaymentEvent =
    */
   | { readonly type: 'noRoute'; readonly failure: PaymentFailure; readonly mayWait?: boolean }
   /**
-   * All routes start with channels of ours that have no free HTLC slot. `shortChannelId` is the first hop of the best
-   * route.
+   * Every route starts with a local channel that has no free HTLC slot. `shortChannelId` is the first channel of the
+   * best route.
    */
   | { readonly type: 'channelFull'; readonly shortChannelId: bigint }
   /**
-   * Every route uses a busy remote channel. We consider a channel busy if a part failed there while other payments of
-   * ours were in flight over the same channel.
+   * Every route uses a busy remote channel. We consider a channel busy if one of our HTLCs failed at that channel while
+   * we had other payments in flight over it.
    */
   | { readonly type: 'routeBusy' }
   /** The queued payment cannot wait any longer, because it has timed out or the queue is full. */
@@ -110,13 +110,16 @@ export type PaymentEffect =
   /** Requests a `search` event when the channel has a free HTLC slot, or a `giveUp` event at the payment's deadline. */
   | { readonly type: 'awaitChannel'; readonly shortChannelId: bigint }
   /**
-   * Requests a `search` event when a busy remote channel may have capacity again, or a `giveUp` event at the payment's
-   * deadline.
+   * Waits because a remote channel on the route is busy. Requests a `search` event when that channel may have capacity
+   * again, or a `giveUp` event at the payment's deadline.
    */
   | { readonly type: 'awaitRoute' }
-  /** Requests a `search` event when more of the graph may have loaded, but no later than the payment's deadline. */
+  /**
+   * Waits for the network graph to load further. Requests a `search` event after the wait, or at the payment's deadline
+   * if that comes first.
+   */
   | { readonly type: 'awaitGraph' }
-  /** Sends a part. The response is `htlcOffered` or `partFailed`. */
+  /** Sends one part of the payment as an HTLC. The node responds with an `htlcOffered` or `partFailed` event. */
   | { readonly type: 'sendPart'; readonly part: PaymentPart }
   | Unexpected;
 

@@ -3,7 +3,7 @@ import type { Msat, NodeId } from '../../protocols/units.ts';
 /** One node on a route, and the channel that leads to that node. */
 export interface RouteHop {
   readonly nodeId: NodeId;
-  /** The channel over which the node receives the HTLC. For the first hop, this is one of our own channels. */
+  /** The channel over which this hop's node receives the HTLC. For the first hop, this is one of our own channels. */
   readonly shortChannelId: bigint;
   /**
    * The `amt_to_forward` in the node's onion payload. For an intermediate node, this is the amount to forward. For the
@@ -40,8 +40,8 @@ export interface Route {
   readonly totalAmountMsat: Msat;
   readonly totalFeeMsat: Msat;
   /**
-   * The `cltv_expiry` of our HTLC to the first hop: the block height for which the route was made, plus
-   * `totalCltvDelta`.
+   * The `cltv_expiry` of our HTLC to the first hop. It equals `totalCltvDelta` plus the block height used to build the
+   * route.
    */
   readonly cltvExpiry: number;
   readonly totalCltvDelta: number;

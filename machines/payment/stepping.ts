@@ -50,7 +50,7 @@ export function stepsOf<Data, Effect, Event extends EventObject>() {
       return assign<Context, Event, undefined, Event, never>(({ context }) => take(context, decide(context.data)));
     },
 
-    /** Reports an event that the chart does not expect. */
+    /** Reports an event that the statechart does not expect. */
     reportUnexpected: assign<Context, Event, undefined, Event, never>(({ context, event }) =>
       take(context, { effects: [{ type: 'unexpected', event: event.type }] }),
     ),

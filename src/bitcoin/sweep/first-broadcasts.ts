@@ -6,8 +6,9 @@ import type { Round } from './round.ts';
 import { outpointKey } from './sweep.ts';
 
 /**
- * Tracks the height at which we first broadcast each commitment, or the sweep of each claim. An RBF attempt does not
- * reset this height. Near a deadline, the fee grows with the number of blocks since the first broadcast.
+ * Tracks the height at which we first broadcast each commitment, and the height at which we first broadcast a sweep for
+ * each claim. An RBF attempt does not reset these heights. Near a deadline, the fee grows with the number of blocks
+ * since the first broadcast.
  */
 export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();

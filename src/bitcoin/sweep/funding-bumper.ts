@@ -133,8 +133,8 @@ export class FundingBumper {
     if (waiting === undefined) return undefined;
     const max = maxPackageFeerate(waiting, maxSat);
     const wanted = wantedFeerate(estimates, timing, { max, maxForUrgency: max });
-    // If the target feerate costs more than our UTXOs or the budget allow, keep halving the increase until we can
-    // afford it.
+    // If we cannot afford the target feerate with the wallet's UTXOs and the fee budget, try a smaller fee bump. Each
+    // iteration halves the feerate increase.
     for (let more = wanted - waiting.feeratePerKw; ; more >>= 1) {
       const feeratePerKw = waiting.feeratePerKw + more;
       if (!isWorthReplacing(waiting.feeratePerKw, feeratePerKw, blocksLeft(timing))) return undefined;

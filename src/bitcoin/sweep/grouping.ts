@@ -14,8 +14,8 @@ const MAX_TRUC_GROUP_WEIGHT = 30_000;
 const MAX_CLAIMS = 100;
 
 /**
- * This many blocks before its deadline, a claim may leave its batch and get its own transaction. This applies only to
- * outputs that nobody else can spend before the deadline.
+ * When a claim's deadline is at most this many blocks away, we may take the claim out of its batch and sweep it
+ * separately. This threshold applies only if nobody else can spend the claimed output before the deadline.
  */
 const LAST_BLOCKS = 6;
 
@@ -34,11 +34,11 @@ export function isUrgent(deadline: number | undefined, height: number): boolean 
 }
 
 /**
- * Returns true if every possible double spend of these claims would benefit us too. Outbidding such a double spend
- * would only waste fees. Two kinds of output qualify, as long as the deadline is not near:
- * - A revoked output whose delay has not expired. Only the revocation key can spend it, so a double spend can only be a
- *   penalty from this node or its watchtowers.
- * - A shared anchor. A double spend fee-bumps the same commitment as our own spend would.
+ * Returns true if any conflicting spend of the claimed outputs would achieve the same result as our own sweep.
+ * Outbidding such a spend would only waste fees. Two kinds of output qualify, as long as the deadline is not near:
+ * - A revoked output whose delay has not expired. Only the revocation key can spend this output, so a conflicting spend
+ *   can only be a penalty transaction from this node or its watchtowers.
+ * - A shared anchor. Whoever spends the anchor fee-bumps the commitment that we want to confirm.
  */
 export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: number): boolean =>
   claims.every(
@@ -49,7 +49,7 @@ export const hasOnlyBenignConflicts = (claims: readonly ChannelClaim[], height: 
 /** The information that `groupClaims` needs in addition to the claims themselves. */
 export interface BatchContext {
   readonly height: number;
-  /** The `outpointKey` of each claim that must have a transaction to itself. */
+  /** The claims that must not be batched, each identified by its `outpointKey`. */
   readonly apart: ReadonlySet<string>;
   /**
    * The maximum batch size for each claim, keyed by `outpointKey`. When a peer invalidates a batch by spending one of
@@ -122,8 +122,8 @@ function groupOf(
   }
   if (!isContested && deadline === undefined) return payoutScript === undefined ? 'uncontested' : 'uncontested, cold';
   const isDue = isContested ? urgent : (blocksLeft({ deadline, height }) ?? Infinity) <= LAST_BLOCKS;
-  // Batch by witness kind, because the kind determines when the peer can spend the output. The peer can spend a revoked
-  // HTLC output at any time, using an HTLC transaction, but can spend `to_local` only after the delay.
+  // Batch claims by witness kind, because the kind determines when the peer can spend the output. For example, the peer
+  // can spend a revoked HTLC output at any time with an HTLC transaction. It can spend `to_local` only after the delay.
   const isAlone = isDue && isWorthAlone(claim, feeratePerKw);
   return isAlone ? `alone ${key}` : `contested ${channelIndex} ${claim.witness.kind}`;
 }

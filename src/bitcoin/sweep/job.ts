@@ -37,8 +37,8 @@ export interface Job {
   readonly budgetSat: Sat;
   readonly urgencyBudgetSat: Sat;
   /**
-   * The part of `budgetSat` that covers our extra fees if the peer pins the commitment or pads it with tiny HTLCs. The
-   * amount is computed at the estimated feerate.
+   * The share of `budgetSat` set aside for extra fees, in case the peer pins the commitment or pads it with tiny HTLCs.
+   * The amount is computed at the estimated feerate.
    */
   readonly paddingBudgetSat: Sat;
   /**
@@ -48,8 +48,8 @@ export interface Job {
    */
   readonly presentPaddingSat?: Sat;
   /**
-   * The part of `budgetSat` that is a subsidy from the wallet, granted because our channel balance is too small to
-   * justify the fee. `EmptyCloses` limits these subsidies.
+   * The maximum subsidy from the wallet, which is included in `budgetSat`. We subsidize a force close when our channel
+   * balance is too small to justify the fee. `EmptyCloses` limits these subsidies.
    */
   readonly maxSubsidySat?: Sat | undefined;
   /**
@@ -88,8 +88,8 @@ const PEERS_TURN_BLOCKS = 3;
 const MIN_ZERO_FEE_BUDGET_SAT = 2_500n;
 
 /**
- * Returns the sweep job for `claims`. Claims with a `pairedOutput` must come first in the list, because the claim's
- * input and the paired output must have the same index in the transaction.
+ * Returns the sweep job for `claims`. Claims with a `pairedOutput` must come first in the list, because the input of
+ * each such claim must have the same index as its paired output.
  */
 export function claimJob(claims: readonly ChannelClaim[]): Job {
   const all = claims.map(({ claim }) => claim);
@@ -159,8 +159,9 @@ function withSubsidy(job: Job, parent: CommitmentBump): Job {
 }
 
 /**
- * Raises a CPFP transaction's fee budget by the estimated cost of the peer's padding. Otherwise the peer could pad our
- * commitment with tiny HTLCs until the other HTLCs are not worth enforcing. We raise the budget only if:
+ * Raises a CPFP transaction's fee budget by the estimated cost of padding. Padding consists of tiny HTLCs that the peer
+ * adds to enlarge our commitment. Without the extra budget, the peer could make the commitment so expensive that we
+ * would not enforce the real HTLCs. We raise the budget only if:
  * - at least one HTLC is worth the fee to claim it, and
  * - the raised budget is enough to pay the estimated feerate.
  */
@@ -187,8 +188,8 @@ export const isTooEarly = (parent: CommitmentBump, sinceHeight: number, height: 
   (parent.isPeersTurn === true && height < sinceHeight + PEERS_TURN_BLOCKS && !isUrgent(parent.deadline, height));
 
 /**
- * Returns true if our balance output in the commitment is large enough to pay for CPFP at this feerate, so that no
- * wallet UTXO is needed.
+ * Returns true if our balance output in the commitment is large enough to pay the CPFP fee at `feeratePerKw`. In that
+ * case, the CPFP transaction needs no wallet UTXO.
  */
 export const paysItself = (job: Job, feeratePerKw: number): boolean =>
   (job.parent?.balance?.amountSat ?? 0n) >= costSat(job, feeratePerKw) + dustLimit(PAYOUT);
@@ -210,8 +211,8 @@ function jobWeight({ claims, isFunded, parent }: Job): number {
 }
 
 /**
- * Returns the fees for the HTLC transactions that we will need once the commitment `parent` confirms. The result is
- * capped at the fee budget of those transactions.
+ * Returns the total fee of the HTLC transactions that we must broadcast after the commitment `parent` confirms. The
+ * result is capped at the fee budget of those transactions.
  */
 export const followingSat = ({ parent, urgencyBudgetSat }: Job, feeratePerKw: number): Sat =>
   minOf(feeOf((parent?.numHtlcTransactions ?? 0) * HTLC_TRANSACTION_WEIGHT, feeratePerKw), urgencyBudgetSat);
@@ -233,8 +234,8 @@ function ancestorsOf({ commitment, feeSat, splice }: CommitmentBump): { weight: 
 }
 
 /**
- * Returns the feerate of a package of the commitment and its CPFP transaction. `feeSat` and `weight` describe the CPFP
- * transaction.
+ * Returns the package feerate of the commitment `parent` together with its CPFP transaction. `feeSat` and `weight`
+ * describe the CPFP transaction.
  */
 export const parentFeerate = (parent: CommitmentBump, feeSat: Sat = 0n, weight = 0): number =>
   Math.min(...ancestorsOf(parent).map((each) => feerateOf(feeSat + each.feeSat, weight + each.weight)));

@@ -1,4 +1,7 @@
-/** Computes the funds that one channel's transactions must leave in the wallet for the HTLCs of other channels. */
+/**
+ * Computes how much a channel's transactions must leave in the wallet, so that other channels can still pay to enforce
+ * their HTLCs on chain.
+ */
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import { FEERATE_MULTIPLE, type ChannelShare, type Enforcement, type HeldSat } from './enforcement.ts';
 
@@ -7,9 +10,10 @@ export interface KeptFunds {
   readonly share: ChannelShare | undefined;
   /**
    * The wallet funds reserved for other backed channels. A channel is "backed" if the wallet can pay for the channel's
-   * worst-case force close. A backed channel is included in two cases:
-   * - `enforcement` ranks it higher than the channel that is spending.
-   * - It must stay backed to keep the unbacked HTLCs within their limit (`isRequired`).
+   * worst-case force close. The sum includes a backed channel in either of two cases:
+   * - `enforcement` ranks the backed channel above the channel whose transaction we are funding.
+   * - The backed channel has `isRequired` set: if it lost its backing, the node would exceed its limit on unbacked
+   *   HTLCs.
    */
   readonly backedSat: Sat;
   /**

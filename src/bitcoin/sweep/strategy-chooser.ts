@@ -105,8 +105,8 @@ export class StrategyChooser {
   }
 
   /**
-   * Returns the reason why the mempool rejected the CPFP transaction `txid`. Covers only attempts to replace a
-   * conflicting transaction with our own commitment.
+   * Returns the reason why the mempool rejected the CPFP transaction `txid`. The reason is known only if the CPFP
+   * transaction was part of an attempt to replace a conflicting transaction with our own commitment.
    */
   refusalOf(txid: DisplayTxid): Rejection | undefined {
     return [...this.#trials.values()].find(({ refused }) => refused?.txid === txid)?.refused?.rejection;
@@ -133,10 +133,11 @@ export class StrategyChooser {
     if (replacement?.anchor === undefined || bump.anchor === undefined || trial === undefined) return undefined;
     const own = { ...replacement, displacedSat: maxOf(replacement.displacedSat ?? 0n, trial.displacedSat) };
     const replacing = anchorJob({ channelIndex, claim: replacement.anchor }, own, { height, estimates });
-    // Once we have built a CPFP transaction for a strategy, stay with that strategy. There are two reasons:
-    // - The owner may have chosen the strategy through a manual fee bump.
+    // There are two strategies: fee-bump the conflicting mempool transaction, or replace it with our own commitment.
+    // Once we have built a CPFP transaction for one strategy, we do not switch, for these reasons:
+    // - The node's owner may have chosen the strategy through a manual fee bump.
     // - No package can replace a splice that has both a commitment and a CPFP transaction as descendants.
-    // A light node alternates between the strategies, so it stays with a strategy only until the next block.
+    // A light node alternates between the strategies, so it keeps a strategy only until the next block.
     const isLight = this.#options.isLight();
     const isOutbidding = (this.#cpfpOf(own)?.feeratePerKw ?? -1) >= displacingFeerate(replacing);
     if (isOutbidding && (!isLight || trial.wasChosen)) return own;
@@ -149,8 +150,9 @@ export class StrategyChooser {
     const timing = { height, deadline: own.deadline, sinceHeight: trial.sinceHeight };
     const feeratePerKw = isAsked ? asked.feeratePerKw : wantedFeerate(estimates, timing, budgetFeerates(replacing));
     const isMoreExpensive = displacingFeerate(replacing) > feeratePerKw;
-    // If we initiated the splice and the peer contributed nothing, the alternative to replacing the splice is to
-    // fee-bump it by CPFP at our own expense. We are therefore willing to spend up to that CPFP fee on the replacement.
+    // Suppose that we initiated the splice and the peer contributed nothing. Unless we replace the splice with our
+    // commitment, we must fee-bump the splice by CPFP at our own expense. Replacing the splice saves that CPFP fee, so
+    // we may spend up to the same amount on the replacement.
     const savedSat = bump.splice?.hasPeerPart === false ? cpfpFeeSat(following, feeratePerKw) : 0n;
     const maxSat = maxOf(obstacleBudgetSat(own, height), minOf(savedSat, replacing.budgetSat));
     if (!isAsked && isMoreExpensive && cpfpFeeSat(replacing, feeratePerKw) > maxSat) return undefined;

@@ -130,8 +130,8 @@ export class SweepBook {
   }
 
   /**
-   * Locks the UTXOs of a suspended sweep again. If a UTXO is no longer free, or if `check` throws a wallet or budget
-   * error, drops the sweep and returns false.
+   * Resumes a suspended sweep by taking back the wallet UTXOs that the sweep had released. If a UTXO is no longer free,
+   * or if `check` throws a wallet or budget error, this method drops the sweep and returns false.
    */
   resume(sweep: Sweep, check: () => void): boolean {
     const free = this.#wallet && confirmedUtxos(this.#wallet);
@@ -150,7 +150,7 @@ export class SweepBook {
     return false;
   }
 
-  /** Drops a transaction, so that its UTXOs are free again. */
+  /** Discards a sweep, and frees its wallet UTXOs for other transactions. */
   drop(sweep: Sweep): void {
     this.#database.transaction(() => this.#erase(sweep));
     this.#forget(sweep);
@@ -167,12 +167,14 @@ export class SweepBook {
       const isWhole = wanted === sweep.claimed.length;
       const { endedHeight } = sweep;
       if (sweep.claimed.length === 0) {
-        // A sweep without claims is a UTXO split. Stop tracking it once it is no longer pending. If a reorg undoes a
-        // confirmed split, the wallet rebroadcasts it.
+        // A sweep without claims is a split, which divides one wallet UTXO into several. Stop tracking the split once
+        // it is no longer pending. If a reorg later undoes a confirmed split, the wallet rebroadcasts the split by
+        // itself.
         if (this.#wallet?.expects(sweep.txid) !== true) this.drop(sweep);
       } else if (endedHeight === undefined) {
-        // If all claims are resolved, the sweep has ended. If only some are resolved, another transaction has spent
-        // those outputs. The sweep can then never confirm, so we drop it.
+        // If all of the sweep's claims are resolved, the sweep has ended. If only some are resolved, another
+        // transaction has double-spent some of the sweep's inputs. In that case the sweep can never confirm, so we drop
+        // it.
         if (wanted === 0) this.#setEnded(sweep, height);
         else if (!isWhole || this.#hasLostUtxos(sweep)) this.drop(sweep);
       } else if (isWhole && !sweep.claimed.some(({ key }) => this.#takers.has(key))) {
@@ -213,15 +215,15 @@ export class SweepBook {
 
   #setEnded(sweep: Sweep, endedHeight: number | undefined): void {
     // A reorg can make a finished sweep active again. By then the wallet may have freed the sweep's UTXOs, and other
-    // transactions may have spent them. Keep such a sweep suspended until `resume` has checked that the UTXOs are still
-    // free.
+    // transactions may have spent them. We therefore mark such a sweep as suspended, which means that it holds no
+    // UTXOs. `resume` later takes the UTXOs back if they are still free.
     const isSuspended = endedHeight === undefined && this.#lacksUtxos(sweep);
     this.#database.transaction(() => {
       this.#store.setEnded(sweep.txid, endedHeight);
       if (isSuspended) return;
       if (endedHeight === undefined) this.#wallet?.recordTransaction(sweep.transaction);
-      // The sweep's claims may be gone because a reorg removed the claimed outputs. Such a sweep can never confirm, so
-      // we remove it from the wallet. This call does nothing if the sweep is confirmed.
+      // The sweep has ended, but it may not have confirmed: a reorg may have removed the outputs that it spends. Such a
+      // sweep can never confirm, so we remove it from the wallet. This call does nothing if the sweep is confirmed.
       else this.#wallet?.abandonTransaction(sweep.txid);
     });
     this.#forget(sweep);

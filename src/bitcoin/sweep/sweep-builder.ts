@@ -46,7 +46,9 @@ export interface SweepBuilderOptions {
   readonly book?: Pick<SweepBook, 'heldSat'>;
 }
 
-/** Builds and signs sweep transactions. It runs inside the database transaction that records the new sweep. */
+/**
+ * Builds and signs sweep transactions. Each sweep is built inside the same database transaction that stores the sweep.
+ */
 export class SweepBuilder {
   readonly #options: SweepBuilderOptions;
 
@@ -145,9 +147,9 @@ export class SweepBuilder {
     });
     funded.transaction.version = claimVersion(all);
     const maxWeight = job.parent === undefined ? MAX_TRUC_WEIGHT : MAX_TRUC_CHILD_WEIGHT;
-    // Reusing the UTXOs of `replaced` has led to several wallet inputs. Repeat the coin selection from scratch, since
-    // fewer inputs may suffice. Each extra input uses up part of the fee budget. The added weight also makes it more
-    // expensive to exceed the feerate of a tiny pinning transaction.
+    // If we reused the UTXOs of `replaced` and ended up with several wallet inputs, repeat the coin selection from
+    // scratch. Fewer inputs may suffice, and each extra input uses up part of the fee budget. The extra weight also
+    // makes it more expensive to beat the feerate of a tiny pinning transaction.
     if (funded.utxos.length > 1 && keep.length > 0) return this.#funded(job, feeratePerKw, replaced, kept, []);
     if (funded.transaction.version !== TRUC_VERSION || funded.weight <= maxWeight) return funded;
     const message = `the fee needs ${funded.utxos.length} UTXOs, which would make the transaction too large to relay: deposit a single UTXO of ${formatSat(funded.feeSat)} or more`;

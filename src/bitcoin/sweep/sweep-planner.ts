@@ -88,8 +88,8 @@ export class SweepPlanner {
   /** The claims that must not be batched, because their earlier batch was rejected. */
   readonly #apart = new Set<string>();
   /**
-   * The maximum batch size, by claim. When a confirmed transaction double-spends one input of a batch, the remaining
-   * claims of that batch get an entry here.
+   * The maximum size of the batch that each claim may join. When a confirmed transaction double-spends one input of a
+   * batch, each remaining claim of that batch gets an entry here.
    */
   readonly #maxBatchSizes = new Map<string, number>();
   readonly #since = new FirstBroadcasts();
@@ -124,8 +124,10 @@ export class SweepPlanner {
 
   /**
    * Returns the reason why a broadcast was rejected. `name` is the txid of a commitment, or the `outpointKey` of a
-   * sweep's first claim. Ignores a rejection caused by a double spend that benefits us too: see
-   * `hasOnlyBenignConflicts`.
+   * sweep's first claim.
+   *
+   * Returns undefined if the rejection points to a conflicting transaction that would achieve the same result as our
+   * sweep. An example is a penalty transaction from one of our watchtowers. See `hasOnlyBenignConflicts`.
    */
   rejectionOf(name: string): Rejection | undefined {
     const rejection = this.#options.rejectionOf(name);
@@ -243,9 +245,9 @@ export class SweepPlanner {
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
-    // In light mode, an `unrelayed` result is unreliable, because misbehaving Bitcoin peers can fake it. We therefore
-    // do not raise the fee in response, although the fee still rises as the deadline nears. We break up an unrelayed
-    // batch only if somebody else can spend one of the claimed outputs.
+    // In light mode, `unrelayed` means that our Bitcoin peers do not appear to relay the sweep. Misbehaving peers can
+    // fake this result, so we do not raise the fee in response. The fee still rises as the deadline nears. We break up
+    // an unrelayed batch only if somebody else can spend one of the claimed outputs.
     const hasConflict = rejection?.kind === 'unrelayed' ? claims.some(mayBeLost) : rejection?.isOutbid === true;
     if (hasConflict && rejection !== undefined && round.height - rejection.sinceHeight >= OUTBID_BLOCKS) {
       for (const { key } of sweep.claimed) this.#apart.add(key);
@@ -283,9 +285,11 @@ export class SweepPlanner {
   }
 
   /**
-   * Breaks up a batch: replaces it by RBF with a sweep of only the most urgent claims, so that the other claims can get
-   * separate sweeps. The urgent claims may be too small to pay for the replacement. In that case the new sweep keeps
-   * half of the claims, and is broken up further in the next round.
+   * Breaks up a batch. We replace the batch by RBF with a sweep of only the most urgent claims, which frees the other
+   * claims for separate sweeps.
+   *
+   * The most urgent claims may be too small to pay the RBF fee. In that case the new sweep keeps half of the batch's
+   * claims, and the sweeper breaks it up further in the next round.
    */
   #split(sweep: Sweep, claims: readonly ChannelClaim[], round: Round): boolean {
     const [first = []] = groupClaims(claims, this.#batchContext(round));
@@ -380,7 +384,8 @@ export class SweepPlanner {
   }
 
   /**
-   * Builds and records the transaction at this feerate, or higher if RBF requires it. Throws like `SweepBuilder.build`.
+   * Builds and records the transaction for the planned sweep `job`. The transaction pays `feeratePerKw`, or more if the
+   * RBF rules require a higher fee. Throws the same errors as `SweepBuilder.build`.
    */
   #build(job: Job, feeratePerKw: number, { height }: Round, replaced: Sweep | undefined): Sweep {
     const { book, builder, emptyCloses, logger } = this.#options;

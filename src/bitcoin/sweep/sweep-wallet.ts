@@ -22,7 +22,7 @@ export interface FundsRequest {
    * same index as its output.
    */
   readonly inputs: readonly ForeignInput[];
-  /** These outputs come first, in this order. There may be none. */
+  /** The transaction starts with these outputs, in this order. The list may be empty. */
   readonly outputs: readonly Payment[];
   readonly lockTime: number;
   /** The feerate for the transaction's whole weight. */
@@ -72,8 +72,8 @@ export interface SplitRequest {
  */
 export interface SweepWallet {
   /**
-   * Returns the output script for swept funds and for the change output of `addFunds`. The same script is returned
-   * until a payment to it confirms.
+   * Returns the output script for swept funds and for the change output of `addFunds`. The wallet keeps returning the
+   * same script until a confirmed transaction pays to that script.
    */
   payoutScript(): Uint8Array;
   /**
@@ -100,7 +100,10 @@ export interface SweepWallet {
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): ListedUtxo[];
-  /** Returns our unconfirmed UTXOs from transactions that only we could double-spend. */
+  /**
+   * Returns the wallet's unconfirmed UTXOs. A UTXO is included only if nobody else can double-spend the inputs of the
+   * transaction that created it.
+   */
   ownChange(): readonly (Outpoint & { readonly amountSat: Sat })[];
   /** Returns the amount of a wallet output, even if it is spent. Returns 0 if the output is not ours. */
   utxoSat(outpoint: Outpoint): Sat;
@@ -125,8 +128,8 @@ export interface SweepWallet {
    */
   abandonTransaction(txid: DisplayTxid): void;
   /**
-   * Returns the weight and fee of an unconfirmed transaction together with its unconfirmed ancestors. All inputs of the
-   * transaction must belong to the wallet. For any other transaction, returns undefined.
+   * Returns the total weight and fee of the unconfirmed transaction `txid` and its unconfirmed ancestors. Returns
+   * undefined unless `txid` is unconfirmed and all of its inputs belong to the wallet.
    */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined;
   /** Creates and records a CPFP transaction for a wallet transaction, or fee-bumps the existing CPFP transaction. */

@@ -3,16 +3,20 @@ import type { Claim, CommitmentBump, Outpoint, Stake } from '../../../machines/o
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 
-/** A claim on an on-chain output, and the channel that has the keys to sign the claim. */
+/** Pairs a claim on an on-chain output with the channel whose keys sign the claim. */
 export interface ChannelClaim {
   readonly channelIndex: number;
   readonly claim: Claim;
   /**
-   * Overrides the wallet's payout script. It is set for penalties and for claims that go to cold storage. A batch pays
-   * to the script of its first claim.
+   * The script that receives the swept funds, in place of the wallet's payout script. It is set for penalty claims and
+   * for claims that go to cold storage. If several claims are batched, the transaction pays to the script of the first
+   * claim.
    */
   readonly payoutScript?: Uint8Array;
-  /** True if the claim must not be batched, since an attacker could spend its output at any time. */
+  /**
+   * True if the claim must not be batched. An attacker could spend the claimed output at any time, and that would
+   * invalidate the whole batch.
+   */
   readonly isApart?: boolean;
 }
 
@@ -25,14 +29,17 @@ export interface ChannelBump {
    */
   readonly other?: CommitmentBump;
   /**
-   * An alternative to `bump`. This is our own commitment, and it spends the current funding output rather than the
-   * output of a pending splice. `bump` builds on the transactions in the mempool, whereas `replacement` would evict
-   * them.
+   * Our own commitment, as an alternative to `bump`. It spends the current funding output, not the output of a pending
+   * splice. Choosing `bump` helps the transactions that are already in the mempool to confirm. Choosing `replacement`
+   * evicts those transactions.
    */
   readonly replacement?: CommitmentBump;
 }
 
-/** One of our funding transactions that is still unconfirmed, although its channel already has HTLCs at stake. */
+/**
+ * Describes a funding transaction of ours that may need a fee bump. The transaction is still unconfirmed, but its
+ * channel already has HTLCs at stake.
+ */
 export interface FundingBump extends Stake {
   readonly channelIndex: number;
   readonly txid: DisplayTxid;
@@ -46,7 +53,7 @@ export interface SweepRequest {
   /** The height of the last block. */
   readonly height: number;
   readonly claims: readonly ChannelClaim[];
-  /** The unconfirmed commitments. */
+  /** The unconfirmed commitments, which may need a fee bump. */
   readonly bumps: readonly ChannelBump[];
   readonly fundingBumps?: readonly FundingBump[];
 }
@@ -81,8 +88,8 @@ export interface RaisedFee {
 }
 
 /**
- * Returns the wallet UTXOs that a sweep spends. A sweep has one input per claim, and all later inputs belong to the
- * wallet.
+ * Returns the wallet UTXOs that a sweep spends. The sweep's first inputs spend the claimed outputs, one input per
+ * claim. All remaining inputs belong to the wallet.
  */
 export function walletInputsOf({
   transaction,

@@ -182,7 +182,7 @@ export class Sweeper {
     return this.#planner.isPostponed(outpointKey(outpoint));
   }
 
-  /** Resolves once nothing more will be written or broadcast. */
+  /** Stops the sweeper. After the promise resolves, the sweeper writes and broadcasts nothing more. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     await this.#running;

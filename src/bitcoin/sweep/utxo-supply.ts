@@ -48,8 +48,8 @@ const PIECE_MARGIN = 4n;
 /** A transaction within this many blocks of its deadline has no time to wait for a UTXO split to confirm. */
 const LAST_BLOCKS = 2;
 /**
- * A sweep that lacks UTXOs may wait for the change of another sweep to confirm. The waiting sweep must still have at
- * least this many blocks to spare before its deadline.
+ * A sweep that lacks UTXOs for its fee may wait until another sweep's change output confirms. It may wait only if it
+ * has at least this many blocks to spare before its deadline.
  */
 const SPARE_BLOCKS = 6;
 /** While a UTXO split stays unconfirmed, we multiply its feerate by this factor at each block. */
@@ -57,8 +57,9 @@ const GROWTH = 1.25;
 /** The weight of a UTXO split transaction in the smallest case: one input and one output. */
 const SPLIT_WEIGHT = 440;
 /**
- * We avoid replacing a sweep if its fee exceeds this weight times the next-block feerate. A typical example is the CPFP
- * transaction of a commitment that the peer has padded with tiny HTLCs.
+ * The threshold for a high-fee sweep, expressed as a weight. If a sweep pays more than this weight would cost at the
+ * next-block feerate, we avoid replacing the sweep. This typically applies to a CPFP transaction after the peer has
+ * padded the commitment with tiny HTLCs.
  */
 const COSTLY_WEIGHT = 4_000;
 
@@ -71,8 +72,8 @@ function isInLastBlocks({ deadline }: Job, height: number): boolean {
 }
 
 /**
- * Returns true if two sweep jobs could be parts of the same batch. Moving a wallet UTXO between such jobs is pointless,
- * since one part of the batch would still lack a UTXO.
+ * Returns true if the claims of two planned sweeps could be batched together. Taking a wallet UTXO from one of these
+ * sweeps to fund the other is pointless, since some claims of the batch would still be unfunded.
  */
 const wouldJoin = ({ claims: [a] }: Job, { claims: [b] }: Job): boolean =>
   a?.channelIndex === b?.channelIndex && a?.claim.lockTime === b?.claim.lockTime;
@@ -112,8 +113,9 @@ export class UtxoSupply {
     const budgetSat = sumOf(urgent.map(({ job }) => job.urgencyBudgetSat)) / 2n;
     const estimate = estimateFor(estimates, 1);
     const { book, wallet } = this.#options;
-    // Stop managing the UTXO split if the user has spent one of its outputs, because an RBF attempt would invalidate
-    // the user's transaction. The wallet then treats the split's remaining outputs as ordinary change.
+    // `book.split` is our pending transaction that divides one wallet UTXO into several. If the user has spent one of
+    // its outputs, stop managing the split: fee-bumping it by RBF would invalidate the user's transaction. The wallet
+    // then treats the split's remaining outputs as ordinary change.
     if (book.split !== undefined && wallet.isBuiltOn(book.split.txid)) book.release(book.split);
     const { split } = book;
     if (split === undefined) {
@@ -151,13 +153,14 @@ export class UtxoSupply {
   }
 
   /**
-   * Returns the high-fee sweeps that a UTXO split must not replace for now. Replacing such a sweep would cost its fee
-   * twice: once for the split to outbid the sweep, and once more to rebuild the sweep. The wallet's fee reserve covers
-   * that fee only once.
+   * Returns the high-fee sweeps that must keep their wallet UTXOs for now. To split the UTXO of such a sweep, we would
+   * pay the high fee twice: once to replace the sweep by RBF, and again to rebuild the sweep. The wallet's fee reserve
+   * covers that fee only once.
    *
-   * Instead, this method bumps one high-fee sweep to the next-block feerate. Once that sweep confirms, its change can
-   * fund `job`. This approach takes one block for each of the `numJobs` waiting sweep jobs. If there is not enough time
-   * or change, the result is empty.
+   * As an alternative to splitting, this method bumps one high-fee sweep to the next-block feerate. Once that sweep
+   * confirms, its change output can fund the planned sweep `job`. This approach takes one block for each of the
+   * `numJobs` sweeps that are waiting for a UTXO. Returns an empty set if time is too short or no change output is
+   * large enough.
    */
   #spared(job: Job, numJobs: number, round: Round, bumpSweep: BumpSweep): ReadonlySet<Sweep | undefined> {
     const estimate = estimateFor(round.estimates, 1);
@@ -165,9 +168,10 @@ export class UtxoSupply {
       this.#options.book.active().filter(({ feeSat }) => feeSat > feeOf(COSTLY_WEIGHT, estimate));
     const changeSat = (holder: Sweep): Sat =>
       this.#heldSat(holder) - maxOf(holder.feeSat, costSat(jobOfSweep(holder, round), estimate));
-    // Wait for another sweep's change only if `job` has blocks to spare before its deadline, since a peer can delay
-    // that other sweep. The CPFP transaction of a commitment needs fewer spare blocks, because its deadline already
-    // includes a margin.
+    // The planned sweep `job` could wait for another sweep to confirm, and then pay its fee from that sweep's change
+    // output. A peer can delay the other sweep, though, so `job` waits only if it has blocks to spare before its
+    // deadline. A CPFP transaction for a commitment needs fewer spare blocks, because its deadline already includes a
+    // margin.
     const spareBlocks = job.parent === undefined ? SPARE_BLOCKS : LAST_BLOCKS;
     const hasTime = (blocksLeft({ ...round, deadline: job.deadline }) ?? 0) >= spareBlocks + numJobs;
     const serves = (holder: Sweep): boolean =>
@@ -180,8 +184,8 @@ export class UtxoSupply {
   }
 
   /**
-   * Returns the UTXOs that we could split to fund `job`, largest first. Of all sweep jobs that lack UTXOs, `job` has
-   * the highest priority.
+   * Returns the UTXOs that we could split to fund the planned sweep `job`, largest first. If several planned sweeps
+   * lack UTXOs, the caller passes the sweep with the highest priority.
    */
   #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
@@ -192,21 +196,24 @@ export class UtxoSupply {
     const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
       const pieceSat = wallet.utxoSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
-      // Create one output for each sweep that lacks a UTXO. Add two more outputs: one to rebuild the sweep that the
-      // split replaces, and one for a future sweep.
+      // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
+      // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
+      // sweep.
       const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;
-    // Do not split a UTXO that is too small to fund the waiting sweep. The split would only waste fees.
+    // The purpose of splitting a UTXO is to fund the planned sweep `job`. Skip a UTXO that is too small for this,
+    // because splitting it would only waste fees.
     const estimate = Math.min(feeratePerKw, estimateFor(estimates, blocksLeft({ deadline: job.deadline, height })));
     const own = this.#sweepOf(job);
     const missingSat = costSat(job, estimate) - wallet.balance().confirmedSat - this.#heldSat(own);
     const splitSat = feeOf(SPLIT_WEIGHT, estimateFor(estimates, 1));
     const helps = ({ utxo, holder }: Source): boolean => {
-      // Add up the funds that the split would make available. If it replaces a sweep, all UTXOs of that sweep become
-      // free. If it spends unconfirmed change, the parent transaction confirms with the split, so the parent's other
-      // change outputs become usable too.
+      // Add up the funds that splitting this UTXO would make available:
+      // - If the split transaction replaces a sweep, all wallet UTXOs of that sweep become free.
+      // - If the UTXO is unconfirmed change, the transaction that created the UTXO confirms along with the split
+      //   transaction. Its other change outputs (`siblings`) then become usable too.
       const siblings = wallet.ownChange().filter(({ txid }) => txid === utxo.txid);
       const freedSat = this.#heldSat(holder) + sumOf(siblings.map(({ amountSat }) => amountSat));
       return freedSat > maxOf(missingSat, 0n) + maxOf(splitSat, holder?.feeSat ?? 0n);
@@ -218,8 +225,9 @@ export class UtxoSupply {
       const outranks = byPriority(job, other, height) < 0 && !wouldJoin(job, other);
       if (isInLastBlocks(other, height) && !(outranks && isInLastBlocks(job, height))) return [];
       const sources = walletInputsOf(holder).map((utxo) => sourceOf(utxo, holder));
-      // If `job` already has enough UTXOs to pay the estimated feerate, it must not take the whole UTXO of another
-      // urgent sweep. Taking the UTXO means replacing that sweep by RBF, which wastes the sweep's entire fee.
+      // Decide whether the planned sweep `job` may take a whole UTXO away from the sweep `holder`. Doing so replaces
+      // `holder` by RBF, which wastes the entire fee of `holder`. We therefore forbid it if `holder` is urgent and
+      // `job` already has enough UTXOs to pay the estimated feerate.
       const mayTakeAll = outranks && !(hasItsShare && isUrgent(other.deadline, height));
       return sources.filter((source) => source.pieces > 1 || (mayTakeAll && helps(source)));
     });
@@ -231,8 +239,8 @@ export class UtxoSupply {
   }
 
   /**
-   * Builds and records a transaction that splits `utxo`. Returns false if the fee is too high for the UTXO or exceeds
-   * `budgetSat`.
+   * Builds and records a transaction that splits `utxo`. Returns false if the UTXO is too small to pay the fee, or if
+   * the fee exceeds `budgetSat`.
    */
   #split({ utxo, pieces, holder }: Source, feeratePerKw: number, budgetSat: Sat, height: number): boolean {
     const { book, wallet, logger } = this.#options;
@@ -293,9 +301,9 @@ export function checkKeptFunds(
   if (othersSat + ownSat === 0n) return;
   const availableSat = reserve.availableSat();
   const keptSat = othersSat + minOf(ownSat, availableSat / 2n);
-  // Compare `keptSat` with the value of the UTXOs that remain after the sweep. Simply subtracting the fee from
-  // `availableSat` would be too strict, because the sweep may pay its fee with small UTXOs that `availableSat` does not
-  // include. Those UTXOs are uneconomical at the feerate used for the fee reserve.
+  // Check that the UTXOs left after the sweep are worth at least `keptSat`. Simply subtracting the fee from
+  // `availableSat` would be too strict. `availableSat` excludes small UTXOs that are uneconomical at the fee reserve's
+  // feerate, but the sweep may pay its fee with exactly those UTXOs.
   if (keptSat <= reserve.afterSweepSat(spending, singlesSat)) return;
   const message = `the fee and the claims of the HTLCs in flight need ${formatSat(feeSat + othersSat + ownSat)} in confirmed UTXOs, and the wallet has ${formatSat(availableSat)}: deposit more`;
   throw new WalletError('insufficient_funds', message, { neededSat: feeSat + keptSat, availableSat });
@@ -312,7 +320,8 @@ function mustWait(wallet: SweepWallet, job: Job, { claims, parents, height }: Ro
   if (!job.isFunded || job.deadline !== undefined) return false;
   const stakes = [...claims].map(([key, { claim }]) => {
     const left = blocksLeft({ deadline: claim.deadline, height }) ?? Infinity;
-    // Count only claims near their deadline. If we counted a long-overdue claim, `job` might have to wait forever.
+    // Count a claim only if its deadline is within `URGENT_BLOCKS` of the current height, in either direction.
+    // Otherwise a long-overdue claim could postpone the planned sweep `job` forever.
     if (Math.abs(left) > URGENT_BLOCKS) return 0n;
     return parents.get(key)?.valueAtStakeSat ?? (isFundedByWallet(claim) ? claim.amountSat : 0n);
   });

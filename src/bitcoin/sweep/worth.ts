@@ -9,8 +9,8 @@ import type { ChannelClaim, Sweep } from './sweep.ts';
 export const PAYOUT = Uint8Array.of(0, 20, ...new Uint8Array(20));
 
 /**
- * Returns true if the claim spends a revoked output. For fee budgets, we treat the whole value of such an output as a
- * gain.
+ * Returns true if the claim spends a revoked output. The fee budget of such a claim is the output's whole value,
+ * because we count anything that we take from the cheating peer as a gain.
  */
 export function isPenalty({ witness: { kind } }: Claim): boolean {
   return kind === 'revoked_delayed' || kind === 'revoked_htlc';
@@ -30,8 +30,8 @@ export const holdsUpClose = ({ witness: { kind } }: Claim): boolean =>
 const isAllOrNothing = (claim: Claim): boolean => isPenalty(claim) || claim.isLastChance === true;
 
 /**
- * Returns the maximum fee for these claims. If the fee comes out of the claims themselves, it must leave enough for an
- * output above the dust limit. `mayTakeAll` returns true if a claim's whole value may go to fees.
+ * Returns the maximum fee for sweeping these claims. If the fee is deducted from the claimed amount, the remainder must
+ * be above the dust limit. `mayTakeAll` returns true if a claim's whole value may go to fees.
  */
 export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNothing): Sat {
   const budget = claims.reduce((sum, claim) => sum + budgetSat(valueSat(claim), mayTakeAll(claim)), 0n);
@@ -40,14 +40,15 @@ export function claimsBudgetSat(claims: readonly Claim[], mayTakeAll = isAllOrNo
 }
 
 /**
- * Returns true if the wallet must pay the claim's fee. This applies to HTLC transactions: the peer's signature commits
- * to an output of the full input amount, which leaves nothing for the fee.
+ * Returns true if the wallet must pay the claim's fee. This applies to HTLC transactions. The peer's signature requires
+ * the whole input amount to go to the output, so nothing is left for the fee.
  */
 export const isFundedByWallet = (claim: Claim): boolean => remainderSat(claim) === 0n;
 
 /**
- * Returns the claim's value to us. For an HTLC transaction, the value includes `pairedOutput`. For the close of a
- * stream channel, the value excludes `pairedOutput`, because that output belongs to the payer.
+ * Returns the claim's value to us. Some claims require a matching output (`pairedOutput`) in the spending transaction.
+ * In an HTLC transaction, that output is ours and counts towards the value. In the close of a stream channel, that
+ * output belongs to the payer and does not count.
  */
 export const valueSat = (claim: Claim): Sat => (isFundedByWallet(claim) ? claim.amountSat : remainderSat(claim));
 
@@ -68,11 +69,11 @@ export function isWorthAlone(claim: Claim, feeratePerKw: number): boolean {
 }
 
 /**
- * Returns true if a sweep that closes stream channels should be rebuilt to include newer payments. The payments
- * received since we built the sweep must exceed the extra fee of an RBF attempt.
+ * Returns true if we should rebuild a transaction that closes stream channels, in order to collect newer payments.
+ * Rebuilding is worthwhile if the payments received since we built the transaction exceed the extra fee for RBF.
  *
- * A channel's new payments equal the amount by which the payer's output has shrunk. In the sweep, the payer's output
- * has the same index as the channel's input.
+ * For each stream channel, the new payments equal the amount by which the payer's output has shrunk. The payer's output
+ * has the same index in the transaction as the stream channel's input.
  */
 export function isOutpaid({ transaction, feeSat }: Sweep, claims: readonly ChannelClaim[]): boolean {
   const addedSat = claims.reduce((sum, { claim: { pairedOutput } }, index) => {

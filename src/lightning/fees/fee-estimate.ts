@@ -28,7 +28,7 @@ export class FeeEstimate {
     this.#options = options;
   }
 
-  /** A new channel begins with this estimate. */
+  /** The current fee estimate. A new channel takes this value as its initial estimate. */
   get feeratePerKw(): number {
     return this.#feeratePerKw;
   }

@@ -48,7 +48,10 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 const TARGET_BLOCKS = 6;
 const MIN_FEERATE_PER_KW = 2_500;
 
-/** The alarm about a rejected HTLC stays for a day, unless a deposit clears it. */
+/**
+ * If we reject an HTLC because the wallet's fee reserve is too low, the alarm stays raised for this many blocks (about
+ * a day). A deposit can clear the alarm sooner.
+ */
 const REFUSAL_BLOCKS = 144;
 
 /** An HTLC below this amount is always trimmed (BOLT 3, "Dust Limits"), so the wallet needs no fee reserve for it. */
@@ -89,9 +92,9 @@ export class FeeReserve {
   #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /**
-   * The channels whose worst-case force close the wallet could not afford, as of the last HTLC that we accepted. These
-   * channels come last when `enforcement` allocates the wallet's funds. The set is kept only in memory, so a restart
-   * clears it.
+   * The channels that were unbacked when we last accepted an HTLC. A channel is unbacked if the wallet cannot afford
+   * its worst-case force close. These channels come last when `enforcement` allocates the wallet's funds. The set is
+   * kept only in memory, so a restart clears it.
    */
   #unbacked: ReadonlySet<number> | undefined;
   /** The fee reserve that the wallet would have needed to accept the most recently rejected HTLC. */
@@ -151,8 +154,11 @@ export class FeeReserve {
   }
 
   /**
-   * Remembers which channels are unbacked, so that they get wallet funds last. Must be called when the node accepts a
-   * non-dust HTLC. Pass the result of `proposal()`, or undefined if `backsAll()` returned true.
+   * Remembers which channels are unbacked, meaning that the wallet cannot afford their worst-case force close. These
+   * channels come last when we allocate the wallet's funds.
+   *
+   * Must be called when the node accepts a non-dust HTLC. Pass the result of `proposal()`, or undefined if `backsAll()`
+   * returned true.
    */
   adopt(proposal: Enforcement | undefined): void {
     this.#unbacked =
@@ -271,8 +277,9 @@ export class FeeReserve {
     }
     const refuses = (...more: HtlcAtStake[]): boolean =>
       this.fault(() => before, this.#enforcement([...htlcs, ...more]), false) !== undefined;
-    // Check the channels without HTLCs at stake first. A channel's first HTLC needs a much larger fee reserve than
-    // later HTLCs do.
+    // We check at most `MAX_TRIED_CHANNELS` channels, starting with the idle channels, which have no HTLCs at stake. A
+    // channel's first HTLC is the most likely to be rejected, because it adds much more to the wallet's fee reserve
+    // than later HTLCs do.
     const alone = [...idle.values(), ...busy].slice(0, MAX_TRIED_CHANNELS);
     return (together.length > 1 && refuses(...together)) || (refuses(...alone) && alone.some((htlc) => refuses(htlc)));
   }
@@ -369,8 +376,10 @@ export class FeeReserve {
   }
 
   /**
-   * Simulates receiving an additional payment, once in each of the two most favourable channels. These are the channel
-   * with the most at stake, and the channel that is cheapest to force close.
+   * Simulates receiving an additional payment, and returns one result for each channel tried. We try the two channels
+   * in which the payment is easiest to afford:
+   * - The channel that is cheapest to force close.
+   * - The channel that already has the most at stake.
    */
   #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
     const [busiest] = this.#enforcement(htlcs).shares.keys();

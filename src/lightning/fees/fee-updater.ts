@@ -42,7 +42,10 @@ export interface FeeUpdaterOptions {
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
   readonly #alarms: RoundAlarms;
-  /** For each rejected feerate proposal, the height at which we started waiting to propose it again. */
+  /**
+   * When a peer rejects our feerate, we wait before proposing the feerate again. This map holds the height at which
+   * each wait began.
+   */
   readonly #refusedSince = new Map<string, number>();
 
   constructor(options: FeeUpdaterOptions) {

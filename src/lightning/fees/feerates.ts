@@ -14,9 +14,9 @@ export type FeeChain = Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
  */
 export const COMMITMENT_TARGET_BLOCKS = 12;
 /**
- * The confirmation target from which we derive our limits on the commitment feerate. Core Lightning uses this target
- * for its commitments. Other implementations choose lower feerates, except when their mempool minimum forces them
- * higher.
+ * We derive our limits on the commitment feerate from the fee estimate for this confirmation target. Core Lightning
+ * uses the same target for its commitments. Other implementations choose lower feerates, unless their mempool minimum
+ * requires more.
  */
 const BOUND_TARGET_BLOCKS = 100;
 /**

@@ -20,7 +20,8 @@ export const hasOutput = ({ data }: LiveChannel, amountMsat: Msat): boolean =>
   amountMsat >= toMsat(data.local.dustLimitSatoshis);
 
 /**
- * Returns the number and total amount of the non-dust HTLCs, whether they are in a valid commitment or still pending.
+ * Returns the number and total amount of a channel's non-dust HTLCs. The result includes both pending HTLCs and HTLCs
+ * that are in a valid commitment.
  */
 export function countOutputs({ data, htlcs }: LiveChannel): Record<Direction, number> & { amountMsat: Msat } {
   const all = { offered: 0, received: 0, amountMsat: 0n };
@@ -33,8 +34,8 @@ export function countOutputs({ data, htlcs }: LiveChannel): Record<Direction, nu
 }
 
 /**
- * Returns a channel's number of HTLC outputs, now and after maximum padding by the peer. `numAdded` is the number of
- * HTLCs that we are about to offer.
+ * Returns the current number of HTLC outputs in our commitment, and the number that the peer could reach by adding as
+ * many tiny HTLCs as possible. `numAdded` is the number of HTLCs that we are about to offer.
  */
 export function channelOutputs(channel: LiveChannel, numAdded: number = 0): ChannelOutputs {
   const { data, index: channelIndex, lifecycle } = channel;
