@@ -178,8 +178,8 @@ class Follower {
     let header = await this.#rewind();
     while (header?.nextblockhash !== undefined && !this.#tasks.isStopped) {
       const block = await this.#fetch(header.nextblockhash, this.#current.height + 1);
-      // The block is buried if the backend already has later blocks. We can tell from `header`, which belongs to the
-      // block's parent. If the block were the tip, its parent would have exactly two confirmations.
+      // Set `isBuried` if the backend already has blocks after `block`. `header` belongs to the parent of `block`, so
+      // it shows exactly two confirmations if `block` is the tip, and more if there are later blocks.
       await this.#notify({ type: 'blockConnected', block, isBuried: header.confirmations > 2 }, block);
       // Check for a reorg again, since the best chain may have changed while `onEvent` was handling the block.
       header = await this.#rewind();
@@ -237,7 +237,8 @@ class Follower {
     if (initialblockdownload || (header === undefined && blocks < current.height)) {
       throw new ChainBehindError(blocks, current.height);
     }
-    // Ask for the header again, since the backend may have caught up between the two calls above.
+    // Ask for the header again. The backend may have reached our block after the first header request, but before it
+    // answered `getblockchaininfo`.
     return this.#header(current);
   }
 

@@ -1,4 +1,7 @@
-/** Distinguishes Bitcoin's chain from forks whose nodes report the same network name. */
+/**
+ * Distinguishes the Bitcoin chain from its forks. The network name is not enough, because a fork's nodes may report the
+ * same name.
+ */
 import type { z } from 'zod';
 import { hash256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, displayHash } from '../../../protocols/hex.ts';

@@ -18,7 +18,7 @@ export class CallGatherer {
   #calls: GatheredCall[] = [];
   readonly #answers = new Map<string, Promise<unknown>>();
 
-  /** `send` must settle each of the calls. */
+  /** `send` sends one batch of calls, and must resolve or reject each call in the batch. */
   constructor(send: (calls: readonly GatheredCall[]) => void) {
     this.#send = send;
   }

@@ -24,7 +24,7 @@ const DEFAULT_POLL_INTERVAL_MS = 500;
 export const REGTEST_FALLBACK_FEERATE_PER_KW = 1_000;
 const REMEMBERED_BLOCKS = 64;
 
-/** These are bitcoind's codes for "not there", "out of range", "rejected" and "already confirmed". */
+/** bitcoind's RPC error codes. */
 const NOT_FOUND = -5;
 const INVALID_PARAMETER = -8;
 const TRANSACTION_ERROR = -25;
@@ -160,8 +160,9 @@ export class RpcChain implements Chain {
     if (rest.length < transactions.length) return this.submitPackage(rest);
     const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
     const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
-    // When a package pays enough but fails to replace a conflicting transaction, bitcoind still reports that the
-    // parent's fee is too low. That reason is misleading, so we report the package's error instead.
+    // A package may pay enough to enter the mempool, but fail to replace a conflicting transaction. bitcoind then gives
+    // a misleading reason for the parent, namely that its fee is too low. We report the error for the whole package
+    // instead.
     const hasRival = paysTooLittle(reason) && message.startsWith(PACKAGE_REPLACEMENT_FAILED);
     throw new BroadcastRejectedError(refused.getId(), hasRival ? message : reason);
   }
@@ -196,7 +197,8 @@ export class RpcChain implements Chain {
     const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named]);
     const transactions: Transaction[] = [];
     for (const txid of new Set(spenders.flatMap(({ spendingtxid }) => spendingtxid ?? []))) {
-      // The transaction may have left the mempool since the first call.
+      // The transaction may have left the mempool since we called `gettxspendingprevout`. If bitcoind no longer finds
+      // it, we skip it.
       const hex = await missingAs(NOT_FOUND, ask(rpc, answers.hex, 'getrawtransaction', [txid]));
       if (hex !== undefined) transactions.push(Transaction.fromHex(hex));
     }

@@ -11,8 +11,8 @@ const MINUTE_MS = 60_000;
  */
 export const OLDEST_TIP_MS = 120 * MINUTE_MS;
 /**
- * The age at which we consider the tip stale if bitcoind has no peers or does not respond to us. This limit is shorter
- * than `OLDEST_TIP_MS`.
+ * The age at which we consider the tip stale when bitcoind has no peers or does not respond to us. In all other cases,
+ * the longer `OLDEST_TIP_MS` applies.
  */
 export const OLDEST_TIP_APART_MS = 60 * MINUTE_MS;
 const POLL_INTERVAL_MS = MINUTE_MS;
@@ -66,14 +66,17 @@ export class TipAge {
     this.#tasks.stop();
   }
 
-  /** Checks the tip now, and then at short intervals until it is fresh. Does nothing before `start`. */
+  /**
+   * Checks the tip's age now, and repeats the check at short intervals until the tip is no longer stale. Does nothing
+   * before `start`.
+   */
   refresh(): void {
     if (!this.#hasStarted) return;
     this.#isEager = true;
     void this.#poll();
   }
 
-  /** True if the tip is so old that bitcoind must have missed a block. */
+  /** True if the tip is so old that we assume bitcoind has missed a block. */
   get isOld(): boolean {
     const ageMs = this.#options.clock.now() - this.#tipTimeMs;
     return ageMs > (this.#isApart ? OLDEST_TIP_APART_MS : OLDEST_TIP_MS);

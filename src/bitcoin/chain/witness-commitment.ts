@@ -10,8 +10,8 @@ const END = START + 32;
 
 /**
  * Returns the index of the witness commitment output, or -1 if there is none. We do not use bitcoinjs-lib for this,
- * because the library can reject a valid block. It overlooks the witness commitment if a later output has a shorter
- * script with the same prefix.
+ * because it could make us reject a valid block. The library overlooks the witness commitment if a later output has a
+ * shorter script with the same prefix.
  */
 export function witnessCommitmentIndex(coinbase: Transaction): number {
   return coinbase.outs.findLastIndex(

@@ -27,9 +27,9 @@ export interface Rejection {
   readonly sinceHeight: number;
 }
 
-/** bitcoind's reason if a transaction pays too little to replace another one. */
+/** bitcoind's rejection reason when a transaction pays too little to replace a conflicting one. */
 const REPLACEMENT_REASON = 'insufficient fee';
-/** bitcoind's reason if a replacement has a new unconfirmed input (BIP 125, rule 2). */
+/** bitcoind's rejection reason when an RBF replacement adds a new unconfirmed input (BIP 125, rule 2). */
 const NEW_INPUT_REASON = 'replacement-adds-unconfirmed';
 
 /** A transaction to broadcast. */
@@ -50,7 +50,10 @@ export class Broadcaster {
   readonly #chain: BroadcastChain;
   readonly #logger: Logger;
   readonly #rejections = new Map<string, Rejection>();
-  /** In light mode, the broadcasts whose propagation is still being checked, keyed by name. */
+  /**
+   * The transactions that we have broadcast in light mode and are still checking for propagation, keyed by
+   * `Offer.name`.
+   */
   readonly #asked = new Map<string, { readonly txid: string; readonly height: number }>();
 
   constructor(chain: BroadcastChain, logger: Logger) {
@@ -58,7 +61,10 @@ export class Broadcaster {
     this.#logger = logger;
   }
 
-  /** Returns why the latest broadcast under this name was rejected, or undefined if it was not rejected. */
+  /**
+   * Returns why the transaction identified by `name` was rejected at its latest broadcast, or undefined if it was not
+   * rejected.
+   */
   rejectionOf(name: string): Rejection | undefined {
     return this.#rejections.get(name);
   }
@@ -84,9 +90,9 @@ export class Broadcaster {
       else this.#judge(light, offers, await this.#chain.floorFeeratePerKw(), height);
       return true;
     } catch (error) {
-      // A `WithheldError` means that our node refused to broadcast one particular commitment, so we still report the
-      // backend as available. Returning false would delay the claims of other channels, and those claims have
-      // deadlines.
+      // Report the backend as available after a `WithheldError`, which means only that our own node refused to
+      // broadcast one particular commitment. Returning false would delay the claims of other channels, and those claims
+      // have deadlines.
       if (error instanceof ChainUnavailableError) return error instanceof WithheldError;
       this.#reject(offers, error, height);
       return true;
@@ -143,8 +149,9 @@ export class Broadcaster {
     const cpfp = offers.at(-1);
     const txid = error instanceof BroadcastRejectedError ? error.txid : undefined;
     const refused = offers.find(({ transaction }) => transaction.getId() === txid) ?? cpfp;
-    // Treat a failed replacement as a fee problem only if the rejected transaction is the CPFP transaction. If instead
-    // our commitment failed to replace the peer's commitment, a higher CPFP fee would not help.
+    // If a transaction failed to replace a conflicting one, we blame the fee only if the rejected transaction is our
+    // CPFP transaction. If instead our commitment failed to replace the peer's commitment, a higher CPFP fee would not
+    // help.
     const isRival = refused === cpfp && reason.includes(REPLACEMENT_REASON);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? cpfp : refused)?.name ?? '';

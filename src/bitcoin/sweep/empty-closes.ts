@@ -10,8 +10,8 @@ import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey } from './sweep.ts';
 
 /**
- * The daily limit, across all channels, on the force close fees that the wallet pays because our channel balance is too
- * small to cover them (see `EmptyCloses`).
+ * The daily limit on force close subsidies, across all channels. A subsidy is the part of the fee that the wallet pays
+ * when our channel balance is too small to cover the whole fee (see `EmptyCloses`).
  */
 const DAILY_SUBSIDY_SAT = 5_000n;
 
@@ -57,8 +57,9 @@ export class EmptyCloses {
   }
 
   /**
-   * Records the subsidy for a sweep transaction, meaning the part of its fee that exceeds the sweep job's own budget.
-   * Call this before marking the transaction's UTXOs as spent. Throws `BudgetExceededError` in any of these cases:
+   * Records the subsidy for a sweep transaction. The subsidy is the part of the fee that exceeds the sweep job's normal
+   * budget, and is paid by the wallet. Call this before marking the transaction's UTXOs as spent. Throws
+   * `BudgetExceededError` in any of these cases:
    * - The subsidy would exceed the daily limit.
    * - Another subsidized transaction is still in the mempool.
    * - The wallet cannot spare the UTXOs.

@@ -73,8 +73,8 @@ export interface EnforcementTerms {
    */
   readonly maxUnbackedMsat: Msat;
   /**
-   * The indexes of the channels that have the lowest priority for wallet funds. These channels were already unbacked
-   * when the node accepted its latest HTLC: the wallet could not pay their worst-case fees.
+   * The indexes of the channels that have the lowest priority for wallet funds. When the node accepted its latest HTLC,
+   * the wallet was already unable to pay the worst-case fees of these channels.
    *
    * Priority normally depends on the amount at stake, and a peer can change that amount by settling HTLCs. Without this
    * set, a channel that is expensive to enforce could gain priority, and take away the funds set aside for several
@@ -85,9 +85,9 @@ export interface EnforcementTerms {
 }
 
 /**
- * For each channel index, the total value of the wallet UTXOs that the channel's unconfirmed transactions already
- * spend. These UTXOs can also pay for the channel's further fee bumps, so we deduct their value from the amount that
- * the channel needs from the rest of the wallet.
+ * Maps each channel index to the value of the wallet UTXOs already tied up in that channel's unconfirmed transactions.
+ * These UTXOs can also pay for the channel's further fee bumps, so we deduct their value from the amount that the
+ * channel needs from the rest of the wallet.
  */
 export type HeldSat = ReadonlyMap<number, Sat>;
 
@@ -117,8 +117,8 @@ export interface ChannelShare {
    */
   readonly fits: boolean;
   /**
-   * True if the wallet must be able to pay this channel's worst-case fees. Without those funds, the total value of
-   * unbacked HTLCs would exceed `maxUnbackedMsat`.
+   * True if the wallet must be able to pay this channel's worst-case fees. If the wallet could not pay them, the total
+   * value of unbacked HTLCs would exceed `maxUnbackedMsat`.
    */
   readonly isRequired: boolean;
   /** The amount that the wallet must keep available for this channel's on-chain fees. */
@@ -146,8 +146,8 @@ export interface Enforcement {
   /** The total that the wallet must keep available for fees: the sum of `neededSat` over all `shares`. */
   readonly neededSat: Sat;
   /**
-   * Lists amounts that must each be available in a single wallet UTXO. The list has one entry for each zero-fee channel
-   * with `isRequired` set and no confirmed commitment. Each entry is that channel's worst-case fees.
+   * The amounts that must each be available in a single wallet UTXO. Each amount is the worst-case fees of one zero-fee
+   * channel. A channel is included only if `isRequired` is set for it and none of its commitments has confirmed.
    */
   readonly singlesSat: readonly Sat[];
   /** The sum of all channels' worst-case fees. */
@@ -208,9 +208,9 @@ export function enforcement(terms: EnforcementTerms): Enforcement {
  * Returns the extra weight that we must pay for if the peer pins a zero-fee commitment of the given `weight`. We budget
  * for the more expensive of two kinds of pin:
  * - The peer attaches the largest CPFP transaction that nodes will relay.
- * - The peer attaches a tiny CPFP transaction that pays almost enough to confirm the commitment. To replace it, our
- *   CPFP transaction must exceed that transaction's individual feerate (Bitcoin Core's "Mempool Replacements", rule 6).
- *   Our transaction is 151 vB and the peer's is 92 vB, so we pay 1.64 times the peer's fee.
+ * - The peer attaches a tiny CPFP transaction that pays almost enough to confirm the commitment. Our CPFP transaction
+ *   can replace the peer's only if ours has a higher feerate, not counting the commitment (Bitcoin Core's "Mempool
+ *   Replacements", rule 6). Our transaction is 151 vB and the peer's is 92 vB, so we pay 1.64 times the peer's fee.
  *
  * The size of 151 vB assumes that we spend one wallet UTXO. A second UTXO would usually add more in fees than it is
  * worth.
@@ -227,9 +227,10 @@ export const forceCloseWeight = (format: ChannelFormat, numOutputs: number, numC
   commitmentWeight(format, numOutputs) + CPFP_WEIGHT + claimsWeight(format, numClaims);
 
 /**
- * Returns our fee budget for the extra weight that the peer can force us to pay for. The extra weight consists of:
- * - all but one of the commitment's HTLC outputs
- * - for a zero-fee commitment, the allowance for overcoming a pin (see `pinWeight`)
+ * Returns our fee budget for the extra weight that a malicious peer can add to a force close. The extra weight consists
+ * of:
+ * - the commitment's HTLC outputs, except for the one output that `baseSat` covers
+ * - for a zero-fee commitment, the allowance for overcoming a pinning attack (see `pinWeight`)
  *
  * `weight` is the commitment's total weight.
  */

@@ -30,8 +30,9 @@ export class BlockWatch {
   /** The funding outputs that we watch for spends, including the outputs of pending splices. */
   readonly #spendable = new Map<string, LiveChannel[]>();
   /**
-   * Candidates for a channel's new funding output. They are outputs of a splice that we found on chain but have no
-   * record of. Only when a candidate is spent does the witness tell us whether it was the funding output.
+   * The candidates for a channel's new funding output. If we find a splice on chain that is missing from our stored
+   * state, we do not know which of its outputs funds the channel. We find out only when a candidate is spent, by
+   * looking for our funding key in the witness.
    */
   readonly #possible = new Map<string, LiveChannel[]>();
   /**
@@ -50,8 +51,8 @@ export class BlockWatch {
       if (mayFindFunding(channel.data)) add(this.#scripts, hexOf(fundingScriptOf(negotiated(channel.data))), channel);
       const openings = [...signedOpenings(channel.data), ...possibleOpenings(channel.data)];
       // Leave a channel out of `#fundingOutputs` while we are still searching for its funding output after data loss.
-      // The stored outpoint is only a candidate, and a transaction in this block may replace it with a better
-      // candidate. For such a channel, `fundingOutputsFoundIn` reports each candidate instead.
+      // The stored outpoint is only a candidate, and this block may contain a better one. The candidates for such a
+      // channel are found by `fundingOutputsFoundIn` instead.
       for (const { funding } of channel.data.seeksFunding ? [] : [channel.data, ...openings])
         if (funding !== undefined) add(this.#fundingOutputs, keyOf(funding.txid, funding.outputIndex), channel);
       for (const { txid, outputIndex } of fundingOutputsToWatch(channel.data))
@@ -68,7 +69,7 @@ export class BlockWatch {
     }
   }
 
-  /** The channels whose funding output the transaction spends. */
+  /** Returns the channels whose funding output is spent by the given transaction. */
   channelsSpentBy({ ins }: Transaction): LiveChannel[] {
     if (this.#spendable.size === 0) return [];
     return ins.flatMap((input) => {
@@ -108,11 +109,11 @@ export class BlockWatch {
   }
 
   /**
-   * Records `transaction` as relevant to each channel that watches one of the outputs being spent. Those channels then
-   * watch the transaction's own outputs too.
+   * Checks whether `transaction` spends an output that we watch for a channel. If so, records the transaction as
+   * relevant to that channel, and starts watching the transaction's own outputs too.
    *
-   * `closing` lists the channels that `transaction` closes. For these channels, we only start watching the
-   * transaction's outputs.
+   * `closing` lists the channels that `transaction` closes. For these channels, we watch the transaction's outputs, but
+   * do not record the transaction itself.
    */
   noteSpends(transaction: Transaction, closing: readonly LiveChannel[]): void {
     for (const channel of closing) {

@@ -27,9 +27,10 @@ interface Evicted {
    */
   readonly evicted: Transaction | undefined;
   /**
-   * Returns true if the wallet cannot pay the CPFP fee, so that the fee must come from our channel balance. The result
-   * decides which commitment we use to replace a splice in the mempool. If it is true, we use the peer's commitment
-   * instead of ours, because our balance output in the peer's commitment can pay the CPFP fee.
+   * Returns true if the wallet cannot pay the CPFP fee, so that the fee must come from our channel balance.
+   *
+   * This matters when we broadcast a commitment to evict a splice from the mempool. If the result is true, we broadcast
+   * the peer's commitment instead of ours, because our output in the peer's commitment can pay the CPFP fee.
    */
   readonly needsBalance: (bump: CommitmentBump) => boolean;
 }
@@ -96,8 +97,8 @@ export function commitmentBump(
 
 /**
  * Filters a channel's fee bump options, removing any commitment that our node refuses to broadcast. A CPFP transaction
- * for such a commitment would never reach a mempool. The sweeper would nevertheless tie up a UTXO in that CPFP
- * transaction, and raise its fee with every block.
+ * for such a commitment would never reach a mempool. Without this filter, the sweeper would tie up a UTXO in that CPFP
+ * transaction, and raise the fee with every block.
  */
 export function withoutWithheld(
   { channelIndex, bump, other, replacement }: ChannelBump,

@@ -129,7 +129,7 @@ export class ChainFeed {
     }
   }
 
-  /** Must be called within a turn. */
+  /** Applies a connected or disconnected block to the node's state. Must be called within a turn. */
   handle(event: ChainEvent, turn: Turn): void {
     this.#pending.push(event);
     if (this.#channels.hasFrozen) this.#frozenAt ??= this.#savedTip;

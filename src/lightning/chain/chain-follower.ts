@@ -94,7 +94,7 @@ export class ChainFollower {
     });
   }
 
-  /** Whether the last processed block is the tip, as far as the backend has reported. */
+  /** True if we have processed every block that the backend has reported. */
   get isCurrent(): boolean {
     return this.#isCurrent;
   }
@@ -144,8 +144,9 @@ export class ChainFollower {
   }
 
   /**
-   * Runs `work` in a turn. If an actor fails, the whole turn is discarded, so we retry. Otherwise all the other actors
-   * would miss the block. The retry should succeed, because by then the faulty actor has been frozen.
+   * Runs `work` in a turn, and retries if the turn is discarded. An error in one actor discards the whole turn, so
+   * without a retry all the other actors would miss the block. The retry should succeed, because by then the faulty
+   * actor has been frozen.
    */
   async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
     for (let attempt = 1; ; attempt++) {

@@ -166,9 +166,9 @@ export class DualFundingWatch {
       { txid },
       `reclaiming our UTXOs from the funding transaction of channel ${nameOf(channel)}, since ${reason}`,
     );
-    // Our double spend uses only the first of our funding inputs. If the funding transaction confirmed and was then
-    // reorged out, reserve the remaining inputs again. Their reservation ended when the funding transaction confirmed,
-    // but that transaction may still confirm a second time.
+    // If the funding transaction confirmed and was then reorged out, reserve our inputs again. The wallet dropped the
+    // reservations at the first confirmation, but the transaction may still confirm a second time. We leave out the
+    // first input, because our double spend uses it.
     if (wasInBlock) wallet.reserveUtxos(utxos.slice(1), spliceReference(channel.index));
     await funding.broadcast(first).catch(async (error: unknown) => {
       if (!(error instanceof BroadcastRejectedError) || !isInMempool) throw error;
@@ -198,8 +198,8 @@ export class DualFundingWatch {
   }
 
   /**
-   * Returns our inputs to the funding attempt, largest first. Returns an empty list if the wallet has since spent one
-   * of these inputs, or has spent the attempt's change output.
+   * Returns our inputs to `attempt`, a candidate funding transaction, with the largest input first. Returns an empty
+   * list if the wallet has since spent one of these inputs, or has spent the attempt's change output.
    */
   #unspentInputs(channel: LiveChannel, attempt: Splice): Outpoint[] {
     const unspent = new Set(

@@ -18,9 +18,9 @@ export interface Excerpt {
  * 2. the transactions that spend a funding output
  * 3. the children of the transactions in (2)
  *
- * If a child's witness contains one of our funding keys, then the child's parent was a splice. We treat such a child as
- * another spend of a funding output. We ignore deeper descendants, because a channel restored from a backup has no
- * HTLCs to resolve.
+ * A transaction in (2) may be a splice, which creates a new funding output. We detect this when a child's witness
+ * contains one of our funding keys, and we then add that child to (2). We ignore any other descendants, because a
+ * channel restored from a backup has no HTLCs to resolve.
  */
 export class FundingHistory {
   readonly #fundingTxids: Set<string>;

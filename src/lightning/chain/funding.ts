@@ -74,7 +74,7 @@ export class Funding {
   readonly #options: FundingOptions;
   readonly #pendingBroadcasts = new Map<string, PendingBroadcast>();
   readonly #unconfirmed: UnconfirmedWatch;
-  /** Set only in light mode. */
+  /** Checks whether our transactions propagate. Set only in light mode. */
   readonly #unrelayed: UnrelayedWatch | undefined;
   /** The height passed to the last `watch` call, or undefined if a block has arrived since that call. */
   #watchedHeight: number | undefined;
@@ -105,8 +105,8 @@ export class Funding {
         submit(channelIndex, { ...made, outputIndex: outputIndexes[place] ?? 0 });
     } catch (error) {
       if (!(error instanceof WalletError)) throw error;
-      // Remove the digit group separators from `reason`. It is also sent to the peer in an `error` message, which must
-      // be ASCII.
+      // Remove the thousands separators from the numbers in `reason`. The text is also sent to the peer in an `error`
+      // message, and must therefore be ASCII.
       for (const channelIndex of requests.keys())
         submit(channelIndex, { type: 'fundingUnavailable', reason: ungrouped(error.message) });
     }
@@ -246,9 +246,9 @@ export class Funding {
 
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
-    // Call `watch` again with the previous height, to register any transactions created since the last call. We thus
-    // count their waiting time from the previous height. If we registered them only after catching up, and many blocks
-    // arrived at once, those blocks would not count as waiting time.
+    // Call `watch` again with the previous height, so that any transactions created since the last call count as
+    // waiting from that height. Otherwise we would first track them after the node has caught up. If many blocks
+    // arrived at once, we would then underestimate how long the transactions have been unconfirmed.
     if (this.#watchedHeight !== undefined) this.watch(this.#watchedHeight);
     this.#watchedHeight = undefined;
     const spent = new Set(transactions.flatMap(({ ins }) => ins.map(outpointOf)));
@@ -263,12 +263,12 @@ export class Funding {
   }
 
   /**
-   * Raises alarms for transactions that have waited too long. Must be called when all blocks up to `height` are
-   * processed.
+   * Raises alarms for transactions that have been unconfirmed for too long. Must be called once all blocks up to
+   * `height` have been processed.
    */
   watch(height: number): void {
-    // If a channel has several conflicting closing transactions, track only the newest transaction. A light node may
-    // never learn which of the transactions other nodes have accepted into their mempools.
+    // If a channel has several conflicting closing transactions, track only the newest one. We cannot rely on
+    // rejections to rule out the others, because a light node may never learn which transaction the network accepted.
     const newest = new Map<string, Transaction>();
     const isOnSplice = ({ ins }: Transaction): boolean =>
       ins.some(({ hash }) => this.#pendingBroadcasts.get(displayTxid(hash))?.isSplice);
@@ -332,8 +332,9 @@ export class Funding {
   }
 
   /**
-   * Follows up on a broadcast in light mode. Bitcoin peers do not report rejections, so the broadcast does not tell us
-   * whether a closing transaction spends a real funding output. We use our own channel data to decide that.
+   * Decides, after a broadcast in light mode, which transactions to keep rebroadcasting. A closing transaction can
+   * confirm only if it spends a real funding output. Bitcoin peers do not report rejections, so we check the funding
+   * output against our own channel data.
    *
    * We raise no alarm here if our closing transaction fails to propagate. The cause may simply be that our Lightning
    * peer has broadcast a conflicting closing transaction.

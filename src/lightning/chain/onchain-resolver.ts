@@ -63,7 +63,7 @@ export interface OnchainResolverOptions {
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly channels: ChannelManager;
   readonly seen: SeenCommitments;
-  /** Returns the claims of the stream channels. */
+  /** Returns the on-chain outputs that we must claim from stream channels. */
   readonly streamClaims: () => readonly ChannelClaim[];
   /** Returns the destination script for a channel's penalty transactions. */
   readonly penaltyScript: (channel: LiveChannel) => Uint8Array;
@@ -178,7 +178,9 @@ export class OnchainResolver {
     if (isResolvingOnChain(channel.lifecycle)) this.update();
   }
 
-  /** Must be called at startup and after each block. */
+  /**
+   * Schedules an update of the channels' alarms and on-chain claims. Must be called at startup and after each block.
+   */
   update(): void {
     if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
     this.#isScheduled = true;
@@ -283,9 +285,9 @@ export class OnchainResolver {
   }
 
   /**
-   * Stops the CPFP transaction from spending our balance output in the commitment, if that balance is meant for cold
-   * storage. The CPFP transaction would otherwise send the balance to the hot wallet. As an exception, we still spend
-   * the output if we need it to pay the CPFP fee.
+   * If our channel balance is meant for cold storage, stops the CPFP transaction from spending our output in the
+   * commitment. The CPFP transaction would otherwise send the balance to the hot wallet. As an exception, we still
+   * spend the output if we need it to pay the CPFP fee.
    */
   #keepingCold(channel: LiveChannel, each: ChannelBump): ChannelBump {
     if (each.bump.balance === undefined || this.#needsBalance(each.bump)) return each;
@@ -346,9 +348,9 @@ export class OnchainResolver {
   }
 
   /**
-   * Returns true if none of the signed `option_simple_close` transactions can confirm soon. A transaction does not
-   * count as stuck merely because its lock time is a few blocks in the future, since the peer's chain tip may be ahead
-   * of ours.
+   * Returns true if all signed `option_simple_close` transactions are stuck. A transaction is stuck if nodes will not
+   * relay it, or if its lock time is more than `PATIENCE_BLOCKS` blocks in the future. We allow this margin because the
+   * peer's chain tip may be ahead of ours.
    */
   #hasOnlyStuckCloses({ isConfirmed, value, data }: LiveChannel): boolean {
     if (!isConfirmed || !matchesState({ closing: 'simple' }, value.lifecycle)) return false;

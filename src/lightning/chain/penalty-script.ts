@@ -4,8 +4,9 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { coldScriptOf } from './cold-payouts.ts';
 
 /**
- * The minimum amount for sending a presigned penalty to cold storage. The penalty's fee is fixed, and is calculated for
- * an output with a wallet script. A cold storage script may be longer, so a small penalty's output could become dust.
+ * A presigned penalty transaction pays to cold storage only if its amount is at least this large. The penalty's fee is
+ * fixed, and is calculated for an output with a wallet script. A cold storage script may be longer, so a small
+ * penalty's output could become dust.
  */
 const MIN_COLD_SAT = 10_000n;
 

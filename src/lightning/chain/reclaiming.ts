@@ -75,8 +75,8 @@ export function reclaimFees(
 
 /**
  * Builds a transaction that reclaims `utxo` by spending it back to the wallet, and records the transaction in the
- * wallet. `rivalFeeSat` is the fee of a conflicting transaction, if there is one. We raise our fee to outbid that
- * transaction, as far as `budgetSat` allows.
+ * wallet. `rivalFeeSat` is the fee of a conflicting transaction, if there is one. We raise our fee to outbid the
+ * conflicting transaction, as far as `budgetSat` allows.
  */
 export function recordReclaim({ wallet, utxo, feeratePerKw, budgetSat }: Reclaim, rivalFeeSat?: Sat): Transaction {
   const minFeeSat = (weight: number): Sat =>

@@ -32,9 +32,9 @@ export function zeroFeeFundingOutputs({ data }: LiveChannel): Outpoint[] {
 }
 
 /**
- * Stores a peer's zero-fee commitment when we see it in the mempool, provided that the commitment has a balance output
- * of ours to use for a fee bump. If our wallet has no UTXOs, fee-bumping the peer's commitment is our only way to
- * complete a force close.
+ * Stores a peer's zero-fee commitment when we see it in the mempool. We store it only if it has an output with our
+ * balance, since we can spend that output to pay for a fee bump. If our wallet has no UTXOs, fee-bumping the peer's
+ * commitment is our only way to complete a force close.
  *
  * We keep a copy in case the commitment is evicted from the mempool. We could not rebuild the transaction ourselves,
  * since we cannot produce the peer's signature.

@@ -40,8 +40,8 @@ export interface SpliceAlarmsOptions {
 export class SpliceAlarms {
   readonly #options: SpliceAlarmsOptions;
   /**
-   * The timers that detect a stalled splice, keyed by channel index. A channel has an entry for as long as a splice
-   * blocks its payments, even after the timer has fired.
+   * The timers that detect a stalled splice, keyed by channel index. An entry remains for as long as a splice blocks
+   * the channel's payments, even after the timer has fired.
    */
   readonly #timers = new Map<number, () => void>();
   /** The unconfirmed splice attempts, keyed by channel index. */

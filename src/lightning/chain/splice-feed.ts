@@ -93,7 +93,7 @@ export const rivalsAt = (data: ChannelData, height: number, isReorg: boolean): R
     if (rival === undefined) return [];
     const { blockHeight, isDeep } = rival;
     const depth = Math.max(0, height - blockHeight + 1);
-    // Except in a reorg, report only depths above 1. When we process an old block a second time, the depth can come out
-    // as 0, which the channel would mistake for a reorg.
+    // Unless we are handling a reorg, report only depths above 1. When we process an old block a second time, the
+    // computed depth can be 0, and the channel would mistake a depth of 0 for a reorg.
     return isReorg || (!isDeep && depth > 1) ? { type: 'rivalDepth', txid, depth, blockHeight } : [];
   });

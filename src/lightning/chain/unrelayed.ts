@@ -27,8 +27,9 @@ export class UnrelayedWatch {
   }
 
   /**
-   * Call this after announcing a transaction. Resolves with true if the transaction has propagated. The first failed
-   * check is only logged. Further failed checks raise an alarm if `isAlarming` is set.
+   * Checks whether a transaction has propagated, and resolves with true if so. Call this after announcing the
+   * transaction to our Bitcoin peers. The first failed check is only logged. Further failed checks raise an alarm if
+   * `isAlarming` is set.
    */
   async check(txid: DisplayTxid, isAlarming: boolean): Promise<boolean> {
     const { light, alarms, logger } = this.#options;
@@ -49,7 +50,7 @@ export class UnrelayedWatch {
     return isRelayed;
   }
 
-  /** Forgets the transactions that are no longer pending. */
+  /** Forgets every transaction that is not in `waiting`, the set of transactions that are still pending. */
   keepOnly(waiting: ReadonlySet<DisplayTxid>): void {
     for (const txid of this.#misses.keys()) {
       if (waiting.has(txid)) continue;

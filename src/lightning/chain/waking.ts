@@ -85,7 +85,8 @@ export class Waking {
 
   /**
    * Returns the current block height, for computing the expiry of something new, such as a blinded path or a stream
-   * channel. Throws `chain_old` if the node may be missing recent blocks, so call this before making any changes.
+   * channel. Throws `chain_old` if the node may be missing recent blocks. Because this method can throw, call it before
+   * changing any state.
    */
   currentHeight(): number {
     if (!this.isChainOld) return this.#parts.feed.height;
@@ -126,8 +127,8 @@ export class Waking {
 
   /**
    * True while we postpone force closes for HTLC deadlines. During this period, we assume that each arriving block was
-   * mined while the node was offline (see `BlockConnected.wasMissed`). The period lasts longer after a system sleep
-   * than after startup. During a sleep the backend was offline too, so it may deliver the missed blocks late.
+   * mined while the node was offline (see `BlockConnected.wasMissed`). The period lasts longer after the computer has
+   * slept than after startup, because the chain backend was then offline too and may deliver the missed blocks late.
    */
   get postponesDeadlines(): boolean {
     const { cause, phase } = this.#state();
@@ -178,8 +179,8 @@ export class Waking {
       case 'dialPeers':
         peers.resume();
         discovery?.resume();
-        // Some payments may still be waiting even though their channel is already online. Run a turn with no events, so
-        // that these payments resume.
+        // After the computer wakes from sleep, some payments may still be waiting even though their channel is already
+        // online. Run a turn with no events, so that these payments resume.
         if (this.#actor.getSnapshot().value.cause === 'waking') dispatcher.run(() => {});
         return;
       case 'awaitChannels':
@@ -201,8 +202,8 @@ export class Waking {
   #setTimer(timer: WakingTimer, leftMs: number): void {
     const cancel = this.#options.clock.setTimer(Math.min(leftMs, STEP_MS), () => {
       this.#watch.check();
-      // If the check above detected a sleep, the statechart may have left the state that set this timer. The timer is
-      // then obsolete.
+      // Stop if this timer is obsolete. If the check above found that the computer has slept, the statechart may have
+      // left the state that set the timer.
       if (this.#timers.get(timer) !== cancel) return;
       if (leftMs > STEP_MS) return this.#setTimer(timer, leftMs - STEP_MS);
       // Even if the backend is up to date, it may have just received many blocks that the node has not read yet.

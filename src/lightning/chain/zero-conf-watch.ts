@@ -61,7 +61,8 @@ export class ZeroConfWatch {
 
   /**
    * Returns true if the funding transaction was missing from the mempool at our latest check, which runs after each
-   * block. The result can be true even during the `RELAY_BLOCKS` grace period.
+   * block. The result ignores the grace period (`RELAY_BLOCKS`) that we give a new funding transaction to reach our
+   * mempool.
    */
   isAbsent(channel: LiveChannel): boolean {
     return !channel.isConfirmed && this.#absent.has(channel);
@@ -124,8 +125,8 @@ export class ZeroConfWatch {
 }
 
 /**
- * Returns true if abandoning the channel loses our funds. This can happen only in a zero-conf channel that the peer
- * opened.
+ * Returns true if we would lose funds by abandoning the channel. This can happen only in a zero-conf channel that the
+ * peer opened.
  */
 export const losesBalance = (data: ChannelData): data is ChannelData & { readonly funding: Funding } =>
   data.isZeroConf === true && data.localReady && !data.isOpener && data.funding !== undefined && data.toLocalMsat > 0n;
