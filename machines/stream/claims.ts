@@ -4,8 +4,8 @@ import type { StreamTerms, Voucher } from './terms.ts';
 import { CLOSING_SEQUENCE, VoucherHashes } from './voucher-hash.ts';
 
 /**
- * Returns the payee's claim on the funding output. This claim closes the channel and collects the total that the payer
- * signed. The on-chain fee comes out of that total. The payee's key is derived from `payeeSalt`.
+ * Returns the payee's claim on the funding output. This claim closes the stream channel and collects the total that the
+ * payer signed. The on-chain fee comes out of that total. The payee's key is derived from `payeeSalt`.
  */
 export function closingClaim(
   terms: StreamTerms,
@@ -29,8 +29,8 @@ export function closingClaim(
 }
 
 /**
- * Returns the claim that refunds the channel's whole capacity to the payer. The claim becomes valid at the expiry
- * height, provided that the payee has not closed the channel.
+ * Returns the claim that refunds the stream channel's whole capacity to the payer. The claim becomes valid at the
+ * expiry height, provided that the payee has not closed the channel.
  */
 export function refundClaim(terms: StreamTerms): Claim {
   return {

@@ -28,15 +28,17 @@ export type StreamPayeeEvent =
   | { readonly type: 'close'; readonly reason: ClosingReason }
   /** Our closing transaction has confirmed. */
   | { readonly type: 'closed'; readonly height: number }
-  /** The payer's refund has confirmed. */
+  /** The payer's refund transaction has confirmed. */
   | { readonly type: 'refunded'; readonly height: number }
-  /** A reorg has removed the transaction that spent the channel. */
+  /** A reorg has removed the transaction that spent the funding output. */
   | { readonly type: 'unspent' }
-  /** The spend has enough confirmations to be safe from reorgs. */
+  /** The spend of the funding output has enough confirmations to be safe from reorgs. */
   | { readonly type: 'buried' };
 
 export type StreamPayeeEffect =
-  /** The payer's refund confirmed first, so we have lost our earnings in the channel. */
+  /**
+   * The payer's refund confirmed before we could close the stream channel, so we have lost our earnings in the channel.
+   */
   | { readonly type: 'lost' }
   /** A reorg removed the payer's refund, so we can try again to close the channel. */
   | { readonly type: 'regained' }

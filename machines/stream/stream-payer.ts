@@ -37,7 +37,7 @@ export type StreamPayerEvent =
   | { readonly type: 'closed'; readonly height: number; readonly returned: ReturnedOutput }
   /** Our refund transaction has confirmed. */
   | { readonly type: 'refunded'; readonly height: number }
-  /** A reorg has removed the transaction that spent the channel. */
+  /** A reorg has removed the transaction that spent the funding output. */
   | { readonly type: 'unspent' }
   /** The transaction that returned our funds has enough confirmations to be safe from reorgs. */
   | { readonly type: 'buried' };

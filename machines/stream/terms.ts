@@ -26,7 +26,7 @@ export interface StreamTerms {
  */
 export interface Voucher {
   readonly totalMsat: Msat;
-  /** 64 bytes. */
+  /** The payer's 64-byte signature. */
   readonly signature: Uint8Array;
 }
 
@@ -36,13 +36,13 @@ export interface Voucher {
  */
 export const MIN_RETURN_SAT: Sat = 354n;
 
-/** Returns the most that can be paid through a channel. */
+/** Returns the maximum total that can be paid through a stream channel. */
 export const spendableMsat = ({ capacitySat }: Pick<StreamTerms, 'capacitySat'>): Msat =>
   toMsat(capacitySat - MIN_RETURN_SAT);
 
 /**
- * Chooses the lifetime of a new channel, in blocks. We stay slightly below the payee's maximum, so that the payee
- * accepts the channel even if its block height is behind ours.
+ * Chooses the lifetime of a new stream channel, in blocks. We stay slightly below the payee's maximum, so that the
+ * channel is accepted even if the payee's block height is behind ours.
  */
 export const channelLifetimeBlocks = (minBlocks: number, maxBlocks: number): number =>
   Math.max(minBlocks, maxBlocks - Math.ceil(maxBlocks / 25));

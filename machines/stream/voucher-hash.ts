@@ -56,14 +56,17 @@ export class VoucherHashes {
     ]);
   }
 
-  /** Returns the sighash for a total. Totals that round up to the same number of satoshis have the same sighash. */
+  /**
+   * Returns the sighash that the payer signs to pay `totalMsat` in total. Two totals have the same sighash if they
+   * round up to the same number of satoshis.
+   */
   of(totalMsat: Msat): Uint8Array {
     this.#amount.setBigUint64(0, this.returnSat(totalMsat), true);
     this.#preimage.set(hash256(this.#output), this.#preimage.length - OUTPUT_HASH_FROM_END);
     return hash256(this.#preimage);
   }
 
-  /** Returns the payer's change if the payee closes with this total. */
+  /** Returns the amount of the payer's change output if the payee closes the stream channel and claims `totalMsat`. */
   returnSat(totalMsat: Msat): Sat {
     if (totalMsat < 0n || totalMsat > spendableMsat(this.#terms)) {
       throw new RangeError(`expected a total of 0 to ${spendableMsat(this.#terms)} msat, got ${totalMsat}`);

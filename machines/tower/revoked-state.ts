@@ -115,8 +115,8 @@ export const honestSat = (data: ChannelData, htlcs: HtlcRows): Sat =>
 
 /**
  * Returns the signed justice kit for a revoked state. The kit omits the `to_remote` output, since that output is ours
- * anyway. Including it would also reveal its static key, and the watchtower could use that key to link the channel's
- * states.
+ * anyway. Including the output would also reveal our static `to_remote` key, and the watchtower could use that key to
+ * link the channel's states.
  */
 export function signedKit(
   data: ChannelData,

@@ -5,7 +5,10 @@ import { and, assign, setup, stateIn } from 'xstate';
  * hundreds of commitments per second.
  */
 const GATHER_MS = 50;
-/** When idle, we send an empty `cover` message at this interval, so that both sides notice a dead connection. */
+/**
+ * While the connection is idle, we send the tower an empty update (a `cover` message) at this interval, so that both
+ * sides notice a dead connection.
+ */
 export const HEARTBEAT_MS = 30_000;
 /** A tower has this long to accept a connection and to answer each message. */
 export const ANSWER_MS = 10_000;
@@ -13,7 +16,7 @@ export const ANSWER_MS = 10_000;
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
 
-/** The chart's effects, which are performed in order. A new timer replaces the previous one. */
+/** The statechart's effects, which are performed in order. A new timer replaces the previous one. */
 export type TowerLinkEffect =
   | { readonly type: 'dial' | 'hangUp' | 'sendHello' | 'sendCover' | 'runDrill' }
   | { readonly type: 'setTimer'; readonly delayMs: number };
@@ -26,8 +29,8 @@ export type TowerLinkEvent =
   | { readonly type: 'lost'; readonly problem: string }
   | { readonly type: 'refused'; readonly problem: string }
   /**
-   * We have compared the watchtower's channel states with ours. Any channel for which the watchtower has a later state
-   * has been notified that our data is stale.
+   * We have compared the watchtower's channel states with ours. If the watchtower has a later state of a channel, we
+   * have already told that channel's actor that its data is stale.
    */
   | { readonly type: 'compared' }
   /** A channel has changed on disk, and the watchtower does not have the change yet. */

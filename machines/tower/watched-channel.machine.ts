@@ -35,8 +35,8 @@ export type WatchedChannelEvent =
       readonly irrevocableHeight: number;
       readonly spendOf: SpendFinder;
       /**
-       * Returns whether the client node that owns this channel has asked the tower to watch a funding output in
-       * transaction `txid`.
+       * Returns whether transaction `txid` contains a funding output that the tower was asked to watch. The request
+       * must have come from the client node that owns this channel.
        */
       readonly isFunding: (txid: Txid) => boolean;
     }

@@ -45,8 +45,8 @@ export interface WatchedSpend {
   readonly isSplice?: true | undefined;
   /**
    * Set if the peer has revoked its commitment for `commitmentNumber`. This does not prove a breach, because the
-   * confirmed transaction could be the client node's own commitment with the same number. If it is the client's
-   * commitment, none of its outputs matches `witnessScript`.
+   * confirmed transaction could be the client node's own commitment with the same number. In that case, no output of
+   * the transaction matches `witnessScript`.
    */
   readonly revoked?: { readonly perCommitmentSecret: Uint8Array; readonly witnessScript: Uint8Array };
   readonly outputs: readonly WatchedOutput[];

@@ -3,8 +3,8 @@ import type { BackupStream } from '../backup/backup-stream.ts';
 import { isEnded, type PayerStream, type Stream } from './stream.ts';
 
 /**
- * Whether the channel belongs in the backup. We back up the outgoing channels that have not ended, because they may
- * still return funds to us.
+ * Whether the stream channel belongs in the backup. We back up an outgoing stream channel until it reaches a final
+ * state, because until then it may still return funds to us.
  */
 export const isBackedUp = (stream: Stream): stream is PayerStream => stream.role === 'payer' && !isEnded(stream);
 
@@ -25,8 +25,8 @@ export function toBackup({ channelIndex, terms, payee, payeeSalt, ...stream }: P
 }
 
 /**
- * Rebuilds a channel's record from a backup. The channel starts in the state `funding`, and reaches its actual state
- * when we rescan the chain.
+ * Rebuilds a stream channel's record from a backup. The channel starts in the state `funding`, and reaches its actual
+ * state when we rescan the chain.
  */
 export function fromBackup(backup: BackupStream, signer: Pick<StreamSigner, 'payerKeys'>): PayerStream {
   const { channelIndex, funding: outpoint, capacitySat, expiryHeight, payeeKey, ...rest } = backup;

@@ -33,7 +33,7 @@ export interface StreamBlockEvents {
   taken?: { readonly outpoint: Outpoint; readonly numInputs: number };
 }
 
-/** Scans a block's transactions in order for events that affect these channels. */
+/** Scans a block's transactions, in order, and returns the events that affect each of `streams`. */
 export function blockEventsOf(
   streams: Iterable<Stream>,
   transactions: readonly Transaction[],
@@ -73,8 +73,8 @@ function spendOf({ terms }: Stream, transaction: Transaction, index: number): St
   // The second-to-last witness element selects the branch of `OP_IF`. An empty element selects the refund branch.
   const isRefund = transaction.ins[index]?.witness.at(-2)?.length === 0;
   const paired = transaction.outs[index];
-  // Check that this really is the payer's change output. Anyone with the payer's key can sign a closing transaction
-  // that has no such output.
+  // Check that `paired` really is the payer's change output. Anyone with the payer's key can sign a closing transaction
+  // that has no change output.
   const isPaired = paired !== undefined && equals(paired.script, scriptHashOutput(returnScript(terms.refundKey)));
   const returnedSat = isRefund ? terms.capacitySat : isPaired ? paired.value : 0n;
   return { txid: transaction.getHash(), isRefund, outputIndex: index, returnedSat };

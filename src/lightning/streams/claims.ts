@@ -2,7 +2,10 @@ import type { Claim } from '../../../machines/onchain/claim.ts';
 import { closingClaim, refundClaim, returnClaim } from '../../../machines/stream/claims.ts';
 import type { Stream } from './stream.ts';
 
-/** Returns the outputs of a stream channel that we can claim now, based only on its stored state. */
+/**
+ * Returns the outputs that we can claim now from a stream channel. The result depends only on the channel's stored
+ * state.
+ */
 export function claimsOf(stream: Stream): Claim[] {
   const { terms, data, payeeSalt } = stream;
   if (stream.role === 'payee') {

@@ -3,7 +3,7 @@ import type { Sat } from '../../../protocols/units.ts';
 /** Our policy for incoming stream channels. All fields except `minCapacitySat` are numbers of blocks. */
 export interface StreamMargins {
   readonly minCapacitySat: Sat;
-  /** The minimum and maximum lifetime of a new channel. */
+  /** The minimum and maximum lifetime of a new stream channel, in blocks. */
   readonly leastBlocks: number;
   readonly mostBlocks: number;
   /** We stop accepting payments this many blocks before the expiry. */
@@ -22,7 +22,7 @@ const margins: StreamMargins = {
   // Two weeks, plus a margin for blocks mined while the channel is being funded.
   mostBlocks: 2_100,
   serviceEndsBlocks: 288,
-  // One day, which leaves time to bump the fee or to restart a node that is down.
+  // We start closing one day before the expiry. That leaves time to bump the fee, or to restart the node if it is down.
   closingBlocks: 144,
   idleBlocks: 1_008,
   // The same depth as for Lightning channels (`channel.min_depth`). A single confirmation is not enough, because

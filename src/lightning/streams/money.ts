@@ -3,8 +3,9 @@ import { minOf, sumOf, toMsat, type Msat, type Sat } from '../../../protocols/un
 import type { PayeeStream, PayerStream, Stream } from './stream.ts';
 
 /**
- * Returns the total paid over a channel. If we are the payer and the payee is an HTTP server, client programs sign the
- * payments without involving this node. In that case, we learn the total only when the server closes the channel.
+ * Returns the total paid over a stream channel. If we are the payer and the payee is an HTTP server, client programs
+ * sign the payments without involving this node. In that case, we learn the total only when the server closes the
+ * channel.
  */
 export function paidMsat(stream: Stream): Msat {
   if (stream.role === 'payee') return receivedMsat(stream);
@@ -14,20 +15,21 @@ export function paidMsat(stream: Stream): Msat {
 
 /**
  * Returns the total that we have received as payee.
- * - Until our closing transaction confirms, we subtract `lateMsat`. The payer sent that amount so late that its refund
- *   may confirm before we can claim the amount.
- * - After confirmation, we count the signed total, capped at the amount that the closing transaction actually claimed.
+ * - Until our closing transaction confirms, the result is the signed total minus `lateMsat`. That amount arrived so
+ *   late that the payer's refund transaction may confirm before we can claim it.
+ * - After confirmation, the result is the signed total, capped at the amount that the closing transaction actually
+ *   claimed.
  */
 function receivedMsat({ terms, voucher, lateMsat = 0n, spend }: PayeeStream): Msat {
   const takenSat = terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
   return takenSat > 0n ? minOf(voucher.totalMsat, toMsat(takenSat)) : voucher.totalMsat - lateMsat;
 }
 
-/** Returns the amount that we have earned in a channel but not yet claimed on chain. */
+/** Returns the amount that we have earned in a stream channel but not yet claimed on chain. */
 export const owedMsat = (stream: Stream): Msat =>
   stream.role === 'payee' && stream.wasOpen && stream.spend === undefined ? paidMsat(stream) : 0n;
 
-/** Returns the remaining spendable amount. */
+/** Returns how much more can be paid through the stream channel. */
 export function leftMsat(stream: Stream): Msat {
   const isOpen = stream.state === 'open' || stream.state === 'funding' || stream.state === 'preparing';
   return isOpen ? spendableMsat(stream.terms) - paidMsat(stream) : 0n;
@@ -53,8 +55,8 @@ export const costSat = ({ state, terms, spend, funding }: PayerStream): Sat =>
   state === 'abandoned' ? 0n : (funding?.feeSat ?? 0n) + terms.capacitySat - (spend?.returnedSat ?? terms.capacitySat);
 
 /**
- * Returns the amount of our funds that is still locked, either in the channel or in our unswept change output from the
- * closing transaction.
+ * Returns how much of our money is still locked. The money is either in the stream channel itself, or in the closing
+ * transaction's change output until we sweep that output.
  */
 function lockedSat({ terms, spend, sweptHeight, data }: PayerStream): Sat {
   const isRefunded = spend !== undefined && data.returned === undefined;
@@ -62,7 +64,9 @@ function lockedSat({ terms, spend, sweptHeight, data }: PayerStream): Sat {
   return sweptHeight === undefined ? (spend?.returnedSat ?? terms.capacitySat) : 0n;
 }
 
-/** Sums the locked and earned amounts of the live channels. */
+/**
+ * Sums the funds that are locked in outgoing stream channels, and the unclaimed earnings in incoming stream channels.
+ */
 export function streamTotals(streams: readonly Stream[]) {
   const paying = streams.filter((stream): stream is PayerStream => stream.role === 'payer');
   const paid = streams.filter((stream): stream is PayeeStream => stream.role === 'payee');

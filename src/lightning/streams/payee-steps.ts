@@ -5,17 +5,20 @@ import { leftMsat, paidMsat } from './money.ts';
 import type { Steps } from './steps.ts';
 import type { PayeeStream } from './stream.ts';
 
-/** We forget a channel whose funding transaction stays unconfirmed for this long. The payer can offer it again. */
+/**
+ * We forget an incoming stream channel if its funding transaction stays unconfirmed for this many blocks. The payer can
+ * offer the channel again.
+ */
 const FUNDING_TIMEOUT_BLOCKS = 144;
 
-/** Applies a statechart event to a channel. */
+/** Applies a statechart event to an incoming stream channel. */
 export function stepPayee(stream: PayeeStream, event: StreamPayeeEvent, { onUnexpected }: Steps): PayeeStream {
   const { state, data, effects } = stepStreamPayee(stream.state, stream.data, event);
   for (const effect of effects) if (effect.type === 'unexpected') onUnexpected(stream, effect.event);
   return { ...stream, state, data };
 }
 
-/** Applies a connected block to a channel. Applying the same block again changes nothing. */
+/** Applies a connected block to an incoming stream channel. Applying the same block again changes nothing. */
 export function payeeConnected(
   before: PayeeStream,
   height: number,
@@ -56,8 +59,8 @@ export function payeeReverted(before: PayeeStream, height: number, steps: Steps)
 }
 
 /**
- * Opens the channel once it has enough confirmations. If a close was requested while we were waiting for confirmations,
- * the channel starts closing immediately.
+ * Opens the stream channel once its funding transaction has enough confirmations. If a close was requested while we
+ * were waiting for confirmations, the channel starts closing immediately.
  */
 export function opened(stream: PayeeStream, height: number, steps: Steps): PayeeStream {
   const { state, confirmedHeight } = stream;
@@ -77,7 +80,10 @@ export function askedToClose(stream: PayeeStream, steps: Steps): PayeeStream {
   return isClosable ? stepPayee(stream, { type: 'close', reason: 'asked' }, steps) : stream;
 }
 
-/** Records a higher total for an open channel. The caller must have verified its signature. */
+/**
+ * Records that the total paid over an open stream channel has increased. The caller must have verified the signature in
+ * `voucher`.
+ */
 export const raised = (stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream =>
   closedIfDue({ ...stream, voucher, paidAtHeight: height }, height, steps);
 
@@ -89,7 +95,10 @@ export const raised = (stream: PayeeStream, voucher: Voucher, height: number, st
 export const lacksTotal = ({ wasOpen, spend, voucher }: PayeeStream, { totalMsat }: Voucher): boolean =>
   wasOpen && spend === undefined && totalMsat > voucher.totalMsat;
 
-/** Records a total that our database was missing (see `lacksTotal`). The caller must have verified its signature. */
+/**
+ * Records a signed total that our database was missing (see `lacksTotal`). The caller must have verified the signature
+ * in `voucher`.
+ */
 export function recovered(stream: PayeeStream, voucher: Voucher, height: number, steps: Steps): PayeeStream {
   if (!lacksTotal(stream, voucher)) return stream;
   if (stream.state === 'open') return raised(stream, voucher, height, steps);

@@ -6,7 +6,7 @@ import type { StreamBlockEvents } from './block-events.ts';
 import type { Steps } from './steps.ts';
 import type { PayerStream } from './stream.ts';
 
-/** Applies a statechart event to a channel. */
+/** Applies a statechart event to an outgoing stream channel. */
 export function stepPayer(stream: PayerStream, event: StreamPayerEvent, { onUnexpected }: Steps): PayerStream {
   const { state, data, effects } = stepStreamPayer(stream.state, stream.data, event);
   for (const effect of effects) onUnexpected(stream, effect.event);
@@ -23,13 +23,13 @@ export function payerAnnounced(stream: PayerStream, signedMsat: Msat, steps: Ste
 }
 
 /**
- * Returns whether the funding output is confirmed, unspent and not yet expired. During that time, only the payee can
- * spend the output.
+ * Returns whether the stream channel's funding output is confirmed, unspent and not yet expired. While all three hold,
+ * only the payee can spend the output.
  */
 export const isLocked = ({ state, spend }: PayerStream): boolean =>
   state === 'open' || (state === 'closing' && spend === undefined);
 
-/** Applies a connected block to a channel. Applying the same block again changes nothing. */
+/** Applies a connected block to an outgoing stream channel. Applying the same block again changes nothing. */
 export function payerConnected(
   before: PayerStream,
   height: number,
@@ -53,7 +53,7 @@ export function payerConnected(
   return afterBlock(stream, height, steps);
 }
 
-/** Provides the inputs to `withCosts` that cannot be read from a block. */
+/** Gives `withCosts` the information that it cannot read from a block. */
 export interface Costs {
   readonly nowMs: () => number;
   /** Returns the fee of our most recent transaction spending `outpoint`, or undefined if we know of none. */
@@ -61,8 +61,8 @@ export interface Costs {
 }
 
 /**
- * Records two values if the channel was opened with an API token: the time at which the funding output was spent, and
- * the fee of our refund or sweep transaction. We need both to compute how much of the token's budget is used.
+ * If the stream channel was opened with an API token, records when the funding output was spent, and the fee of our
+ * refund or sweep transaction. We need both values to compute how much of the token's budget is used.
  */
 export function withCosts(
   before: PayerStream,
@@ -103,8 +103,8 @@ export function payerReverted(before: PayerStream, height: number, steps: Steps)
 }
 
 /**
- * Marks the channel as expired once the chain reaches the expiry height. Moves the channel to its final state once the
- * transaction that returned our funds is safe from reorgs.
+ * Marks the stream channel as expired once the chain reaches the expiry height. After a transaction has returned our
+ * funds and is safe from reorgs, moves the channel to its final state.
  */
 function afterBlock(stream: PayerStream, height: number, steps: Steps): PayerStream {
   const { data, terms, sweptHeight } = stream;

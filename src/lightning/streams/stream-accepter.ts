@@ -47,16 +47,16 @@ export interface StreamAccepterOptions {
   /** The last block that the node has processed. */
   readonly tip: () => BlockRef | undefined;
   /**
-   * Returns the current block height, for checking a new channel's expiry. Throws `chain_old` if our chain tip is
-   * stale.
+   * Returns the current block height, for checking a new stream channel's expiry. Throws `chain_old` if our chain tip
+   * is stale.
    */
   readonly currentHeight: () => number;
 }
 
 /**
- * The maximum number of incoming channels with an unconfirmed funding transaction. At the limit, we drop the oldest
- * such channel. The limit is low because an attacker can create unconfirmed channels cheaply, and later double-spend
- * their funding transactions. By contrast, every confirmed channel costs the attacker an on-chain fee.
+ * The maximum number of incoming stream channels with an unconfirmed funding transaction. At the limit, we drop the
+ * oldest such channel. The limit is low because an attacker can create unconfirmed channels cheaply, and later
+ * double-spend their funding transactions. By contrast, every confirmed channel costs the attacker an on-chain fee.
  */
 const MAX_UNCONFIRMED = 100;
 const MAX_CHANNELS = 10_000;
@@ -87,8 +87,8 @@ export class StreamAccepter {
   }
 
   /**
-   * Accepts an offered channel and returns it. If we already know the channel, returns the existing record. Rejects
-   * with `StreamError`, or with an error from the chain backend.
+   * Accepts an offered stream channel and returns it. If we already know the channel, returns the existing record.
+   * Rejects with `StreamError`, or with an error from the chain backend.
    */
   async accept(offer: StreamOffer): Promise<PayeeStream> {
     const stream = await this.#findOrAdd(offer);
@@ -104,7 +104,10 @@ export class StreamAccepter {
     throw new StreamError('stream_terms', 'the stream channel already pays for something else here: open a new one');
   }
 
-  /** Stores a signed total that is missing from our record of a known channel. Returns the updated channel. */
+  /**
+   * Stores `voucher` if it has a valid signature and our record of the stream channel is missing its total. Returns the
+   * updated channel.
+   */
   async recover(known: PayeeStream, voucher: Voucher): Promise<PayeeStream> {
     const { streams, dispatcher, tip } = this.#options;
     if (!lacksTotal(known, voucher) || !isSigned(known.terms, voucher)) return known;
@@ -163,13 +166,14 @@ export class StreamAccepter {
   }
 
   /**
-   * Validates an offer for a channel that has supposedly carried payments, but is not in our database. We accept such a
-   * channel even if it is about to expire, because we have already earned the funds and want to claim them.
+   * Validates the offer of a stream channel that is missing from our database, although the sender says that it has
+   * carried payments. We accept such a channel even if it is about to expire, because we have already earned the funds
+   * and want to claim them.
    *
-   * We trust a paywall that reports such payments. If the offer comes from a peer, we check that we could have accepted
-   * the channel earlier:
+   * If the sender is a paywall, we trust that the payments took place. If the sender is a peer, we check that we could
+   * have accepted the channel earlier:
    * - The channel must have enough confirmations.
-   * - It must have confirmed at least `leastBlocks` blocks before its expiry.
+   * - The channel must have confirmed at least `leastBlocks` blocks before its expiry.
    */
   #checkForgotten({ terms, shop }: StreamOffer, height: number, confirmations: number): void {
     const { leastBlocks, mostBlocks, confirmations: depth } = this.#options.streams.steps.margins;

@@ -7,8 +7,8 @@ import { paidMsat } from './money.ts';
 import type { Streams } from './streams.ts';
 
 /**
- * We raise alarms only for channels in which we have earned at least this amount. Smaller earnings are hardly worth the
- * on-chain fee.
+ * We raise an alarm for a stream channel only if we have earned at least this amount in it. Smaller earnings are hardly
+ * worth the on-chain fee.
  */
 const MIN_ALARM_SAT: Sat = 1_000n;
 

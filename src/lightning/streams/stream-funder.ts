@@ -24,7 +24,7 @@ export interface StreamRequest {
   readonly payee: string;
   readonly payeeKey: Uint8Array;
   readonly payeeSalt: Uint8Array;
-  /** Blocks until the expiry. */
+  /** The number of blocks until the stream channel expires. */
   readonly blocks: number;
   readonly capacitySat: Sat;
   readonly feeratePerKw: number | undefined;
@@ -44,8 +44,8 @@ export interface StreamFunderOptions {
   readonly logger: Logger;
   readonly blockHeight: () => number;
   /**
-   * Returns the current block height, for computing a new channel's expiry. Throws `chain_old` if our chain tip is
-   * stale.
+   * Returns the current block height, for computing a new stream channel's expiry. Throws `chain_old` if our chain tip
+   * is stale.
    */
   readonly currentHeight: () => number;
   /** Broadcasts a wallet transaction. If that fails, rejects with the chain backend's error. */
@@ -69,8 +69,8 @@ export class StreamFunder {
   }
 
   /**
-   * Opens a channel. If we already have a channel with the requested payee key, returns that channel instead. May
-   * reject with `StreamError`, `WalletError` or `BroadcastRejectedError`, in which case no funds are locked.
+   * Opens a stream channel. If we already have a channel with the requested payee key, returns that channel instead.
+   * May reject with `StreamError`, `WalletError` or `BroadcastRejectedError`, in which case no funds are locked.
    */
   async fund(request: StreamRequest): Promise<PayerStream> {
     const { chain, dispatcher, wallet } = this.#options;
@@ -132,12 +132,13 @@ export class StreamFunder {
         'stream_terms',
         `expected at least ${formatSat(minCapacitySat)} to lock, got ${formatSat(capacitySat)}`,
       );
-    // The payee chooses the channel's lifetime, so we enforce a maximum. If the payee is malicious or disappears, our
-    // funds stay locked until the channel expires.
+    // The payee chooses the stream channel's lifetime, and we must limit that choice. If the payee is malicious or
+    // disappears, our funds stay locked until the channel expires.
     if (blocks > mostBlocks)
       throw new StreamError('stream_terms', `expected at most ${mostBlocks} blocks until the expiry, got ${blocks}`);
-    // The payee must be an HTTP server or a Lightning node, because there are only two ways to pay over the channel.
-    // Either a client program pays a server using the channel's spending key, or this node pays a peer directly.
+    // The payee must be an HTTP server or a Lightning node, because there are only two ways to pay over a stream
+    // channel. Either a client program uses the channel's spending key to pay a server, or this node pays a peer
+    // directly.
     if (!/^https?:\/\/[^/]/.test(payee) && !isNodeId(payee))
       throw new StreamError(
         'stream_terms',

@@ -36,8 +36,9 @@ export interface StreamReportsOptions {
 const CHECKS_AT_ONCE = 64;
 
 /**
- * Processes two kinds of reports. Paywalls report the payments that they receive over our incoming stream channels.
- * Client programs report when a server closes one of our outgoing stream channels.
+ * Processes two kinds of reports:
+ * - A paywall reports the payments that it receives over our incoming stream channels.
+ * - A client program reports that a server is closing one of our outgoing stream channels.
  */
 export class StreamReports {
   readonly #options: StreamReportsOptions;
@@ -47,8 +48,8 @@ export class StreamReports {
   }
 
   /**
-   * Applies the paywall's reports, and returns the updated channels. Ignores reports for unknown channels and for
-   * channels from Lightning peers.
+   * Applies a paywall's payment reports, and returns the updated stream channels. A report is ignored if we do not know
+   * its channel, or if the channel's payer is a Lightning peer.
    */
   async take(reports: readonly StreamReport[]): Promise<PayeeStream[]> {
     const { streams, dispatcher, schedule } = this.#options;
@@ -70,7 +71,7 @@ export class StreamReports {
   }
 
   /**
-   * Closes an incoming channel at the request of the node's owner. If there is no such channel, rejects with a
+   * Closes an incoming stream channel at the request of the node's owner. If there is no such channel, rejects with a
    * `StreamError` with the code `stream_unknown`.
    */
   close(channel: string): Promise<PayeeStream> {
@@ -83,8 +84,8 @@ export class StreamReports {
   }
 
   /**
-   * Records that the payee, an HTTP server, is closing one of our outgoing channels with `totalMsat` as the final
-   * total. Rejects with `StreamError`.
+   * Records that the payee, an HTTP server, is closing one of our outgoing stream channels with `totalMsat` as the
+   * final total. May reject with `StreamError`.
    */
   serverCloses({ channelIndex, terms }: PayerStream, totalMsat: Msat): Promise<PayerStream> {
     const { streams, dispatcher } = this.#options;
@@ -103,8 +104,8 @@ export class StreamReports {
   }
 
   /**
-   * Finds an incoming channel that pays one of our paywalls. Returns undefined for a channel from a Lightning peer,
-   * because paywalls must not access such a channel.
+   * Finds an incoming stream channel that pays one of our paywalls. Returns undefined if the payer is a Lightning peer,
+   * because paywalls must not access the stream channels of peers.
    */
   #ofShop(channel: string): PayeeStream | undefined {
     const stream = this.#options.streams.payeeOf(channel);

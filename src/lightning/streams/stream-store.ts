@@ -54,17 +54,20 @@ export class StreamStore {
     database.migrate('streams', streamMigrations);
   }
 
-  /** Returns the channels that have not ended, oldest first. */
+  /** Returns the stream channels that have not reached a final state, oldest first. */
   live(): Stream[] {
     return this.#read('SELECT row FROM streams WHERE ended = 0 ORDER BY channel_index');
   }
 
-  /** Returns the channels that have ended, latest first. */
+  /** Returns the stream channels that have reached a final state, newest first. */
   ended(limit: number): Stream[] {
     return this.#read('SELECT row FROM streams WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?', limit);
   }
 
-  /** Returns the closed channels whose funding, closing, refund or sweep transaction is among `txids`. */
+  /**
+   * Finds stream channels by the txid of their funding, closing, refund or sweep transaction. Searches only the
+   * channels that have reached a final state.
+   */
   endedWith(txids: readonly DisplayTxid[]): Stream[] {
     return this.#read(
       `WITH wanted AS (SELECT value FROM json_each(?))
@@ -75,7 +78,7 @@ export class StreamStore {
   }
 
   /**
-   * Returns the channels whose outpoint starts with the prefix `beginning`. Live channels come before ended channels.
+   * Returns the stream channels whose outpoint starts with the prefix `beginning`. Channels in a final state come last.
    */
   search(role: Role, beginning: string, limit: number): Stream[] {
     return this.#read(
@@ -89,7 +92,7 @@ export class StreamStore {
     );
   }
 
-  /** Returns all outgoing channels, including those that have ended. */
+  /** Returns all outgoing stream channels, including those in a final state. */
   known(): { readonly channelIndex: number; readonly funding: Outpoint }[] {
     return this.#read("SELECT row FROM streams WHERE role = 'payer'").map(({ channelIndex, terms }) => ({
       channelIndex,
@@ -121,7 +124,10 @@ export class StreamStore {
     this.#database.run('DELETE FROM streams WHERE channel_index = ?', channelIndex);
   }
 
-  /** Returns the sum of `chargeOf` for all ended channels that were funded with this API token. */
+  /**
+   * Returns the amount charged to an API token's budget since `sinceMs`, as defined by `chargeOf`. Counts only the
+   * token's stream channels that have reached a final state.
+   */
   chargedSince(tokenId: number, sinceMs: number): Msat {
     const row = this.#database.get<{ sum_msat: Msat }>(
       `SELECT COALESCE(SUM(charge_msat * (COALESCE(spent_ms, created_ms) >= ?) + fee_msat * (fee_ms >= ?)), 0)

@@ -35,24 +35,27 @@ export interface PayerStream extends CommonStream {
   /** The payee's server URL or node id. */
   readonly payee: string;
   /**
-   * The total that we have signed. If the payee is an HTTP server, client programs sign the payments instead of this
-   * node, so we learn the total only when the channel closes.
+   * The total that we have signed. If the payee is an HTTP server, this node does not sign the payments: client
+   * programs do. In that case, we learn the total only when the stream channel closes.
    */
   readonly signedMsat?: Msat;
-  /** Undefined if the channel comes from a backup. */
+  /** The funding transaction and its fee. Undefined if the stream channel was restored from a backup. */
   readonly funding: { readonly transaction: Uint8Array; readonly feeSat: Sat } | undefined;
   /**
    * The id of the restricted API token that was used to open the channel, if any. The channel counts against that
    * token's budget.
    */
   readonly tokenId: number | undefined;
-  /** The confirmation height of the transaction that swept our change from the payee's closing transaction. */
+  /**
+   * The height at which our sweep transaction confirmed. The sweep spends our change output of the payee's closing
+   * transaction.
+   */
   readonly sweptHeight: number | undefined;
   /** The txid of the transaction that swept our change. Absent in rows written by older versions of Runnel. */
   readonly sweepTxid?: Txid | undefined;
   /**
-   * When this node saw the block in which the funding output was spent. Absent in rows written by older versions of
-   * Runnel.
+   * The time at which this node saw the block that spent the funding output. Absent in rows written by older versions
+   * of Runnel.
    */
   readonly spentAtMs?: number;
   /**
@@ -75,14 +78,14 @@ export interface PayeeStream extends CommonStream {
   /** The highest signed total that the paywall or the paying peer has reported to us. */
   readonly voucher: Voucher;
   /**
-   * The part of the total that a peer sent us late, when it was already time to close the channel. We try to claim this
-   * amount, but the payer's refund may confirm first. We therefore count the amount as received only after our closing
-   * transaction confirms.
+   * The amount by which the paying peer raised its total late, when it was already time to close the stream channel. We
+   * try to claim this amount, but the payer's refund may confirm first. We therefore count the amount as received only
+   * after our closing transaction confirms.
    */
   readonly lateMsat?: Msat;
   /**
-   * The total price of the requests that the paywall has served, according to its reports. The payer may have signed a
-   * higher total.
+   * The total price of the requests served so far, as reported by the paywall. The payer may have signed a higher
+   * total.
    */
   readonly spentMsat?: Msat;
   /**

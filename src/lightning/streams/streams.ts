@@ -39,7 +39,10 @@ export class Streams {
     this.#listener = listener;
   }
 
-  /** Returns the live channels. A channel that ends during the current turn is included until the turn is committed. */
+  /**
+   * Returns the stream channels that have not reached a final state. If a channel reaches a final state during the
+   * current turn, it is still included until the turn is committed.
+   */
   all(): readonly Stream[] {
     return [...this.#live.values()];
   }
@@ -48,7 +51,7 @@ export class Streams {
     return this.#live.get(channelIndex);
   }
 
-  /** Finds an incoming channel by its outpoint. */
+  /** Finds an incoming stream channel by its funding outpoint. */
   payeeOf(channel: string): PayeeStream | undefined {
     const stream = this.#live.get(this.#payees.get(channel) ?? -1);
     return stream?.role === 'payee' ? stream : undefined;
@@ -98,8 +101,8 @@ export class Streams {
   }
 
   /**
-   * Returns how much of an API token's budget has been used since `sinceMs` by the stream channels opened with that
-   * token.
+   * Returns the amount that stream channels have charged to an API token's budget since `sinceMs`. A channel is charged
+   * to the token that was used to open it.
    */
   lockedSince(tokenId: number, sinceMs: number): Msat {
     let chargedMsat = this.#options.store.chargedSince(tokenId, sinceMs);
@@ -156,7 +159,7 @@ export class Streams {
 }
 
 /**
- * Whether to delete the channel's row instead of saving it. We delete channels that timed out without ever opening, so
- * that an attacker cannot fill our disk with them.
+ * Whether to delete the stream channel's row instead of saving it. We delete channels that timed out without ever
+ * opening, so that an attacker cannot fill our disk with them.
  */
 const isForgotten = (stream: Stream): boolean => stream.state === 'void' && !stream.wasOpen;

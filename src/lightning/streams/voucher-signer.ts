@@ -3,7 +3,7 @@ import { VoucherHashes } from '../../../machines/stream/voucher-hash.ts';
 import { secp256k1 } from '../../../protocols/crypto/secp256k1.ts';
 import { toSatCeil, type Msat, type Sat } from '../../../protocols/units.ts';
 
-/** Signs the payments of one stream channel, and verifies its own signatures. */
+/** Signs the payments of one stream channel with the payer's key, and verifies signatures made with that key. */
 export class VoucherSigner {
   readonly #hashes: VoucherHashes;
   readonly payerKey: Uint8Array;

@@ -14,9 +14,12 @@ export interface LinkStatus {
    * tower accepts our updates, and `away` means that it is unreachable.
    */
   readonly state: 'connecting' | 'covering' | 'away' | 'refused';
-  /** Why the tower is offline or rejects us. It is printed after the tower's name and a colon. */
+  /** Why the tower is offline or rejects us. The text is printed after the tower's name and a colon. */
   readonly problem: string | undefined;
-  /** When the tower last confirmed that it is up to date. Undefined if it has not done so since startup. */
+  /**
+   * The time at which the tower last confirmed that it is up to date. Undefined if it has not done so since our node
+   * started.
+   */
   readonly coveredAtMs: number | undefined;
   /**
    * Describes how far a connected tower is behind, in revoked states or in blocks. Undefined if the tower is up to date
@@ -30,7 +33,10 @@ export interface LinkStatus {
  * because we cannot reconstruct old states.
  */
 export interface TowerGaps {
-  /** The number of commitments that were revoked before the tower was added, and the number of channels affected. */
+  /**
+   * `earlierStates` is the number of commitments that were revoked before the tower was added. `earlierChannels` is the
+   * number of channels with such commitments.
+   */
   readonly earlierStates: number;
   readonly earlierChannels: number;
   /**

@@ -25,7 +25,7 @@ export interface TowerRecord {
   readonly id: number;
   readonly name: string;
   readonly address: TowerAddress;
-  /** The tower belongs to the node's owner, and gets the revocation keys. */
+  /** Whether the tower belongs to the node's owner. Only such a tower gets the revocation keys. */
   readonly isOwn: boolean;
 }
 

@@ -77,8 +77,8 @@ export class Towers {
   }
 
   /**
-   * Connects to all towers, and compares the channel states at our own towers with our database. Resolves once each of
-   * our own towers has been checked or found unreachable (see `compare`).
+   * Connects to all towers. For each tower that the node's owner runs, also compares the tower's channel states with
+   * our database. Resolves once every such tower has been checked or found unreachable (see `compare`).
    */
   start(): Promise<void> {
     for (const tower of this.#store.all()) this.#link(tower);
@@ -87,8 +87,8 @@ export class Towers {
   }
 
   /**
-   * Compares the channel states at each of our own towers with our database. Resolves once every such tower has been
-   * checked or found unreachable.
+   * Compares our database with the channel states at each tower that the node's owner runs. Resolves once every such
+   * tower has been checked or found unreachable.
    *
    * If a tower has a later state of a channel, an `outdated` event is queued for that channel before the promise
    * resolves. The channel therefore learns that its state is stale before it handles any event that is submitted
@@ -255,7 +255,7 @@ class TowerAlarms {
     this.#clock = clock;
   }
 
-  /** When the tower became unreachable or began to reject us. Undefined while it works. */
+  /** The time at which the tower became unreachable or began to reject us. Undefined while the tower is working. */
   get awaySinceMs(): number | undefined {
     return this.#sinceMs.get('tower_away') ?? this.#sinceMs.get('tower_refused');
   }

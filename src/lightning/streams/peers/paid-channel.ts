@@ -111,7 +111,10 @@ export class PaidChannel {
     );
   }
 
-  /** Handles the peer's report of its status and stored total. `signedMsat` is the total that we have signed. */
+  /**
+   * Handles a report from the payee, which gives the stream channel's `status` and the total that the payee has stored
+   * (`totalMsat`). `signedMsat` is the total that we have signed.
+   */
   answered(status: number, totalMsat: Msat, signedMsat: Msat): void {
     const isTaken = ({ message }: Unanswered): boolean => message.totalMsat <= totalMsat;
     for (const payment of this.#unanswered) if (isTaken(payment)) payment.taken();

@@ -39,8 +39,8 @@ export interface PeerPayeeOptions {
   readonly randomBytes: RandomBytes;
   readonly blockHeight: () => number;
   /**
-   * Whether our chain tip is stale. If it is, we accept no payments, because a channel could have expired without our
-   * knowledge.
+   * Whether our chain tip is stale. If it is, we accept no payments, because a stream channel could have expired
+   * without our knowledge.
    */
   readonly isChainOld: () => boolean;
   /**
@@ -65,7 +65,7 @@ export class PeerPayee {
   readonly #options: PeerPayeeOptions;
   readonly #questions: RateLimiter;
   readonly #inboxes = new Map<string, PaymentInbox>();
-  /** The offered channels that we are currently verifying. Maps each funding outpoint to the payer's node id. */
+  /** The stream channel offers that we are currently verifying. Maps each funding outpoint to the payer's node id. */
   readonly #offered = new Map<string, NodeId>();
 
   constructor(options: PeerPayeeOptions) {
@@ -96,8 +96,8 @@ export class PeerPayee {
       // the channel is open, we instead wait for the payer to retransmit the missing payments, so that we also receive
       // the text attached to each payment.
       const isBehind = this.#statusOf(known) === 'closing' && totalMsat > known.voucher.totalMsat;
-      // Let the payer raise the total of a closing channel only once (`lateMsat` records that it has done so). Each
-      // increase can cost us the fee of a new closing transaction.
+      // While a stream channel is closing, the payer may raise the total paid only once, because each increase can cost
+      // us the fee of a new closing transaction. `lateMsat` is set after the first increase.
       if (!isBehind || known.lateMsat !== undefined) return this.sendTotal(known);
       if (!this.#questions.take(nodeId)) return link.refuse(nodeId, outpoint, TOO_MANY_REQUESTS);
       return this.sendTotal(await accepter.recover(known, voucher));
@@ -109,8 +109,8 @@ export class PeerPayee {
     this.#offered.set(channel, nodeId);
     try {
       const terms = { outpoint, capacitySat, expiryHeight, payerKey, refundKey };
-      // We do not know this channel, so the offer should have a total of zero. By offering a higher total, the payer
-      // implies that we accepted the channel earlier and have since lost our record of it.
+      // We do not know this stream channel, so the offer should say that nothing has been paid yet. If `totalMsat` is
+      // above zero, the payer implies that we accepted the channel earlier and have since lost our record of it.
       const isServed = totalMsat > 0n;
       this.sendTotal(await accepter.accept({ terms, payeeSalt, voucher, shop: nodeId, isServed }));
     } catch (error) {
@@ -166,8 +166,8 @@ export class PeerPayee {
     const close = batch.some((payment) => payment.close);
     const { totalMsat, signature } = batch.reduce((a, b) => (b.totalMsat > a.totalMsat ? b : a));
     const voucher = { totalMsat, signature };
-    // We apply the same rule to the total in `close_stream` as to the total in a payment. The total must be higher than
-    // our stored total, and the channel must still accept payments.
+    // A `close_stream` message also carries a total, and we check it by the same rule as a payment. The new total must
+    // be higher than our stored total, and the stream channel must still accept payments.
     const pays = (stream: PayeeStream): boolean =>
       this.#statusOf(stream) === 'open' && totalMsat > stream.voucher.totalMsat;
     const isPayment = pays(before);
@@ -252,7 +252,7 @@ class PaymentInbox {
     this.#take = take;
   }
 
-  /** Whether payments are being written. */
+  /** Whether a batch of payments is being written to the database. */
   get isBusy(): boolean {
     return this.#isBusy;
   }

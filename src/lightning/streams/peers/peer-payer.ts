@@ -91,8 +91,8 @@ export class PeerPayer {
   }
 
   /**
-   * Asks the peer to close a channel. Resolves with the updated channel once the peer reports that the close has begun.
-   * Rejects with `StreamError` or `PeerError`.
+   * Asks the peer to close a stream channel. Resolves with the updated channel once the peer reports that the close has
+   * begun. May reject with `StreamError` or `PeerError`.
    */
   async close({ channelIndex }: PayerStream): Promise<PayerStream> {
     const stream = this.#lockedStream(channelIndex);
@@ -102,11 +102,11 @@ export class PeerPayer {
   }
 
   /**
-   * Called when a peer connects. Resets the status of our channels to that peer, and sends `offer_stream` for each
-   * channel again.
+   * Called when a peer connects. Resets the status of our stream channels to that peer, and sends `offer_stream` for
+   * each channel again.
    *
-   * We already reset the status when the peer disconnected. We must do so again, because a late response from the old
-   * connection may have marked a channel as open in the meantime.
+   * We already reset the status when the peer disconnected. We must reset it again, because a late response from the
+   * old connection may have marked a channel as open in the meantime.
    */
   connected(nodeId: NodeId): void {
     for (const channel of this.#channels.values()) if (channel.nodeId === nodeId) channel.disconnected();
@@ -114,8 +114,8 @@ export class PeerPayer {
   }
 
   /**
-   * Sends `offer_stream` for each of our confirmed channels to this peer, unless the peer has already accepted the
-   * channel.
+   * Sends `offer_stream` for each of our confirmed stream channels to this peer, unless the peer has already accepted
+   * the channel.
    */
   offer(nodeId: NodeId): void {
     const { streams, link } = this.#options;

@@ -45,7 +45,7 @@ export class PeerStreams {
   }
 
   /**
-   * Sends `offer_stream` again for each channel that its payee has not accepted yet. The payee may have rejected the
+   * Sends `offer_stream` again for each stream channel that has not been accepted yet. The payee may have rejected our
    * last offer only because it had not seen the latest blocks.
    */
   blockConnected(): void {

@@ -19,7 +19,7 @@ const DELETED_AT_ONCE = 100;
 /** The result of querying a batch of sessions. */
 interface QueryResult {
   readonly sessions: readonly Session[];
-  /** Set if the tower has lost one of the sessions and refused to create it again. */
+  /** Set if the tower has lost one of the sessions and has refused to create that session again. */
   readonly refusal: string | undefined;
 }
 
@@ -109,8 +109,9 @@ export class ClosedSessions {
         message.type === 'create_session_reply' ? message : outOfTurn(message),
       );
       if ('problem' in reply) return reply;
-      // Treat a refusal as an update count of 0. A tower checks its quota and the session parameters only when it
-      // creates a new session. A refusal therefore means that the tower has lost this session.
+      // If the tower refuses our query, treat the session as having 0 updates. The query is a `create_session` message,
+      // and a tower checks its quota and the session parameters only if the session is new to it. A refusal therefore
+      // means that the tower has lost this session.
       const answer = appliedOf(reply);
       const applied = typeof answer === 'number' ? answer : 0;
       if (applied < session.applied) sessions.noteLoss(session, applied);

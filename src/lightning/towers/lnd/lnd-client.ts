@@ -23,8 +23,8 @@ const STOP_MS = 5_000;
 const LEAVE_MS = 25_000;
 
 /**
- * The client for a third-party tower, using lnd's watchtower protocol. The tower receives a signed and encrypted
- * penalty for each revoked state, but no keys.
+ * The client for a third-party tower, using lnd's watchtower protocol. For each revoked state, the tower receives a
+ * signed and encrypted penalty transaction. The tower never receives our keys.
  */
 export class LndTowerClient implements TowerClient {
   readonly #options: LndOptions;

@@ -9,7 +9,7 @@ import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { TowerClientOptions } from '../client-options.ts';
 import { StateStore } from './state-store.ts';
 
-/** The delay between two cleanup batches, and the delay after a failed batch. */
+/** `PAUSE_MS` is the delay between two cleanup batches. `RETRY_MS` is the delay after a failed batch. */
 const PAUSE_MS = 10;
 const RETRY_MS = 60_000;
 
@@ -39,7 +39,7 @@ export class RevokedStates {
   readonly #missed = new Map<LiveChannel, number>();
   /**
    * The indexes of the channels that await cleanup. If no tower needs a channel's revoked states, the cleanup deletes
-   * them. Otherwise, the cleanup queues any states whose upload was deferred and is now due.
+   * those states. Otherwise, the cleanup looks at the states whose upload we deferred, and queues any that are now due.
    */
   readonly #awaitingCleanup = new Set<number>();
   #cancelCleanup: (() => void) | undefined;
@@ -166,7 +166,10 @@ export class RevokedStates {
     this.#cleanUpAfter(PAUSE_MS);
   }
 
-  /** Returns whether there was anything to do. */
+  /**
+   * Runs one batch of the cleanup, which either deletes unneeded states or queues deferred states for upload. Returns
+   * false if there was nothing to do.
+   */
   #processBatch(): boolean {
     const { channels, clock, isWanted } = this.#options;
     for (const index of this.#awaitingCleanup) {

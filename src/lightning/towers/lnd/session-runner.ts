@@ -182,7 +182,7 @@ export class SessionRunner {
 
   #compare(session: Session, reply: LndMessage): void {
     const { sessions, clock, onLoss } = this.#options;
-    // The tower disconnects after this reply.
+    // The tower closes the connection after it replies to `create_session`, so close our end too.
     this.#disconnect();
     const applied = appliedOf(reply);
     if (typeof applied !== 'number') return this.#send(applied);

@@ -100,7 +100,10 @@ export class SessionStore {
     return this.#sessions('is_open = 0 AND applied > 0 ORDER BY asked_at_ms, id DESC LIMIT ?', limit);
   }
 
-  /** Returns the closed sessions that we still have to query after discovering that the tower lost a session. */
+  /**
+   * Returns the closed sessions that are marked as unverified. When we discover that the tower has lost a session, we
+   * have to ask whether it still has the other sessions.
+   */
   unverified(limit: number): Session[] {
     return this.#sessions(
       'is_open = 0 AND applied > 0 AND is_doubted = 1 ORDER BY asked_at_ms, id DESC LIMIT ?',

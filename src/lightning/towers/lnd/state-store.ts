@@ -9,7 +9,7 @@ const MAX_ROWS = 256;
 export interface QueuedState extends RevokedState {
   readonly id: number;
   readonly channelIndex: number;
-  /** When the state was queued for the towers. */
+  /** The time at which the revoked state was queued for upload to the towers. */
   readonly dueAtMs: number;
 }
 
@@ -78,7 +78,7 @@ export class StateStore {
     }
   }
 
-  /** Returns up to `limit` states after `afterId` in a feerate's queue. */
+  /** Returns up to `limit` revoked states from the upload queue for `feeratePerKw`, starting after `afterId`. */
   next(feeratePerKw: number, afterId: number, limit: number): QueuedState[] {
     const sql = 'SELECT * FROM revoked_states WHERE feerate_per_kw = ? AND id > ? ORDER BY id LIMIT ?';
     return this.#database
@@ -86,7 +86,7 @@ export class StateStore {
       .map((row) => ({ id: row.id, channelIndex: row.channel_index, dueAtMs: row.due_at_ms, ...stateOf(row) }));
   }
 
-  /** Whether a feerate's queue has more than `count` states after `afterId`. */
+  /** Whether the upload queue for `feeratePerKw` has more than `count` revoked states after `afterId`. */
   exceeds(feeratePerKw: number, afterId: number, count: number): boolean {
     const sql = 'SELECT id FROM revoked_states WHERE feerate_per_kw = ? AND id > ? LIMIT 1 OFFSET ?';
     return this.#database.get(sql, feeratePerKw, afterId, count) !== undefined;

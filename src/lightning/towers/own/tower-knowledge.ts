@@ -18,7 +18,7 @@ import type { TowerClientOptions } from '../client-options.ts';
 
 type KnowledgeOptions = Pick<TowerClientOptions, 'channels' | 'signer' | 'penaltyScript' | 'blockHeight'>;
 
-/** The revocation counts that the tower has for one funding output. */
+/** For one funding output, the number of commitments that each side has revoked, as far as the tower knows. */
 type Progress = Pick<ChannelStanding, 'funding' | 'revocations' | 'ownRevocations'>;
 
 /** The messages that bring the tower up to date. Call `confirm` when the tower has acknowledged them. */
@@ -32,7 +32,7 @@ export interface Batch {
  * our database is stale.
  */
 export interface TowerComparison {
-  /** The tower has later states of these channels. */
+  /** The channels for which the tower has a later state than our database. */
   readonly outdated: readonly LiveChannel[];
   /** The channels whose state at the tower matches ours. */
   readonly agreed: LiveChannel[];
@@ -48,8 +48,9 @@ export interface TowerComparison {
 export class TowerKnowledge {
   readonly #options: KnowledgeOptions;
   /**
-   * The tower's revocation counts for each funding output, keyed by channel index. A funding output stays in this map
-   * until the tower acknowledges our `forget` message for it.
+   * Records how many revocations the tower knows of. The map is keyed by channel index, and each value has one entry
+   * per funding output of the channel. An entry stays until the tower acknowledges our `forget` message for that
+   * output.
    */
   #known = new Map<number, readonly Progress[]>();
   /**
@@ -135,8 +136,8 @@ export class TowerKnowledge {
 
   /**
    * Returns the messages that ask the tower to delete our data: one `forget` per funding output, and then an empty
-   * `cover` message so that the tower sends an acknowledgment. We skip a channel if the tower has a later state of it
-   * than our database has.
+   * `cover` message so that the tower sends an acknowledgment. We send no `forget` for a channel if the tower's state
+   * of that channel is newer than ours.
    */
   farewell(): OwnMessage[] {
     const forgets = [...this.#known.values()].flat().map(({ funding }): OwnMessage => ({ type: 'forget', funding }));
@@ -231,7 +232,7 @@ const isBeyond = (one: Counts, other: Counts): boolean =>
  * Returns whether `funding` is, or may once have been, a funding output of the channel.
  *
  * If the channel has been spliced or closed, we always return true, because `data` may no longer list every funding
- * output. We drop the outputs of replaced RBF attempts, and of splices that a reorg has undone.
+ * output. An output is removed from `data` if its RBF attempt was replaced, or if a reorg undid its splice.
  */
 const mayHaveHad = (data: ChannelData, funding: Funding): boolean =>
   data.formerFundings !== undefined ||
