@@ -28,8 +28,8 @@ export interface BalanceStep {
    */
   readonly step: number;
   /**
-   * When the rate limit on fee changes will have fully recovered, so that a whole burst of changes is allowed again. In
-   * milliseconds since 1970.
+   * The time at which the rate limit on fee changes will have fully recovered, in milliseconds since 1970. From then
+   * on, a whole burst of changes is allowed again.
    */
   readonly rateFreeAtMs: number;
 }
@@ -53,9 +53,9 @@ const HYSTERESIS_PPM = 50_000;
 const ALL_PPM = 1_000_000;
 
 /**
- * By default, we allow one fee change a day, with a burst of two. Other nodes rate-limit our `channel_update` messages:
- * they relay a short burst, and then one update a day. We stay below their burst limit, to leave room for one update
- * that is unrelated to these fee changes.
+ * By default, we allow one fee change a day, with a burst of two. Each change needs a `channel_update`, and other nodes
+ * rate-limit these messages: they relay a short burst, and then one update a day. We stay below that burst limit, so
+ * that we can still send one update for another reason.
  */
 export const DEFAULT_UPDATE_RATE: UpdateRate = { intervalMs: 24 * 60 * 60_000, burst: 2 };
 
@@ -83,8 +83,8 @@ export function followBalance(
   const step = wantedStep(last.step, share);
   if (step === last.step) return { type: 'stay' };
   const { intervalMs, burst } = rate;
-  // Ignore `rateFreeAtMs` if it is implausibly far in the future. This can happen if the clock was wrong, or if the
-  // rate limit was reconfigured.
+  // Reset the rate limit if its recovery time (`rateFreeAtMs`) is implausibly far in the future. Such a time can result
+  // from a wrong clock, or from a change to the configured rate limit.
   const isOdd = last.rateFreeAtMs > nowMs + burst * intervalMs;
   const rateFreeAtMs = isOdd ? nowMs : Math.max(last.rateFreeAtMs, nowMs);
   const allowedAtMs = rateFreeAtMs - (burst - 1) * intervalMs;

@@ -9,8 +9,8 @@ import type { Fees, HtlcTerms } from './rules.ts';
 const MILLION = 1_000_000n;
 
 /**
- * Returns the amount to forward after a hop's fee, rounded up. The result is 0 or negative if the fee consumes the
- * whole amount.
+ * Deducts a hop's fee from `incomingMsat`, and returns the amount to forward. The result is rounded up. It is 0 or
+ * negative if the fee consumes the whole amount.
  */
 export function relayedMsat(incomingMsat: Msat, fees: Fees | PaymentRelay): Msat {
   const divisor = MILLION + BigInt(fees.feeProportionalMillionths);

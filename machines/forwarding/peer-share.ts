@@ -18,8 +18,9 @@ export interface PeerShares {
    */
   readonly slotsPercent: number;
   /**
-   * The percentage of an outgoing channel's liquidity that one incoming peer may use. The limit applies only while at
-   * least one forward from that peer has been pending for `heldSeconds` or more. A value of 100 disables the limit.
+   * The percentage of an outgoing channel's liquidity that one incoming peer may use. We enforce this limit only while
+   * a forward from that peer is stuck, meaning that it has been pending for at least `heldSeconds`. A value of 100
+   * disables the limit.
    */
   readonly liquidityPercent: number;
   /** A forward that has been pending for this many seconds counts as "held", meaning stuck downstream. */
@@ -34,7 +35,7 @@ export const DEFAULT_PEER_SHARES: PeerShares = { slotsPercent: 50, liquidityPerc
 
 /**
  * The maximum time that a forward waits for capacity in the outgoing channel. A payer usually gives up after 60
- * seconds, so half of that time remains for trying another route.
+ * seconds. We wait for only half of that time, so that the payer can still try another route.
  */
 export const MAX_WAIT_MS = 30_000;
 
@@ -57,19 +58,21 @@ export interface PeerUse {
 export interface ChannelRoom {
   /** The outgoing peer's `max_accepted_htlcs`. */
   readonly slots: number;
-  /** The slots used by the forwards of all other incoming peers. */
+  /** The number of HTLC slots used by forwards from incoming peers other than the peer being checked. */
   readonly othersCount: number;
   /**
-   * Returns the amount that the channel can still send. This is expensive to compute, so `admission` calls it only if
-   * the peer's `heldCount` is above 0.
+   * Returns the amount that the outgoing channel can still send. The amount is expensive to compute, so `admission`
+   * calls this function only if the incoming peer has stuck forwards (`heldCount` is above 0).
    */
   readonly freeMsat: () => Msat;
 }
 
 /**
- * Decides whether a peer's next forward proceeds, waits or is rejected. `waitedMs` is how long the forward has already
- * waited. Only the peer's earlier forwards count against the limit, and the new forward does not. A single payment can
- * therefore use the whole channel.
+ * Applies the jamming limits to a new forward, and decides whether it proceeds, waits or is rejected. `waitedMs` is how
+ * long the forward has already waited.
+ *
+ * Only the incoming peer's earlier forwards count against the limits. Because the new forward itself is not counted, a
+ * single payment can use the whole channel.
  */
 export function admission(shares: PeerShares, use: PeerUse, room: ChannelRoom, waitedMs: number): Admission {
   const bySlots = slotsAdmission(shares, use, room);
@@ -89,9 +92,11 @@ function slotsAdmission({ slotsPercent }: PeerShares, use: PeerUse, room: Channe
 }
 
 /**
- * The liquidity limit applies only while a forward from the peer has been pending for `heldSeconds` or more. If the
- * limit always applied, a large MPP payment could deadlock. We would delay the later parts until the earlier parts
- * resolve, while the payee would hold the earlier parts until the later parts arrive.
+ * Checks the incoming peer's liquidity limit. We enforce this limit only while a forward from the peer is stuck,
+ * meaning that it has been pending for at least `heldSeconds`.
+ *
+ * If the limit always applied, a large MPP payment could deadlock. We would delay the later parts until the earlier
+ * parts resolve, while the payee would hold the earlier parts until the later parts arrive.
  */
 function liquidityAdmission({ liquidityPercent }: PeerShares, use: PeerUse, room: ChannelRoom): Verdict {
   if (liquidityPercent === 100 || use.heldCount === 0) return 'pass';

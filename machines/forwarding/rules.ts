@@ -42,8 +42,9 @@ export interface HtlcTerms {
 export const MAX_HTLC_CLTV = 2016;
 
 /**
- * The minimum number of blocks until an outgoing HTLC expires. A short expiry does not put the amount at risk, but we
- * must force close if the peer stays offline past the expiry (BOLT 2, "`cltv_expiry_delta` Selection").
+ * We forward an HTLC only if the outgoing HTLC has at least this many blocks left until it expires. A short expiry does
+ * not put the amount at risk. It does risk a force close, because we must go on chain if the peer stays offline past
+ * the expiry (BOLT 2, "`cltv_expiry_delta` Selection").
  *
  * The minimum is low because an invoice may ask for a final CLTV delta of only 9 blocks, and our chain tip may be 3
  * blocks ahead of the payer's. The next node enforces its own minimum.

@@ -51,13 +51,13 @@ export interface InvoiceData {
 }
 
 /**
- * Tells the invoice whether its held parts can still be claimed. Every event that could settle the invoice includes
- * this information.
+ * Tells the invoice's statechart whether we can still claim the HTLCs that we hold for the invoice. Every event that
+ * could settle the invoice includes this information.
  */
 export interface HeldParts {
   /**
-   * True if we must fail all held parts, because the payment includes funds that we can no longer claim. See
-   * `isSetLost`.
+   * True if we must fail all the HTLCs that we hold for this invoice, because we can no longer claim the funds of one
+   * or more of them. See `isSetLost`.
    */
   readonly isLost?: boolean;
 }
@@ -80,7 +80,7 @@ export interface PartArrived extends HeldParts {
 export type InvoiceEvent =
   /** An HTLC is irrevocably committed, and we are its final hop. */
   | PartArrived
-  /** After a restart, the channel repeats this event for each HTLC that is not yet fulfilled or failed. */
+  /** After a restart, the channel sends this event for each HTLC that is not yet fulfilled or failed. */
   | { readonly type: 'htlcReceived'; readonly htlc: HtlcLocation }
   /** The HTLC is irrevocably resolved. `isPaid` is true if we received its amount. */
   | { readonly type: 'htlcEnded'; readonly htlc: HtlcLocation; readonly isPaid: boolean }
@@ -88,7 +88,7 @@ export type InvoiceEvent =
   | (HeldParts & { readonly type: 'blockHeight'; readonly blockHeight: number })
   | { readonly type: 'expire' }
   | { readonly type: 'cancel'; readonly blockHeight: number }
-  /** The user settles a hold invoice. The sender of this event must already know the preimage. */
+  /** The user settles a hold invoice. The code that sends this event must already have the preimage. */
   | (HeldParts & { readonly type: 'settle'; readonly blockHeight: number; readonly nowMs: number });
 
 /**

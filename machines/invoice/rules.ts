@@ -79,8 +79,8 @@ export const isTooLate = (part: InvoicePart, blockHeight: number): boolean =>
   part.cltvExpiry < blockHeight + MIN_BLOCKS_TO_FULFILL;
 
 /**
- * Returns true if we must fail all held parts of a payment because of lost parts. A part is lost if we can no longer
- * claim its funds. Normally, one lost part fails the whole payment.
+ * Returns true if we must fail a whole MPP set because some of its parts are lost. A part is lost if we can no longer
+ * claim its funds. Normally, one lost part is enough to fail the whole payment.
  *
  * The exception is a hold invoice whose full amount has arrived (`isComplete`), since the user may already have
  * delivered the goods. We fail such a payment only if all parts are lost, or if a loss is confirmed on chain. Without

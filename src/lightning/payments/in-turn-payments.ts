@@ -42,7 +42,7 @@ export interface InTurnPayments {
 }
 
 /**
- * Returns true for a BOLT 12 invoice. `PaymentsListener` handles only those invoices, so callers use this check to skip
- * its database queries for other invoices.
+ * Returns true for a BOLT 12 invoice. `PaymentsListener` handles only BOLT 12 invoices. For any other invoice, callers
+ * skip the listener, which saves database queries.
  */
 export const isBolt12 = (invoice: string | undefined): invoice is string => invoice?.startsWith('lni1') === true;

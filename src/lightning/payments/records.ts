@@ -10,7 +10,7 @@ import type { SuccessAction } from './addresses/success-actions.ts';
 
 export type PaymentStatus = 'inFlight' | 'succeeded' | 'failed';
 
-/** One HTLC that was tried, and how it ended. */
+/** One attempt of a payment: the route that we tried for an HTLC, and the outcome. */
 export interface AttemptRecord {
   readonly status: PaymentStatus;
   readonly route: Route;
@@ -98,7 +98,7 @@ export interface InvoiceRecord {
   /** The encoded invoice. Undefined for a keysend payment. */
   readonly invoice: string | undefined;
   readonly description: string | undefined;
-  /** The invoice carries this hash in place of the description. */
+  /** The description hash, if the invoice carries a hash in place of the description. */
   readonly descriptionHash?: Uint8Array | undefined;
   /** The restricted token that made the invoice, or undefined for the full-access token. */
   readonly tokenId: number | undefined;
@@ -152,8 +152,8 @@ export interface ForwardRecord {
   readonly outgoingHtlcId: bigint | undefined;
   readonly outgoingMsat: Msat;
   /**
-   * The fee that we earned. It is negative if we lost the forwarded amount, and otherwise 0 until the forward is
-   * settled.
+   * The fee that we earned. It is 0 until the forward is settled. If we lost the forwarded amount, the value is
+   * negative.
    */
   readonly feeMsat: Msat;
   /**

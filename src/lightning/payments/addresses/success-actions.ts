@@ -11,7 +11,10 @@ export interface SuccessAction {
   readonly secret?: string;
 }
 
-/** If we never tried to pay an invoice, we delete its success action after this many newer actions have been stored. */
+/**
+ * Limits how long we keep the LNURL success action of an invoice that we never tried to pay. We delete such an action
+ * once this many newer actions have been stored.
+ */
 export const UNPAID_KEPT = 1_000;
 
 /** LUD-09 defines the tags `message` and `url`. LUD-10 defines the tag `aes`. */

@@ -62,7 +62,8 @@ export const ownInvoice = (): PaymentError =>
   new PaymentError('payee_is_self', "expected another node's invoice, got one whose blinded paths end at this node");
 
 function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePath, reader: PathReader): Entry | Fault {
-  // BOLT 12, "Invoices": a path with an unknown even feature is not used. No path features are defined yet.
+  // BOLT 12, "Invoices": we must not use a path with an unknown even feature bit. No path features are defined yet, so
+  // any even bit is unknown.
   if (featureBits(payInfo.features).some((bit) => bit % 2 === 0)) return 'feature';
   const introduction = firstNode instanceof Uint8Array ? hexOf(firstNode) : reader.router.nodeAt(firstNode);
   if (introduction === undefined) return 'channel';
@@ -73,7 +74,10 @@ function entryOf({ path: { firstNode, firstPathKey, hops }, payInfo }: PayablePa
   return entry;
 }
 
-/** Acts as the introduction node: decrypts our own hop to find the next node, and removes that hop from the path. */
+/**
+ * Handles a blinded path whose introduction node is our own node. Decrypts our hop to find the next node, and returns
+ * the path without our hop.
+ */
 function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: PathReader): Entry | Fault {
   const [own, ...rest] = hops;
   if (own === undefined || rest.length === 0) return 'own';
@@ -88,8 +92,8 @@ function behindOwnHop({ pathKey, hops, policy }: Entry, { signer, directory }: P
     introduction: next,
     pathKey: unblinding.nextPathKey(data),
     hops: rest,
-    // If `isEntered` is true, we send a `path_key` in `update_add_htlc`. Do that only if the peer supports route
-    // blinding. A peer without that support would disconnect each time we sent or retransmitted the HTLC.
+    // Set `isEntered` only if the next peer supports route blinding, because this flag makes us send a `path_key` in
+    // `update_add_htlc`. A peer without that support would disconnect each time we sent or retransmitted the HTLC.
     isEntered: directory.hasRouteBlinding(next),
     policy: withoutRelay(policy, paymentRelay),
   };

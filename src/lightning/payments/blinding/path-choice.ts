@@ -122,8 +122,8 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
 }
 
 /**
- * Returns those of our channels that can be the last hop of a path. Currently usable channels come first, and ties are
- * sorted by descending inbound liquidity.
+ * Returns our channels that can be the last hop of a blinded path. Currently usable channels come before unusable ones.
+ * Within each group, the channel with the most inbound liquidity comes first.
  */
 function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[] {
   const all = [...directory.channels()].flatMap((own): LastHop[] => {
@@ -156,7 +156,7 @@ function channelBefore(
     .find(({ from }) => directory.hasRouteBlinding(from) && isReachable(directory, from, [self, peer]));
 }
 
-/** Returns true if any node has a channel into `nodeId`, not counting the nodes listed in `behind`. */
+/** Returns true if `nodeId` has a channel from at least one node that is not listed in `behind`. */
 const isReachable = (directory: Directory, nodeId: NodeId, behind: readonly NodeId[]): boolean =>
   directory.channelsInto(nodeId).some(({ from }) => !behind.includes(from));
 
@@ -176,7 +176,8 @@ export function roundedDown(amountMsat: Msat): Msat {
 }
 
 /**
- * Returns the first `count` items that pass a test. The test is expensive, so it is skipped for the remaining items.
+ * Returns the first `count` items for which `passes` returns true. `passes` is expensive, so we stop calling it once we
+ * have enough items.
  */
 function firstOf<T>(items: readonly T[], count: number, passes: (item: T) => boolean): T[] {
   const found: T[] = [];

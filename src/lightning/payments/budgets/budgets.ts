@@ -43,8 +43,8 @@ export interface BudgetsOptions {
   readonly live: () => Iterable<LivePayment>;
   readonly clock: Pick<Clock, 'now'>;
   /**
-   * Returns the amount that an API token has locked in stream channels, plus the cost of those channels since
-   * `sinceMs`.
+   * Returns how much of an API token's budget its stream channels use. This is the amount locked in those channels,
+   * plus what the channels have cost since `sinceMs`.
    */
   readonly lockedSince: (tokenId: number, sinceMs: number) => Msat;
 }

@@ -9,16 +9,16 @@ interface Window {
 }
 
 /**
- * The largest time step for which we update a token's cached spending total incrementally. After a longer gap, we
- * recompute the total from scratch. An incremental update subtracts the payments that have left the time window, but
- * after a long gap those payments may already be archived.
+ * The furthest that a budget's time window may slide in one incremental update. Such an update subtracts the payments
+ * that have left the window from the API token's cached spending total. If the window has moved further, those payments
+ * may already be archived, so we recompute the total from scratch.
  */
 const LONGEST_SLIDE_MS = 3_600_000;
 
 /**
  * Sums the cost of completed payments per API token. Every payment needs this sum for its budget check, so we cache the
- * sum for a sliding time window. Each call to `since` reads only the payments that have left the window after the
- * previous call.
+ * sum for a sliding time window. When the window moves forward, we read only the payments that have dropped out of it,
+ * and subtract their cost from the cached sum.
  */
 export class TokenCharges {
   readonly #database: Database;

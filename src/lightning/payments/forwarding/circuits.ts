@@ -78,7 +78,9 @@ export class Circuits {
       .cltvExpiry;
   }
 
-  /** Creates a circuit for an incoming HTLC, and requests the outgoing HTLC from a channel to the next node. */
+  /**
+   * Creates a circuit for an incoming HTLC, and asks one of our channels with the next node to offer the outgoing HTLC.
+   */
   forward(request: ForwardRequest): void {
     const { directory, clock } = this.#options;
     const outgoing = outgoingChannel(directory, request.next);
@@ -165,8 +167,8 @@ export class Circuits {
    * This works because every onion is unique.
    */
   reconcile(): void {
-    // Iterate over a copy, because a circuit may request an outgoing HTLC during this loop. Such a new request must not
-    // be treated as unanswered.
+    // Iterate over a copy, because a circuit may request an outgoing HTLC during this loop, which adds the circuit to
+    // `#asking`. We must not mistake such a new request for one that the channel failed to answer.
     const unanswered = [...this.#asking];
     for (const circuit of unanswered) {
       const { data } = circuit.actor;
@@ -236,9 +238,9 @@ export class Circuits {
     const blockHeight = directory.blockHeight();
     const isBarred = ({ channelIndex }: OwnChannel): boolean =>
       this.held.holder?.isUnpaid(channelIndex) === true || !this.#mayForward(circuit, channelIndex);
-    // If we have just restarted and the outgoing peer has not reconnected yet, treat its channel as usable, so that the
-    // forward is queued instead of failed. A failure would be costly, because lnd payers avoid a route for a long time
-    // after one failure.
+    // If we have just restarted and the outgoing peer has not reconnected yet, treat the outgoing channel as usable, so
+    // that we queue the forward instead of failing it. A failure would be costly, because lnd payers avoid a route for
+    // a long time after one failure.
     if (named?.isOffline === true && this.queue.awaitsPeer(named.channelIndex)) named = { ...named, isUsable: true };
     if (named !== undefined && isBarred(named)) named = { ...named, isUsable: false };
     const choice =
@@ -267,8 +269,8 @@ export class Circuits {
   }
 
   /**
-   * Returns the outgoing HTLCs that circuits have requested, but that their channels have not offered yet. The circuit
-   * passed as `except` is skipped.
+   * Returns the outgoing HTLCs that we are about to offer. For each of them, a circuit has made the request, but the
+   * outgoing channel has not acted on it yet. The circuit passed as `except` is skipped.
    */
   asked(except?: LiveCircuit): OutgoingHtlc[] {
     return [...this.#asking].filter((each) => each !== except).map(({ actor }) => actor.data.outgoing);

@@ -56,8 +56,9 @@ export class ForwardQueue {
   }
 
   /**
-   * Decides whether the forward may use the channel now, given the incoming peer's jamming limits. The forward must
-   * also wait while the channel is quiescent, or while a peer has yet to reconnect after our restart.
+   * Decides whether the forward may use the outgoing channel now, given the incoming peer's jamming limits. The forward
+   * must also wait while that channel is quiescent, or while the incoming or outgoing peer has yet to reconnect after
+   * our restart.
    */
   admission(circuit: LiveCircuit, channelIndex: number): Admission {
     const lane = circuit.lane && this.lanes.of(circuit.lane.peer, channelIndex);
@@ -76,8 +77,8 @@ export class ForwardQueue {
 
   /** Resumes the circuits whose channel is no longer quiescent or reconnecting. */
   continuePaused(): void {
-    // Iterate over a copy, because `#resumeWaiting` puts a lane back into `#paused` if the incoming peer is still
-    // offline.
+    // Iterate over a copy, because the loop may add entries to `#paused`. `#resumeWaiting` pauses a lane again if the
+    // lane's incoming peer is still offline.
     const lanes = [...this.#paused];
     for (const lane of lanes) {
       if (this.#isPaused(lane.channelIndex)) continue;

@@ -12,8 +12,8 @@ import type { LiveCircuit } from './live-circuit.ts';
 /** The longest time that we hold an HTLC while it waits for a just-in-time channel (bLIP 52, "4. Payment"). */
 const HOLD_MS = 90_000;
 /**
- * The empty `channel_update` for failure messages. The short channel id reserved for a just-in-time channel has no real
- * update.
+ * An empty `channel_update`, for the failure messages of forwards to a just-in-time channel. The onion of such a
+ * forward names a reserved short channel id, for which no real update exists.
  */
 const NO_UPDATE = new Uint8Array();
 
@@ -30,7 +30,10 @@ export interface ForwardHolder {
    */
   isUnpaid(channelIndex: number): boolean;
   partHeld(): void;
-  /** Called when the outgoing HTLC of a forward over this channel is resolved, or is rejected by the channel. */
+  /**
+   * Called when a forward's outgoing HTLC on this channel is resolved. Also called if the channel refuses to offer the
+   * HTLC.
+   */
   partEnded(channelIndex: number, isPaid: boolean): void;
 }
 
@@ -120,8 +123,8 @@ export class HeldForwards {
   }
 
   /**
-   * Updates the set of held circuits, and notifies the `ForwardHolder`. Must be called whenever a circuit is loaded or
-   * has processed an event.
+   * Updates the set of circuits that are waiting for a just-in-time channel, and notifies the `ForwardHolder`. Must be
+   * called whenever a circuit is loaded or has processed an event.
    */
   moved(circuit: LiveCircuit, before: CircuitState | undefined): void {
     const { key, actor, createdAtMs } = circuit;

@@ -122,8 +122,8 @@ export class Lanes<Forward extends LaneForward> {
   }
 
   /**
-   * Gets or creates a lane. We never remove empty lanes, because their number is bounded: there is at most one lane per
-   * pair of channels.
+   * Gets or creates the lane for forwards from `peer` to the outgoing channel `channelIndex`. We never remove empty
+   * lanes, because their number is bounded: there is at most one lane per pair of channels.
    */
   of(peer: NodeId, channelIndex: number): Lane<Forward> {
     const known = this.#lanes.get(laneKey(peer, channelIndex));

@@ -4,9 +4,9 @@ import type { LiveCircuit } from './live-circuit.ts';
 /**
  * Lets a circuit retry its outgoing HTLC, if a restart dropped that HTLC before we signed it into a commitment.
  *
- * Our database might be stale, in which case we may in fact have forwarded or failed the HTLC long ago. To rule that
- * out, we wait until both the incoming and the outgoing channel are reestablished. We also retry only over the original
- * outgoing channel.
+ * Our database might be stale, in which case we may in fact have forwarded or failed the HTLC long ago. A peer's
+ * `channel_reestablish` would reveal the stale state, so we wait until both the incoming and the outgoing channel are
+ * reestablished. We also retry only over the original outgoing channel.
  */
 export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory): void {
   const { incoming, outgoing } = circuit.actor.data;

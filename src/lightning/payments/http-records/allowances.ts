@@ -4,8 +4,8 @@ import { ALLOWANCE_MS, type Standing } from './allowance-terms.ts';
 import type { Buyer } from './purchases.ts';
 
 /**
- * An allowance reserves part of the daily budget, either for a client's stream channel payments or for a channel's
- * fees.
+ * An allowance reserves part of a client's daily budget, either for payments over a stream channel or for a stream
+ * channel's fees.
  */
 export interface AllowanceRecord extends Buyer {
   readonly id: string;
@@ -48,8 +48,9 @@ export class Allowances {
   }
 
   /**
-   * Returns the running totals of the stream channel `channel`, or undefined if no client has reported any. Of all
-   * reports made with this API token, we use the one with the highest `totalMsat`.
+   * Returns the running payment totals of the stream channel `channel`, as reported by the paying clients that use this
+   * API token. If there are several reports, we use the one with the highest `totalMsat`. Returns undefined if there is
+   * no report.
    */
   standingOf(tokenId: number | undefined, channel: string): Standing | undefined {
     const row = this.#database.get<{ total_msat: Msat; spent_msat: Msat; unserved_msat: Msat }>(

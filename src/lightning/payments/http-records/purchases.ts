@@ -18,7 +18,7 @@ export interface PurchaseTerms {
   readonly challenge: string;
   /** The limit on the payer's total purchases in any 24 hours, including fees. */
   readonly perDayMsat?: Msat;
-  /** Like `perDayMsat`, but only for purchases from this host. */
+  /** Like `perDayMsat`, but counts only the purchases from the same host as this purchase. */
   readonly perHostDayMsat?: Msat;
 }
 
@@ -120,7 +120,7 @@ export class Purchases {
     this.allowances = new Allowances(database);
   }
 
-  /** Associates a new payment with a purchase. */
+  /** Records that a new payment is for the purchase of an HTTP resource. */
   begin(payment: LivePayment, terms: PurchaseTerms): void {
     const buyer = { tokenId: payment.tokenId, ...placeOf(terms.url) };
     this.#buyers.set(payment, buyer);
@@ -142,8 +142,8 @@ export class Purchases {
   }
 
   /**
-   * Returns the total cost of the purchases that a token completed after `sinceMs`. Pass `host` to restrict the total
-   * to one host.
+   * Returns the total cost of an API token's purchases of HTTP resources, counting those completed after `sinceMs`.
+   * Pass `host` to restrict the total to one host.
    */
   chargedSince(tokenId: number | undefined, sinceMs: number, host?: string): Msat {
     const row = this.#database.get<{ charged_msat: Msat }>(
@@ -195,8 +195,8 @@ export class Purchases {
   }
 
   /**
-   * Deletes a purchase that has been archived. `total()` still includes the purchase afterwards. Must be called within
-   * a database transaction.
+   * Deletes a purchase that has been archived. The all-time totals (see `total`) still count the deleted purchase. Must
+   * be called within a database transaction.
    */
   remove(paymentHash: Uint8Array): void {
     const { purchases, requests, chargedMsat } = this.total();
@@ -257,8 +257,8 @@ export class Purchases {
 
   /**
    * Stores the payer's report on how much prepaid credit it has used. Concurrent reports may arrive out of order, so we
-   * ignore a report if its `requests` count is lower than the stored count. Amounts are capped at the amount of the
-   * purchase.
+   * ignore a report if its `requests` count is lower than the stored count. `spentMsat` and `leftMsat` are each capped
+   * at the purchase amount.
    */
   update(paymentHash: Uint8Array, { requests, spentMsat, leftMsat }: Usage, isClosed: boolean | undefined): void {
     this.#database.run(

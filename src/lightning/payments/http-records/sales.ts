@@ -87,8 +87,8 @@ export class Sales {
   }
 
   /**
-   * Adds a report. Returns false if we already have this report, or a later report from the same source. Throws
-   * `PaymentError` `amount_invalid` if total sales would exceed the bitcoin supply.
+   * Stores a paywall's sales report. Returns false if we already have this report, or a later report from the same
+   * `source`. Throws `PaymentError` with the code `amount_invalid` if total sales would exceed the bitcoin supply.
    */
   add({ shop, source, sequence, rows }: SalesReport): boolean {
     return this.#database.transaction(() => {

@@ -26,8 +26,8 @@ export function readSums<Row extends object>(
   const { source, conditions, keys, sums } = query;
   const filters = [...conditions, ...within(page)];
   const [start, limit] = rangeOf(page);
-  // The unary `+` keeps SQLite from using an index on a grouping key. SQLite then uses the index on the creation time,
-  // which is several times faster.
+  // The unary `+` keeps SQLite from using an index on a grouping key. SQLite uses the index on the creation time
+  // instead, and the query runs several times faster.
   const groups = keys.map((key) => `+${key}`).join(', ');
   const rows = database.all<Row & { total: number }>(
     `SELECT ${keys.join(', ')}, ${sums}, COUNT(*) OVER () AS total FROM ${source} WHERE ${all(filters)}
@@ -36,8 +36,8 @@ export function readSums<Row extends object>(
     limit,
     start,
   );
-  // The query returns the total count as a column of each row. A page past the end has no rows, so get the count from
-  // the first page.
+  // Each result row carries the total number of groups. If the requested page is past the end, it has no rows, so we
+  // query the first page to get that total.
   if (rows.length === 0 && start > 0) {
     const { cursor: _cursor, ...rest } = page;
     return { ...readSums<Row>(database, query, { ...rest, offset: 0, limit: 1 }), rows: [], next: undefined };
@@ -68,8 +68,8 @@ export function readDays<Row extends object>(
 }
 
 /**
- * Returns the days that have rows, newest first. `firstMs` is the start of the day, and `lastMs` is the time of the
- * day's last row.
+ * Returns the days on which matching rows of `table` were created, newest day first. `firstMs` is the start of the day,
+ * and `lastMs` is the creation time of the day's last row.
  */
 function daysOf(
   database: Database,

@@ -238,7 +238,10 @@ function blindedPaths(
   };
 }
 
-/** Returns the payment hash, and also the preimage if we generate it. */
+/**
+ * Returns the payment hash for a new invoice. Unless `hold` supplies the hash, we generate a preimage and return it
+ * too.
+ */
 function lockOf(hold: HoldTerms | undefined, randomBytes: RandomBytes): Pick<MadeInvoice, 'preimage' | 'paymentHash'> {
   if (hold?.paymentHash !== undefined) return { preimage: undefined, paymentHash: hold.paymentHash };
   const preimage = randomBytes(32);

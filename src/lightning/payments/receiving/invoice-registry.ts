@@ -148,8 +148,8 @@ export class InvoiceRegistry {
     const preimage = preimageFor(storedInvoice(invoice), given);
     if (!isPaid(invoice)) {
       if (invoice.actor.state !== 'held') throw notAccepted(storedInvoice(invoice));
-      // Settling obliges the invoice's creator to deliver the goods. A caller with a restricted API token must
-      // therefore provide the preimage to settle somebody else's invoice.
+      // A restricted API token may settle somebody else's hold invoice only by providing the preimage. We require this
+      // because settling obliges the invoice's creator to deliver the goods.
       if (tokenId !== undefined && given === undefined && storedInvoice(invoice).tokenId !== tokenId)
         throw new PaymentError(
           'invoice_of_another',

@@ -74,8 +74,8 @@ export function spontaneousInvoice(
       paymentHash: recordHash,
       paymentSecret: undefined,
       amountMsat: undefined,
-      // A keysend payer has no invoice from which to learn our usual final CLTV delta. We therefore require only the
-      // minimum that we need to fulfill the HTLC.
+      // Require only the minimum number of blocks that we need to fulfill the HTLC. A keysend payer has no invoice, and
+      // so cannot know our usual final CLTV delta.
       minFinalCltvExpiryDelta: MIN_BLOCKS_TO_FULFILL,
       isHold: false,
       expiresAtMs: undefined,
@@ -93,9 +93,9 @@ export function spontaneousInvoice(
 }
 
 /**
- * Hides a blinded invoice from an HTLC that has the right payment hash but did not arrive over the invoice's blinded
- * paths. For such an HTLC, returns a secret substitute for the payment hash. The caller looks up and records the HTLC
- * under the substitute hash, so we behave as if the invoice did not exist.
+ * Returns a secret substitute for the payment hash, if an HTLC matches a blinded invoice but did not arrive over the
+ * invoice's blinded paths. The caller looks up and records the HTLC under the substitute hash, so we behave as if the
+ * invoice did not exist.
  *
  * This protects our identity. After paying the invoice, a payer could reuse the preimage in keysend payments to many
  * nodes. Without the substitute, we would be the only node to reject the keysend payment, and the payer would learn
@@ -124,7 +124,7 @@ export function liveInvoice({ state, data, ...rest }: StoredInvoice): LiveInvoic
   };
 }
 
-/** Returns the row that is to be saved. */
+/** Converts an in-memory invoice to the form in which it is stored in the database. */
 export function storedInvoice(live: LiveInvoice): StoredInvoice {
   const { actor, preimage, partSecrets, invoice, description, createdAtMs, tokenId, isTemporary, customRecords } = live;
   const { isHidden, descriptionHash, price } = live;

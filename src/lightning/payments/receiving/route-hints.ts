@@ -22,10 +22,11 @@ export function routeHints(directory: ChannelDirectory): RouteHint[] {
 }
 
 /**
- * Returns the channels that get a route hint, ordered by inbound liquidity.
+ * Returns the channels that get a route hint, with the most inbound liquidity first. As an exception, the online
+ * channel with the most inbound liquidity always leads the list, in case the offline peers never reconnect.
  *
  * Offline channels and channels without inbound liquidity are included, since both conditions may change before the
- * invoice is paid. The best online channel always comes first, in case the other peers stay offline.
+ * invoice is paid.
  */
 export function hintedAmong<Channel>(
   channels: readonly Channel[],
