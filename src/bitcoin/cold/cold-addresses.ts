@@ -6,7 +6,7 @@ import type { Descriptor } from './descriptor.ts';
 
 export interface ColdWallet {
   readonly descriptor: Descriptor;
-  /** The cold wallet scans this many addresses beyond the last paid address. */
+  /** The number of addresses that the cold wallet scans beyond the last address that received a payment. */
   readonly gapLimit: number;
   /** The addresses below this index were in use before the node knew the descriptor. */
   readonly firstIndex: number;
@@ -14,8 +14,8 @@ export interface ColdWallet {
 
 /**
  * Gives out cold storage addresses within the cold wallet's gap limit, and records confirmed payments to these
- * addresses. If the descriptor changes, we keep watching the old descriptor's addresses, because accounting needs them
- * and a watchtower may still pay to one.
+ * addresses. If the descriptor changes, we keep watching the old descriptor's addresses. We need the old addresses for
+ * accounting, and a watchtower may still pay to one of them.
  */
 export class ColdAddresses {
   readonly #database: Database;
@@ -80,7 +80,10 @@ export class ColdAddresses {
     return this.#database.get(sql, script) !== undefined;
   }
 
-  /** Returns the total of the confirmed payments to the addresses that this node gave out. */
+  /**
+   * Returns the total amount that our cold storage addresses have received in confirmed payments. Counts only the
+   * addresses that this node gave out.
+   */
   receivedSat(): Sat {
     const sql = `SELECT SUM(amount_sat) AS received_sat FROM wallet_cold_outputs JOIN wallet_cold_addresses USING (script)
       WHERE is_given = 1`;

@@ -33,8 +33,8 @@ export interface UnsignedPsbt {
 
 const FUNDING_SCRIPT_LENGTH = 34;
 /**
- * The weights of witness data, including the length prefixes. `SIGNATURE_WEIGHT` serves as a minimum: fewer than 1 in
- * 100 ECDSA signatures weigh less.
+ * The weights of witness data, including the length prefixes. We treat `SIGNATURE_WEIGHT` as the minimum weight of an
+ * ECDSA signature, because fewer than 1 in 100 signatures weigh less.
  */
 const TAPROOT_WITNESS_WEIGHT = 66;
 const SIGNATURE_WEIGHT = 72;
@@ -83,7 +83,10 @@ export function readUnsigned(bytes: Uint8Array): UnsignedPsbt {
   return { bytes, transaction, utxos, feeSat };
 }
 
-/** For each channel capacity, returns the index of a PSBT output that pays exactly that amount to the node's wallet. */
+/**
+ * For each amount in `capacitiesSat`, finds a PSBT output that pays exactly that amount to the node's wallet. Returns
+ * the indexes of those outputs.
+ */
 export function placesIn(
   { transaction }: UnsignedPsbt,
   capacitiesSat: readonly Sat[],
@@ -142,7 +145,8 @@ export function withFundingOutputs(draft: UnsignedPsbt, scripts: ReadonlyMap<num
   const { tx } = data.globalMap.unsignedTx as unknown as { readonly tx: Transaction };
   for (const [place, input] of tx.ins.entries()) {
     const isLock = input.sequence < NO_RELATIVE_LOCK && mayCheckSequence(data.inputs[place], draft.utxos[place]);
-    // Any sequence up to `REPLACEABLE` signals RBF (BIP 125). This includes the anti-fee-sniping sequences of BIP 326.
+    // Turn off RBF signalling, unless the input may need its sequence as a relative lock time. Any sequence up to
+    // `REPLACEABLE` signals RBF (BIP 125), including the anti-fee-sniping sequences of BIP 326.
     if (input.sequence <= REPLACEABLE && !isLock) input.sequence = REPLACEABLE + 1;
   }
   for (const [place, output] of tx.outs.entries()) {

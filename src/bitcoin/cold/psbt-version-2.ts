@@ -95,7 +95,8 @@ export function asVersion0(psbt: Uint8Array): Uint8Array {
 }
 
 function readMaps(reader: Reader, count: bigint): PsbtMap[] {
-  // The smallest valid map has 15 bytes: an output with an amount and an empty script.
+  // Reject a `count` that cannot fit in the remaining bytes. Every valid map takes at least 15 bytes, which is the size
+  // of an output map with an amount and an empty script.
   if (count * 15n > reader.remaining) throw new Error(`expected ${count} more inputs or outputs`);
   return Array.from({ length: Number(count) }, () => new PsbtMap(reader));
 }

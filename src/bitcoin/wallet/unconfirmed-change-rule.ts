@@ -27,8 +27,11 @@ export class UnconfirmedChangeRule {
 
   /**
    * Returns the unconfirmed change that may be spent. We hold back one change output of each zero-conf funding
-   * transaction for CPFP. An output of a descendant transaction would not do: if the funding transaction was evicted or
-   * has reached its descendant limit, Bitcoin Core only accepts a fee bump from a direct child.
+   * transaction, so that we can fee-bump that transaction by CPFP.
+   *
+   * The output must belong to the funding transaction itself, and not to a descendant. If the funding transaction was
+   * evicted from the mempool or has reached its descendant limit, Bitcoin Core only accepts a fee bump from a direct
+   * child.
    */
   spendableChange(isForZeroConf: boolean): Utxo[] {
     const change = this.#utxoSet.ownChange();

@@ -33,9 +33,10 @@ export class UtxoSet {
   }
 
   /**
-   * Returns our unconfirmed change: the unreserved outputs of unconfirmed transactions. An output is excluded if
-   * someone else could double-spend its transaction, or if its chain of unconfirmed transactions has reached the
-   * mempool's ancestor limit.
+   * Returns our unconfirmed change: the unreserved outputs of unconfirmed transactions. We exclude the outputs of a
+   * transaction in two cases:
+   * - Someone else could double-spend the transaction.
+   * - The transaction and its unconfirmed ancestors have reached the mempool's ancestor limit.
    */
   ownChange(): Utxo[] {
     const unconfirmed = this.free().filter((utxo) => utxo.blockHeight === undefined);

@@ -179,7 +179,10 @@ export class Wallet implements SweepWallet {
     return known !== undefined && known.blockHeight === undefined && !known.conflicted;
   }
 
-  /** If a double spend of this transaction's inputs has confirmed, returns the height of its block. */
+  /**
+   * If a double spend of this transaction's inputs has confirmed, returns the height at which the double spend
+   * confirmed.
+   */
   conflictHeight(txid: DisplayTxid): number | undefined {
     return this.#store.conflictHeight(txid);
   }
@@ -211,8 +214,8 @@ export class Wallet implements SweepWallet {
   }
 
   /**
-   * Returns how much the wallet needs as a fee reserve for the channels, and how much it has available for that
-   * reserve. A shortfall is serious enough to raise an alarm.
+   * Returns the amount that the wallet must keep to pay for force closes (the fee reserve), and the amount that is
+   * available for that purpose. A shortfall is serious enough to raise an alarm.
    */
   feeReserve(): FeeReserve {
     const { reserve } = this;
@@ -316,8 +319,8 @@ export class Wallet implements SweepWallet {
 
   /**
    * Records a transaction that is about to be broadcast. The wallet then treats the inputs as spent and the change as
-   * usable. The transaction displaces any conflicting unconfirmed transaction. This method also accepts a third party's
-   * payment to us. Idempotent.
+   * usable. The transaction displaces any conflicting unconfirmed transaction. `transaction` may also be a third
+   * party's payment to us. Recording the same transaction twice has no further effect.
    */
   recordTransaction(transaction: Transaction): void {
     this.#write(() => this.#ledger.addUnconfirmed(transaction));

@@ -4,9 +4,9 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
 
 /**
- * Returns the txid of the wallet's CPFP transaction for this anchor, if the channel still considers the anchor unspent.
- * A channel can miss the spend because it does not wait for the CPFP transaction. That transaction may confirm after
- * the channel is fully closed.
+ * If the channel still considers this anchor unspent, looks for a CPFP transaction in the wallet that spends the
+ * anchor, and returns its txid. A channel can miss such a spend, because the channel may be fully closed before the
+ * CPFP transaction confirms.
  */
 export function untrackedCpfpOf(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): DisplayTxid | undefined {
   const { kind, spend, outpoint } = row;
@@ -20,8 +20,8 @@ const AS_OURS: Partial<Record<OutputRow['state'], OutputRow['state']>> = {
 };
 
 /**
- * Marks a shared anchor as spent by us if the spending transaction is our wallet's. The channel alone cannot tell who
- * spent the anchor.
+ * Marks a shared anchor as spent by us if the spending transaction belongs to our wallet. We have to ask the wallet,
+ * because the channel's own data does not show who spent the anchor.
  */
 export function withOwnCpfp(row: OutputRow, history: Pick<WalletHistory, 'spenderOf'>): OutputRow {
   const { spend } = row;

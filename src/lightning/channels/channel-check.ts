@@ -25,7 +25,8 @@ export function checkChannels(store: ChannelStore, signer: Signer): number[] {
   for (const stored of rows) {
     const snapshot = isSound(store, stored, signer) ? undefined : fromJournal(store, stored.index);
     if (snapshot !== undefined) replayed.set(stored.index, snapshot);
-    // A row written by an earlier version of Runnel has no checksum until it is next saved.
+    // Leave the row out of the sum if it has no checksum. A row written by an earlier version of Runnel gets its
+    // checksum only when it is next saved.
     if (stored.checksum !== null) sum += checksumOf(hashState(snapshot ? rowText(snapshot) : stored.row));
   }
   if (sum !== checksumSum) throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
@@ -59,8 +60,8 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
 }
 
 /**
- * Returns true if the hash of `row` matches the hash in the journal's last entry. The last entry of each turn records
- * the hash of the channel row that the turn wrote.
+ * Returns true if the hash of `row` matches the hash in the journal's last entry. Whenever a turn writes the channel's
+ * row, the row's hash is recorded in the last entry of that turn.
  */
 function isLastOfJournal(store: ChannelStore, index: number, row: string): boolean {
   const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
@@ -68,8 +69,8 @@ function isLastOfJournal(store: ChannelStore, index: number, row: string): boole
 }
 
 function fromJournal(store: ChannelStore, index: number): ChannelSnapshot {
-  // Use a generator, so that the journal is only read inside `replayChannel`. An unreadable journal is then reported as
-  // a failed replay.
+  // Use a generator, so that the journal is not read until `replayChannel` iterates over it. If the journal is
+  // unreadable, `replayChannel` catches the error and reports a failed replay.
   const entries = (function* () {
     yield* store.journal(index, store.journalHead(index)?.checkpoint ?? 0, Infinity);
   })();

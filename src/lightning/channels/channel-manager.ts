@@ -63,13 +63,13 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   readonly #channels = new Map<number, LiveChannel>();
   readonly #touched = new Map<LiveChannel, Touched>();
   /**
-   * Maps each frozen channel's index to the error that froze it. Until the next restart, a frozen channel acts only on
-   * chain.
+   * Maps the index of each frozen channel to the error that froze the channel. Until the next restart, a frozen channel
+   * acts only on chain.
    */
   readonly #frozen = new Map<number, string>();
   /**
-   * The indexes of halted channels. A halted channel ignores all events. We halt a channel that is already frozen and
-   * still causes a turn to fail. Such a failure means that the channel's state cannot be written.
+   * The indexes of halted channels. A halted channel ignores all events. We halt a channel if it causes a turn to fail
+   * even though it is already frozen. Such a failure means that the channel's state cannot be written to the database.
    */
   readonly #halted = new Set<number>();
   readonly #reloaded = new Set<number>();
@@ -281,8 +281,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
         this.#frozen.delete(index);
         world.releaseFunding(index);
       } else if (staysConnected && !this.#frozen.has(index)) {
-        // Another channel caused the turn to fail, and the turn will be retried. This channel therefore misses no
-        // messages, and its peer can stay connected.
+        // The turn failed because of another channel, and will be retried. The retry delivers this channel's messages
+        // again, so none are lost and the peer can stay connected.
         channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
         continue;
       } else {
@@ -367,8 +367,8 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     try {
       return writeChannel(this.#options, channel);
     } catch (error) {
-      // Rethrow a database failure, since this channel is not to blame. For any other error, freeze the channel,
-      // because the error would recur in every turn.
+      // If the database itself failed, rethrow the error, since this channel is not to blame. For any other error,
+      // freeze the channel, because the error would recur in every turn.
       if (error instanceof StorageError && error.endsTransaction) throw error;
       throw this.#freeze(channel, error);
     }

@@ -257,7 +257,7 @@ export class ChannelStore implements Journals {
     }
   }
 
-  /** Updates the sum of all channel checksums, replacing this channel's stored checksum by `checksum`. */
+  /** Updates the sum of all channel checksums: subtracts this channel's stored checksum, and adds `checksum`. */
   #count(channelIndex: number, checksum: number): void {
     this.#database.run(
       `UPDATE last_commit

@@ -14,13 +14,13 @@ import type { LiveChannel } from './live-channel.ts';
  */
 export const IMMEDIATE_DISCONNECTS = 2;
 /**
- * The initial backoff. Once a channel has used up its `IMMEDIATE_DISCONNECTS`, the channel may trigger a disconnect
- * only after the connection has lasted this long. The backoff doubles with each further disconnect.
+ * The initial backoff. A channel may trigger `IMMEDIATE_DISCONNECTS` disconnects without delay. Its next disconnect has
+ * to wait until the connection has lasted this long. The backoff doubles with each further disconnect.
  */
 export const INITIAL_BACKOFF_MS = 60_000;
 /**
- * The upper limit of the backoff. We keep reconnecting because some errors, such as a rejected feerate, go away over
- * time.
+ * The upper limit of the backoff. We never give up on reconnecting, because some errors, such as a rejected feerate, go
+ * away over time.
  */
 export const MAX_BACKOFF_MS = 3_600_000;
 /** The backoff is reset once the channel has worked for this long. */
@@ -98,8 +98,8 @@ export class DisconnectBackoff {
   }
 
   /**
-   * Starts the recovery timer once a channel is back online, and clears the backoff of a failed or closed channel. Call
-   * this for each channel that a turn touched, once the turn is on disk.
+   * If the channel is back online, starts the timer that will reset its backoff. If the channel has failed or closed,
+   * clears the backoff now. Call this for each channel that a turn touched, once the turn is on disk.
    */
   changed(channel: LiveChannel): void {
     const state = this.#states.get(channel.index);
@@ -141,10 +141,10 @@ export class DisconnectBackoff {
   }
 
   /**
-   * Sets a timer that resets the backoff after `RECOVERY_MS`. When the timer fires, we keep the backoff and restart the
-   * timer in two cases:
+   * Sets a timer that resets the backoff after `RECOVERY_MS`. If either of the following is true when the timer fires,
+   * we instead keep the backoff and restart the timer:
    * - The channel is quiescent.
-   * - The channel has been waiting for the same response from the peer since the timer was set.
+   * - The channel has been waiting for the same response from the peer ever since the timer was set.
    */
   #awaitRecovery(channel: LiveChannel, state: BackoffState): void {
     const before = awaitedBy(channel);

@@ -51,7 +51,8 @@ export function peersWords(text: string): string {
 }
 
 export function failureWords({ code, reason }: ChannelFailure): string {
-  // The stored reason addresses the peer as "you", so show the node's owner a different text.
+  // The stored reason was written for the peer, and addresses the peer as "you". Show the node's owner a different
+  // text.
   if (code === 'data_lost') return 'the channel was restored from a static backup, without its state';
   // Reword the reason for display only. The stored reason must not change, because the state hashes in existing
   // journals depend on its exact text.

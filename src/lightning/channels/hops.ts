@@ -1,4 +1,4 @@
-/** Extracts the statechart transitions that a journal entry caused, as reported by XState. */
+/** Extracts from XState's output the statechart transitions that a journal entry caused. */
 import type { TakenTogether } from '../../../machines/stepping/cached-logic.ts';
 import { stateId, transitionId } from '../../../machines/stepping/transition-ids.ts';
 import type { JournalEntry } from './journal.ts';

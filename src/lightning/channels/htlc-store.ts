@@ -119,9 +119,10 @@ export class HtlcStore {
 
   /**
    * Returns the HTLCs that may have had an output in the given remote commitment. The result includes resolved HTLCs,
-   * and HTLCs that were still pending at the start of the turn. We need the pending HTLCs because a single
-   * `revoke_and_ack` can both revoke the commitment and remove an HTLC, and the removal is only stored at the end of
-   * the turn.
+   * and HTLCs that were still pending at the start of the turn.
+   *
+   * We need the pending HTLCs because a single `revoke_and_ack` can both revoke the commitment and remove an HTLC. The
+   * database still lists that HTLC as pending until the end of the turn.
    */
   past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
     const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
@@ -168,9 +169,9 @@ export class HtlcStore {
   }
 
   /**
-   * Writes an HTLC's removal, meaning its fulfillment or failure. `earlier` is set if the peer had already sent a
-   * removal for this HTLC, but never committed to that removal. This call then deletes or overwrites the earlier
-   * removal.
+   * Writes an HTLC's removal, meaning its fulfillment or failure. The peer may have sent a removal for this HTLC
+   * before, without ever committing to it. In that case, `earlier` is the old removal, and this call deletes or
+   * overwrites it.
    */
   #saveRemoval({ channelIndex }: ChannelData, { details, state, removal }: HtlcRow, earlier?: HtlcRemoval): void {
     const key = [channelIndex, details.direction, u64(details.id)];

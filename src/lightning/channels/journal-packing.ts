@@ -101,7 +101,10 @@ export function packEntries(entries: readonly Pick<NewEntry, 'text' | 'hash'>[])
 const ZEROS = '0'.repeat(64);
 const MORE_ZEROS = /0*/y;
 
-/** Run-length encodes long runs of zeros. `indexOf` finds them several times faster than a regular expression. */
+/**
+ * Run-length encodes long runs of zeros. We search for the runs with `indexOf`, which is several times faster than a
+ * regular expression.
+ */
 function withoutZeros(text: string): string {
   let [result, end] = ['', 0];
   for (let at = text.indexOf(ZEROS); at !== -1; at = text.indexOf(ZEROS, end)) {
@@ -142,8 +145,8 @@ export function unpackEntries(row: PackedEntries): ChainedEntry[] {
 }
 
 /**
- * Finds the entries in `row` that contain `hex`. Returns their positions counted from the end of the row, so 0 is the
- * last entry.
+ * Searches the journal entries in `row` for `hex`. Returns the positions of the matching entries, counted from the end
+ * of the row, so 0 is the last entry.
  */
 export const placesWith = (row: PackedEntries, hex: string): number[] =>
   reading(() => textsOf(row)).flatMap(({ text }, place, all) =>

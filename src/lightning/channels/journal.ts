@@ -9,8 +9,8 @@ import { sha256OfText } from '../../../protocols/crypto/hash.ts';
 import { encodeJson, type KnownTexts } from '../../../protocols/json.ts';
 
 /**
- * The effects whose messages can only be built with the signer. The journal stores these messages in full, because a
- * replay has no private keys with which to rebuild the messages.
+ * The effects that need the signer to build their wire messages. The journal stores these messages in full, because a
+ * replay has no private keys and so cannot rebuild the messages.
  */
 export const signerMade: ReadonlySet<ChannelEffect['type']> = new Set([
   'sendSigned',
@@ -44,8 +44,8 @@ export interface Checkpoint {
   /** The hash of the entry that precedes this checkpoint. */
   readonly previous: Uint8Array;
   /**
-   * The channel's state. The HTLCs keep their order from the channel's HTLC table, because the statechart processes
-   * them in that order.
+   * The channel's state. The HTLCs are listed in the same order as in the channel's HTLC table, because the statechart
+   * processes them in that order.
    */
   readonly snapshot: ChannelSnapshot;
   readonly policy: ChannelPolicy;

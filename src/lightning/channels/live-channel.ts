@@ -53,7 +53,8 @@ import {
 } from './journal.ts';
 
 /**
- * The result of one event. The effects are in order, and an effect that sends a message comes with the encoded message.
+ * The result of sending one event to the channel. `effects` lists the effects in order. If an effect sends a message,
+ * its `bytes` field holds the encoded message.
  */
 export interface Outcome {
   /**
@@ -137,7 +138,7 @@ export class LiveChannel {
   }
 
   /**
-   * Rolls the channel back to its state before a discarded turn. Unlike `restore`, this keeps the channel connected to
+   * Undoes the changes that a discarded turn made to the channel. Unlike `restore`, this keeps the channel connected to
    * its peer.
    */
   rollBack(snapshot: ChannelSnapshot, head: JournalHead): void {
@@ -200,8 +201,8 @@ export class LiveChannel {
   /**
    * Whether the channel is expected to be usable again soon, so that payments should wait for it. This is true in two
    * cases:
-   * - The channel is quiescent, probably for a splice. This excludes quiescence that our node's owner requested without
-   *   a splice.
+   * - The channel is quiescent, probably for a splice. The case does not apply if our node's owner requested quiescence
+   *   without a splice.
    * - The peer is offline, but is about to reconnect.
    */
   get isBrieflyUnavailable(): boolean {
@@ -225,8 +226,8 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the on-chain outputs that we can claim now from this channel's close. The claims do not take the expiries
-   * of upstream HTLCs into account.
+   * Returns the on-chain outputs that we can claim now from this channel's close. The claims' deadlines do not take the
+   * expiries of upstream HTLCs into account.
    */
   get claims(): Claim[] {
     return this.claimsBeside(() => undefined);
@@ -246,7 +247,10 @@ export class LiveChannel {
     return this.awaitsCommitment ? remoteCommitmentTxids(this.#actor.getSnapshot().context).map(displayTxid) : [];
   }
 
-  /** Returns our unconfirmed commitment for fee-bumping, ignoring the mempool and upstream HTLCs. */
+  /**
+   * Returns our unconfirmed commitment, so that it can be fee-bumped by CPFP. Unlike `bumpBeside`, this ignores the
+   * mempool's contents and the expiries of upstream HTLCs.
+   */
   get bump(): CommitmentBump | undefined {
     return this.bumpBeside(undefined, () => undefined);
   }
@@ -270,9 +274,9 @@ export class LiveChannel {
   }
 
   /**
-   * Returns the fully signed mutual close transaction while it is unconfirmed. Returns undefined until the funding
-   * transaction has confirmed. Before that, we cannot trust the funding outpoint, because the peer could have given us
-   * an arbitrary one.
+   * Returns the fully signed mutual close transaction, if it is still waiting to confirm. Returns undefined while the
+   * funding transaction is unconfirmed, because until confirmation we cannot trust the funding outpoint: the peer could
+   * have given us an arbitrary outpoint.
    */
   get waitingClose(): PaidTransaction | undefined {
     const { data } = this;
@@ -298,9 +302,10 @@ export class LiveChannel {
 
   /** Returns whether `message` is a valid `funding_signed` for this channel, without delivering it. */
   isFundedBy(message: MessageOf<'funding_signed'>): boolean {
-    // Keep this check free of side effects. Use a new `#points` object, because the check may add points and the last
-    // journal entry still refers to the old object. Pass a copy of the message, because `violationOf` caches its result
-    // per message object.
+    // This check must have no side effects:
+    // - Use a new `#points` object. The check may add per-commitment points to the object, and the last journal entry
+    //   still refers to the old object.
+    // - Pass a copy of the message, because `violationOf` caches its result per message object.
     this.#points = {};
     return violationOf(this.#actor.getSnapshot().context, { ...message }) === undefined;
   }
@@ -324,7 +329,8 @@ export class LiveChannel {
     if (isUnmoved && effects.length === 0) return { isInert: true, effects };
     // The journal normally stores only digests of an event's packets (onions, error packets and attribution data).
     // However, when the channel defers an HTLC's fulfillment or failure, the full packets become part of the channel's
-    // row. In that case we journal the full packets too, so that a replay arrives at the same row hash.
+    // database row. In that case we store the full packets in the journal too, so that a replay arrives at the same row
+    // hash.
     const isHeld = this.data.heldRemovals !== before.context.data.heldRemovals;
     this.#note(time, isHeld ? this.#journalEvent(event) : eventWith(this.#journalEvent(event)), {
       wire: wire !== undefined && event.type === 'message' ? journalWire(event.message) : undefined,

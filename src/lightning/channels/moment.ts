@@ -28,7 +28,9 @@ export interface Moment extends ReplayStep {
 
 /** A replay yields to the event loop after this many entries. */
 const ENTRIES_AT_ONCE = 20;
-/** How many entries `heightBefore` looks back from a checkpoint, at most, to find a block height. */
+/**
+ * The maximum number of journal entries that `heightBefore` searches for a block height, going back from a checkpoint.
+ */
 const MAX_SEARCHED = 500;
 
 /**
@@ -90,8 +92,8 @@ function heightIn(event: JournalEvent): number | undefined {
 }
 
 /**
- * Returns the last block height found in the entries shortly before `checkpoint`. Returns undefined if those entries
- * have no height or were pruned.
+ * Searches the journal entries shortly before `checkpoint`, and returns the last block height that they mention.
+ * Returns undefined if those entries mention no height or were pruned.
  */
 function heightBefore(store: Journals, channelIndex: number, checkpoint: number): number | undefined {
   const from = Math.max(store.journalStart(channelIndex) ?? 0, checkpoint - MAX_SEARCHED);

@@ -17,8 +17,8 @@ import { maxOf, minOf, sumOf, toSatFloor, type Sat } from '../../../protocols/un
  */
 export function ownFeeOf(data: ChannelData, transaction: Transaction): Sat {
   const { ins, outs, version } = transaction;
-  // Our share of the fee is 0 for a zero-fee commitment. Such a commitment can still pay a small fee from trimmed dust,
-  // but the dust may belong to either side.
+  // Our share of the fee is 0 for a zero-fee commitment. Such a commitment can still pay a small fee from trimmed dust.
+  // We do not count that fee as ours, because the dust may belong to either side.
   if (version === TRUC_VERSION) return 0n;
   const feeSat = onSpentFunding(data).fundingSatoshis - sumOf(outs.map(({ value }) => value));
   const isSimple = ins[0]?.sequence === SIMPLE_CLOSE_SEQUENCE && isMutualClose(data, transaction);

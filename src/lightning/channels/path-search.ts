@@ -41,9 +41,9 @@ export class PathSearch {
   }
 
   /**
-   * Returns the lifecycle transitions up to `moment`, followed by the transitions of the latest splice. Returns
-   * undefined instead of throwing if earlier journal entries are corrupt, so that the caller can still display `moment`
-   * itself.
+   * Returns the channel's lifecycle transitions up to the journal entry of `moment`, followed by the transitions of the
+   * latest splice. If earlier journal entries are corrupt, returns undefined instead of throwing, so that the caller
+   * can still display the channel's state at `moment`.
    */
   async of(channelIndex: number, moment: Moment): Promise<Hop[] | undefined> {
     const search = this.#searches.get(channelIndex) ?? new Search(this.#journals, channelIndex, this.#waypoints);
@@ -73,13 +73,14 @@ function restOf({ value, data }: ChannelSnapshot): Rest {
     // A channel never returns to `normal` after leaving that state. If two snapshots are both `normal`, the lifecycle
     // therefore did not change between them.
     lifecycle: lifecycle === 'normal' ? lifecycle : undefined,
-    // Use the funding output as the fingerprint of the `funding` region. A failed splice leaves the funding output
-    // unchanged, so the search may skip over failed splices.
+    // Use the funding output as the fingerprint of the statechart's `funding` region. The search skips the journal
+    // entries between two equal fingerprints. A failed splice leaves the funding output unchanged, so the search may
+    // skip over failed splices.
     funding: funding === 'single' ? encodeJson([data.funding ?? null]) : undefined,
   };
 }
 
-/** A journal entry that changed a region, with the new states. */
+/** A journal entry that changed the state of at least one statechart region. `states` holds the new states. */
 interface Change {
   readonly sequence: number;
   readonly states: Partial<Record<Region, unknown>>;
@@ -90,8 +91,9 @@ class Search {
   readonly #index: number;
   readonly #waypoints: Waypoints;
   /**
-   * `#rests` and `#read` cache results for each interval between two checkpoints. The key is the sequence number of the
-   * interval's first entry.
+   * `#rests` caches the fingerprints of the channel's state, and `#read` caches the state changes found so far. Both
+   * maps hold one value per interval between two checkpoints. The key is the sequence number of the interval's first
+   * journal entry.
    */
   readonly #rests = new Map<number, Rest | undefined>();
   readonly #read = new Map<number, { next: number; readonly changes: Change[] }>();
@@ -107,9 +109,10 @@ class Search {
     const isOwn = ({ to }: Hop): boolean => to.startsWith(`channel.${region}.`);
     const first = this.#journals.journalStart(this.#index) ?? 0;
     const own = hops.filter(isOwn);
-    // The search normally skips a range of entries if the state's fingerprint is the same at both ends. If this entry
-    // changed the region, pass no fingerprint, which forces the search to read the preceding entries. Otherwise we
-    // would miss a splice that this entry aborted, because an aborted splice leaves the fingerprint unchanged.
+    // The search normally skips a range of journal entries if the region's state has the same fingerprint at both ends
+    // of the range. An aborted splice leaves the fingerprint unchanged, so the search would miss a splice that this
+    // entry aborted. Therefore, pass no fingerprint if this entry changed the region. That forces the search to read
+    // the preceding entries.
     const rest = own.length > 0 ? undefined : restOf(channel.snapshot)[region];
     const entries: number[] = [];
     for await (const change of this.#changes(region, first, sequence, rest)) {

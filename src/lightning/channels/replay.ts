@@ -147,7 +147,10 @@ export class ChannelReplay {
     };
   }
 
-  /** Returns the sequence number of the next entry. After a failure, this is the entry that failed. */
+  /**
+   * Returns the sequence number of the next journal entry to replay. If the replay has failed, returns the number of
+   * the entry that failed.
+   */
   get next(): number {
     return this.#next ?? 0;
   }
@@ -267,8 +270,8 @@ export class ChannelReplay {
     const repeated = due === undefined ? [] : signed.map((bytes) => this.#signed(due, bytes));
     expectLatestSigned(this.data, this.htlcs, pointOf);
     if (due === undefined || !isFirst) return [];
-    // If the replay starts at this checkpoint, report the checkpoint's `commitment_signed` as a sent message. The
-    // earlier entries that recorded our signatures are not part of this replay.
+    // The replay starts at this checkpoint, so it has not seen the earlier entries that recorded our signatures. In
+    // their place, report the checkpoint's `commitment_signed` as a sent message.
     this.#effects = [due];
     return repeated;
   }

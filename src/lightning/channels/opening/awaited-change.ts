@@ -15,7 +15,7 @@ import type { LiveChannel } from '../live-channel.ts';
 
 type Coins = Pick<Wallet, 'listUnspent'>;
 
-/** Returns our contribution to an unconfirmed dual-funded open. */
+/** Returns our contribution to a dual-funded channel whose funding transaction is still unconfirmed. */
 export function unconfirmedPart(data: ChannelData): Contribution | undefined {
   if (!isDualFundingPending(data) || data.confirmation !== undefined || data.funding === undefined) return undefined;
   return attemptWithTxid(data, data.funding.txid)?.contribution;
@@ -35,7 +35,10 @@ export function awaitedPart({ data, lifecycle }: LiveChannel, wallet: Coins): Co
   return isReserved ? part : undefined;
 }
 
-/** Sums our reserved inputs and our expected change over all unconfirmed dual-funded opens. */
+/**
+ * For all unconfirmed dual-funded opens, returns the total of our reserved inputs (`coinsSat`) and the total change
+ * that we expect (`changeSat`).
+ */
 export function awaitedSums(channels: Pick<ChannelManager, 'all'>, wallet: Coins): { coinsSat: Sat; changeSat: Sat } {
   const parts = [...channels.all()].flatMap((channel) => awaitedPart(channel, wallet) ?? []);
   return {

@@ -36,8 +36,8 @@ export interface ChannelAccepterOptions {
    */
   readonly isJit: (nodeId: NodeId, message: MessageOf<'open_channel'>) => boolean;
   /**
-   * Returns the reason to refuse a channel with zero-fee commitments from this peer, or undefined if such a channel is
-   * acceptable now.
+   * Checks whether this peer may open a channel with zero-fee commitments now. Returns the reason to refuse the
+   * channel, or undefined if the channel is acceptable.
    */
   readonly zeroFeeRefusal: (nodeId: NodeId) => string | undefined;
   readonly risk: Pick<RiskAccount, 'mayUseUnconfirmed'>;
@@ -50,8 +50,8 @@ export interface ChannelAccepterOptions {
  * Limits on the number of unconfirmed inbound channels, per peer and in total. The total limit does not apply to a peer
  * that already has a confirmed channel with us.
  *
- * We need limits because we must remember each unconfirmed channel for two weeks. The peer, by contrast, can open one
- * for free, since the funding transaction does not have to exist.
+ * We need limits because we must remember each unconfirmed channel for two weeks. Opening such a channel costs the peer
+ * nothing, since the funding transaction does not have to exist.
  */
 const MAX_UNFUNDED_PER_PEER = 4;
 const MAX_UNFUNDED = 100;
@@ -178,8 +178,8 @@ export class ChannelAccepter {
 
 /**
  * Returns whether there is room for another unconfirmed channel. If the limit is reached, tries to make room by
- * evicting the oldest failed channel. The opener of a failed channel has probably never broadcast the funding
- * transaction.
+ * evicting the oldest failed channel. We choose a failed channel because its opener has probably never broadcast the
+ * funding transaction.
  */
 function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): boolean {
   const unfunded = channels.filter(isUnfunded);
@@ -190,6 +190,6 @@ function hasRoom(channels: readonly LiveChannel[], limit: number, turn: Turn): b
   return true;
 }
 
-/** Whether this is a channel that the peer opened, and the funding transaction has never confirmed. */
+/** Whether the peer opened this channel and its funding transaction has never confirmed. */
 const isUnfunded = ({ data, isEnded }: LiveChannel): boolean =>
   !data.isOpener && data.shortChannelId === undefined && !isEnded;

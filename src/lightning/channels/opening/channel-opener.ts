@@ -79,8 +79,8 @@ export interface ChannelOpenerOptions {
 }
 
 /**
- * The reason that we send to the remaining peers when one channel of a batch fails. It deliberately does not reveal
- * which peer failed.
+ * When one channel of a batch fails to open, we send this reason to the other peers in the batch. The text deliberately
+ * does not reveal which peer failed.
  */
 export const BATCH_ABORTED = 'another channel in the same funding batch could not be opened';
 
@@ -102,11 +102,11 @@ export interface OpenCaller {
   readonly fundOutside?: ChannelOpenerOptions['fund'] | undefined;
 }
 
-/** Channels that share one funding transaction, and the caller that waits for them. */
+/** One or more channels with a shared funding transaction, plus the callbacks of the caller that requested the open. */
 interface Batch extends OpenCaller {
   readonly channels: readonly LiveChannel[];
   readonly actor: ActorRefFrom<typeof batchMachine>;
-  /** The effects of the last event, until they are performed. */
+  /** The effects that the batch's statechart has emitted and that we have not performed yet. */
   readonly effects: BatchEffect[];
   cancelTimer: () => void;
 }
@@ -117,8 +117,8 @@ export class ChannelOpener {
   /** Maps each opening channel's index to its batch. */
   readonly #batches = new Map<number, Batch>();
   /**
-   * The most recent open in progress with each peer. Tracked only for peers that support both the v1 and the v2 opening
-   * protocol.
+   * For each peer, the most recently started channel open that is still in progress. Tracked only for peers that
+   * support both the v1 and the v2 opening protocol.
    */
   readonly #lastOpenings = new Map<NodeId, Promise<unknown>>();
 
@@ -194,14 +194,15 @@ export class ChannelOpener {
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'message', message }, bytes });
       return;
     }
-    // First tell the batch about any of its channels that were abandoned earlier in this turn.
+    // Before delivering the signature, tell the batch's statechart if any channel of the batch was abandoned earlier in
+    // this turn.
     for (const each of batch.channels) this.#noteEnd(batch, each);
     this.#send(batch, { type: 'signed', channelIndex, signed: { message, bytes } }, turn);
   }
 
   /**
-   * Reports the result of a batch open to whoever requested it, once the batch has opened or failed. Must be called for
-   * each changed channel.
+   * Checks whether the channel's batch has now opened or failed. If so, reports the result to the caller that requested
+   * the open. Must be called for each changed channel.
    */
   changed(channel: LiveChannel): void {
     const batch = this.#batches.get(channel.index);
@@ -265,8 +266,8 @@ export class ChannelOpener {
       localAlias: this.#options.newAlias(),
       announce,
       ...estimated,
-      // Cap the initial commitment feerate, since the peer may not have seen a recent fee spike yet. As new blocks
-      // arrive, we adjust the feerate with `update_fee`.
+      // Cap the initial commitment feerate. If the peer has not seen a recent fee spike yet, it could reject our
+      // feerate as too high. As new blocks arrive, we adjust the feerate with `update_fee`.
       feeratePerKw: Math.min(feeratePerKw, highestProposal(estimated)),
       openingFeeratePerKw: fundingFeeratePerKw,
       shutdownScript: closeTo ?? newScript(),
@@ -306,8 +307,8 @@ export class ChannelOpener {
     batch.actor.send(event);
     for (const effect of batch.effects.splice(0)) this.#perform(batch, effect, turn);
     const { value, context } = batch.actor.getSnapshot();
-    // This class is done with a batch that has opened, failed or reached `awaitingOwner`. From `awaitingOwner` on,
-    // `PsbtOpens` handles the batch.
+    // Stop tracking the batch once it has opened, failed or reached `awaitingOwner`. In `awaitingOwner`, the node's
+    // owner has to sign the funding transaction with an external wallet, and `PsbtOpens` takes over the batch.
     if (value !== 'opened' && value !== 'awaitingOwner' && value !== 'failed') return;
     this.#forget(batch);
     if (value !== 'failed') batch.resolve(batch.channels);

@@ -38,9 +38,9 @@ export class ContributionStore {
   }
 
   /**
-   * Returns the channel index of each contribution that we made under `entry` in the last 24 hours. `entry` is an item
-   * of the `channel.contribute` setting. If another channel has since reused an index, the result has undefined in
-   * place of that index.
+   * Returns the channel indexes of our contributions in the last 24 hours. Includes only the contributions that `entry`
+   * allowed, where `entry` is an item of the `channel.contribute` setting. If another channel has since reused an
+   * index, the result has undefined in place of that index.
    */
   ofLastDay(entry: NodeId | 'any', nowMs: number): (number | undefined)[] {
     const sql = 'SELECT channel_index AS at FROM contributions WHERE entry = ? AND time_ms > ?';

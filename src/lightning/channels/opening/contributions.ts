@@ -54,9 +54,11 @@ export interface ContributionsOptions {
 }
 
 /**
- * The quota of unconfirmed contributions per 24 hours. Once a peer has used up its quota, we stop contributing to that
- * peer's channels. The quota limits UTXO probing, in which a peer starts an open just to learn our inputs at no cost.
- * Each peer listed in `amountsSat` has its own quota, and all unlisted peers share a single quota.
+ * A peer's quota: the maximum number of our contributions from the last 24 hours that may remain unconfirmed. Once the
+ * quota is used up, we stop contributing to that peer's dual-funded channels. Each peer listed in `amountsSat` has its
+ * own quota, and all unlisted peers share a single quota.
+ *
+ * The quota limits UTXO probing, in which a peer starts an open just to learn our inputs at no cost.
  */
 export const UNCONFIRMED_A_DAY = 3;
 /**
@@ -66,8 +68,8 @@ export const UNCONFIRMED_A_DAY = 3;
 const MAX_FEERATE_FACTOR = 2;
 const FEERATE_TARGET_BLOCKS = 2;
 /**
- * We contribute at most this multiple of the opener's amount, so the opener has at least 2 % of the capacity. This
- * ensures that the channel reserve (1 % of the capacity) locks up at most half of the opener's balance.
+ * We contribute at most this multiple of the opener's contribution. The opener's balance is therefore at least 2 % of
+ * the capacity, so the channel reserve (1 % of the capacity) locks up at most half of that balance.
  */
 export const MAX_FACTOR_OF_OPENER = 49n;
 
@@ -102,7 +104,8 @@ export class Contributions {
         throw refused(fault ?? 'the funding transaction can no longer confirm');
       return withParents(this.#repriced(channel, last.contribution, check), wallet, chain);
     }
-    // If we cannot contribute, accept the channel anyway, as BOLT 2, "The open_channel2 Message", recommends.
+    // If we cannot contribute, accept the channel without adding funds. This follows the recommendation in
+    // BOLT 2, "The open_channel2 Message".
     return this.#offer(channel, check, fault).catch((error: unknown) => {
       if (!(error instanceof RunnelError)) throw error;
       const { nodeId: peer } = channel;
@@ -147,8 +150,9 @@ export class Contributions {
       throw refused('the limit of channel.contribute, of its total, or of channel.max_funding_sat is reached');
     return this.#take(channel, amountSat, check, () => {
       // If the peer is not listed in `amountsSat`, require that the wallet's remaining UTXOs still cover the fee
-      // reserve. Without a full fee reserve, we would have to reject HTLCs. Our change output does not count toward the
-      // fee reserve, because the peer can keep the funding transaction unconfirmed for a day.
+      // reserve (the funds that we keep to pay for force closes). Without a full fee reserve, we would have to reject
+      // HTLCs. Our change output does not count toward the fee reserve, because the peer can keep the funding
+      // transaction unconfirmed for a day.
       const { availableSat, neededSat } = wallet.feeReserve();
       if (entry === 'any' && availableSat < neededSat)
         throw refused(`the wallet would keep less than the fee reserve of ${formatSat(neededSat)} in confirmed UTXOs`);
@@ -198,8 +202,9 @@ export class Contributions {
     taken?: () => void,
   ): Promise<OwnPart> {
     const { wallet, chain, channels } = this.#options;
-    // Reserve or release UTXOs only while this channel still exists. After an aborted open, the UTXOs are already
-    // released. Also, reservations are keyed by channel index, and another channel may have reused the index.
+    // Reserve or release UTXOs only while this channel still exists. If the open was aborted, the channel's UTXOs are
+    // already released. Another channel may also have reused the channel index. Reservations are keyed by that index,
+    // so we could change the other channel's reservation by mistake.
     const isLive = (): boolean => channels.get(channel.index) === channel;
     if (!isLive()) throw refused('the open was aborted');
     try {

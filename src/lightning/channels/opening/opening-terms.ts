@@ -62,8 +62,8 @@ export function typeRefusal(
 
 /**
  * Returns the terms of a channel that a peer opens. If the peer is trusted and has negotiated `option_zeroconf`, the
- * channel is zero-conf even if `channel_type` does not say so. This is for LDK, which cannot request zero-conf in
- * `channel_type` and instead relies on us sending a `minimum_depth` of 0.
+ * channel is zero-conf even if `channel_type` does not say so. We do this for compatibility with LDK, which cannot
+ * request zero-conf in `channel_type` and instead expects us to send a `minimum_depth` of 0.
  */
 export function acceptedTerms(features: ChannelData['features'], message: OpenChannel, isTrusted: boolean): Terms {
   const isZeroConf =
