@@ -31,9 +31,9 @@ export type DoubtEvent =
   /** `OBJECTION_BLOCKS` blocks have passed since the node restarted after a process crash. */
   | { readonly type: 'nobodyObjects' }
   /**
-   * We are about to upload this channel state to one of our own watchtowers, because the watchtower lacks it. After the
-   * upload, the watchtower would only repeat what our database says, so it can no longer tell us whether the database
-   * is stale.
+   * One of our own watchtowers lacks this channel state, and we are about to upload the state. After the upload, the
+   * watchtower's data will come from our own database. We can then no longer use the watchtower to check whether the
+   * database is stale.
    */
   | { readonly type: 'towerLacks' }
   /** The peer has reported its own data loss or sent an error, without proving that our state is stale. */
@@ -53,9 +53,9 @@ const afterCrash = {
 /**
  * Tracks whether a channel's stored state may be stale.
  *
- * This statechart is separate from the channel's statechart because it depends on local events such as crashes. The
- * channel's statechart must not depend on such events, since its journal has to replay to the same states on any
- * computer.
+ * The answer depends on local events such as crashes, so we track it outside the channel's main statechart. The main
+ * statechart must not depend on local events, since replaying the channel's journal has to produce the same states on
+ * any computer.
  */
 export const doubtMachine = setup({
   types: { events: {} as DoubtEvent },
@@ -103,8 +103,8 @@ export type DoubtState = StateValueFrom<typeof doubtMachine>;
 export type Doubt = Exclude<DoubtState, 'trusted'>;
 
 /**
- * If the whole database is marked as possibly stale at startup, we send an event to this statechart for each channel.
- * This table maps the database's mark to that event.
+ * At startup, the whole database may be flagged as possibly stale. For each kind of flag, this table gives the event
+ * that we then send to every channel's `doubtMachine`.
  */
 export const START_EVENTS = {
   crashed: { type: 'processCrashed' },

@@ -35,8 +35,8 @@ export function outputDeadline(
 }
 
 /**
- * Returns the height by which the commitment must confirm for us to enforce `htlc`. We allow half of the available time
- * for the commitment to confirm, and the other half for the HTLC claim.
+ * Returns the height by which the commitment must confirm so that we can still enforce `htlc`. We allow half of the
+ * available time for the commitment to confirm, and the other half for the HTLC claim.
  */
 export function commitmentDeadline(
   context: ChannelHtlcs,
@@ -51,8 +51,9 @@ export function commitmentDeadline(
 }
 
 /**
- * Returns the height by which an unconfirmed funding transaction must confirm for us to enforce `htlc`. This height
- * lies halfway between the commitment's confirmation deadline and the height at which we would force close.
+ * Returns the height by which the funding transaction must confirm so that we can still enforce `htlc`. This deadline
+ * lies halfway between two heights: the height at which we would force close, and the deadline for the commitment to
+ * confirm.
  */
 export function fundingDeadline(
   context: ChannelHtlcs,

@@ -161,8 +161,8 @@ export interface CommitmentBump {
   /** Our total funds in the commitment, including HTLCs. The fee budget is a fraction of this amount. */
   readonly ownSat: Sat;
   /**
-   * The total of the received HTLCs that we have not fulfilled. This amount is included in `ownSat`, but does not count
-   * towards the automatic fee budget.
+   * The total value of the received HTLCs that we have not fulfilled. `ownSat` includes this amount, but we subtract it
+   * before computing the fee budget for automatic fee bumps.
    */
   readonly unearnedSat?: Sat;
   /**
@@ -173,8 +173,8 @@ export interface CommitmentBump {
   /** The amount of the largest HTLC that counts towards `valueAtStakeSat`. */
   readonly largestAtStakeSat?: Sat;
   /**
-   * The number of HTLC transactions that must confirm by a deadline once the commitment has confirmed. The wallet must
-   * pay their fees too.
+   * The number of HTLC transactions that will follow the commitment and have a confirmation deadline. The wallet must
+   * pay the fees of these transactions too.
    */
   readonly numHtlcTransactions: number;
   readonly deadline: number | undefined;

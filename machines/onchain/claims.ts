@@ -52,8 +52,8 @@ export function bumpOf(
   const built = ownCommitment(context);
   const { data } = context;
   const { version, hasFeerate } = formatRulesOf(data);
-  // A cooperative close could pay to the shared anchor's script and thus look like a commitment. We check the
-  // transaction version to rule that out.
+  // Use the mempool transaction only if it is a commitment. Finding an anchor output is not proof enough, because a
+  // cooperative close could pay to the shared anchor's script. We therefore check the transaction version too.
   const commitment = inMempool?.version === version && anchorIn(inMempool, data) !== undefined ? inMempool : own;
   const balance = balanceIn(commitment, data);
   const toLocal = built.outputs.find(({ kind }) => kind === 'to_local');
@@ -61,8 +61,8 @@ export function bumpOf(
   const htlcs = [...context.htlcs.rows()].map(({ details }) => details).filter((htlc) => hasOutput(context, htlc));
   const deadlines = htlcs.map((htlc) => commitmentDeadline(context, htlc, upstreamExpiryOf));
   const known = deadlines.filter((deadline) => deadline !== undefined);
-  // `ownSat` counts only the HTLCs in our own commitment, to avoid counting an amount twice. Until an offered HTLC is
-  // added to that commitment, its amount is still part of `to_local`.
+  // For `ownSat`, use only the HTLCs in our own commitment. If an offered HTLC is not in our commitment yet, its amount
+  // is still part of `to_local`, so adding the HTLC would count that amount twice.
   const inOwn = built.htlcs.map(({ htlc }) => htlc);
   const earned = new Set(
     htlcs.flatMap(({ direction, id }, index) => (direction === 'received' && deadlines[index] !== undefined ? id : [])),
@@ -105,7 +105,8 @@ export function fundingStake(context: ChannelHtlcs, upstreamExpiryOf: UpstreamEx
  * - offered HTLCs whose preimage is unknown
  * - received HTLCs that we have fulfilled
  *
- * Our own payments count as well as forwards, since a payment to a hold invoice may be one leg of a swap.
+ * We include the HTLCs of our own payments, and not just forwarded HTLCs. If we pay a hold invoice as one leg of a
+ * swap, that payment puts funds at risk just as a forward does.
  */
 export function unsecuredSat(context: ChannelHtlcs): Sat {
   const rows = [...context.htlcs.rows()].filter((row) => {
@@ -184,8 +185,9 @@ function claimOf(
     lockTime: isTimeout ? (row.htlc?.cltvExpiry ?? 0) : 0,
     witness,
     pairedOutput: paired && { script: paired.script, amountSat: paired.value },
-    // The peer can race us in two cases. It can claim an HTLC that we offered by using the preimage, even after the
-    // expiry. And it can use HTLC transactions to spend the HTLC outputs of its revoked commitment.
+    // The peer can race us for the output in two cases:
+    // - We offered the HTLC. The peer can claim it with the preimage, even after the expiry.
+    // - The HTLC is on the peer's revoked commitment. The peer can spend it with an HTLC transaction.
     isContested: isTimeout || row.kind === 'revoked_htlc',
   };
 }

@@ -37,8 +37,8 @@ export function outputsOfCommitment(
 }
 
 /**
- * Creates a row for each HTLC that has no output. `trimmed` lists the HTLCs that were part of the commitment but too
- * small for an output. Their amounts went to the miners.
+ * Creates a row for each HTLC that has no output. `trimmed` lists the HTLCs that were part of the commitment but were
+ * too small for an output. The value of those trimmed HTLCs went to the miners.
  */
 function withoutOutputs(
   rows: Iterable<HtlcRow>,
@@ -178,8 +178,9 @@ export function outputsOfLostOwn(
 }
 
 /**
- * Returns whether a commitment is ours, by looking for our `to_local` script among its outputs. If a commitment of ours
- * has no `to_local` output, it is indistinguishable from the peer's commitment, so this function returns false.
+ * Returns whether a commitment is ours, by looking for our `to_local` script among its outputs. Without a `to_local`
+ * output, we cannot tell our own commitment from the peer's. In that case we return false, even if the commitment is
+ * ours.
  */
 export function isLostOwn(channel: NegotiatedChannel, { outs }: Transaction, perCommitmentPoint: Uint8Array): boolean {
   const toLocal = p2wsh(ownToLocal(channel, perCommitmentPoint));

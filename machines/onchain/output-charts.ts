@@ -80,8 +80,9 @@ const spent = {
 } as const;
 
 /**
- * The same transitions as `spent`, except that these also report any preimage revealed by the peer's spend. We use the
- * preimage to fulfill the upstream HTLC, no matter who gets this output in the end.
+ * Transitions for when the output is spent. Unlike the plain `spent` transitions, these also report any preimage that
+ * the peer's transaction reveals. We use the preimage to fulfill the upstream HTLC, no matter who gets this output in
+ * the end.
  */
 const learning = {
   spent: [

@@ -65,8 +65,8 @@ export function inputSpending({ outpoint }: Pick<OutputRow, 'outpoint'>, { ins }
 const isEmpty = (item: Uint8Array | undefined): boolean => item === undefined || item.length === 0;
 
 /**
- * Returns whether OP_IF treats the item as false. Under the consensus rules, any encoding of zero is false, including
- * negative zero, even though relay policy allows only the empty item for false.
+ * Returns whether OP_IF treats a witness item as false. We follow the consensus rules, under which any encoding of zero
+ * is false, including negative zero. Relay policy is stricter, and requires false to be an empty item.
  */
 const isFalse = (item: Uint8Array | undefined): boolean =>
   item === undefined || item.every((byte, at) => byte === 0 || (byte === 0x80 && at === item.length - 1));

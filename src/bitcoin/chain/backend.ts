@@ -32,10 +32,10 @@ export interface BackendCheck extends WantedChain {
 
 /**
  * Resolves once the backend is usable: it has started, is on the right chain, has a supported version and, except on
- * regtest, is fully synced. There is no timeout, because a node that ran at a stale block height would accept expired
- * HTLCs.
+ * regtest, is fully synced. We wait without a timeout, because starting our node at a stale block height would make us
+ * accept expired HTLCs.
  *
- * We also keep waiting if the backend is unreachable or rejects the password, since it may still be starting up, for
+ * We also keep waiting if the backend is unreachable or rejects the password. The backend may still be starting up, for
  * example after a power cut.
  *
  * Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.

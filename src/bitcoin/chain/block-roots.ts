@@ -36,11 +36,12 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   // hashes commits to the number of items, so the hash checks alone would not detect extra items.
   if (first.witnessesAt !== undefined && first.numWitnessItems !== 1) return undefined;
   const coinbase = Transaction.fromBuffer(first.bytes);
-  // A forged block could pass off a pair of Merkle hashes as a 64-byte transaction. Such a pair never parses as a
-  // coinbase, so this check rejects the forgery.
+  // Check that the first transaction is a coinbase. An attacker could otherwise forge a block by passing off two
+  // concatenated Merkle hashes as a 64-byte transaction. Such a fake transaction never parses as a coinbase.
   if (!coinbase.isCoinbase()) return undefined;
   const [commitment, reserved] = [witnessCommitmentOf(coinbase), coinbase.ins[0]?.witness[0]];
-  // Some blocks from before segwit have a witness commitment, but no witnesses.
+  // Some blocks from before segwit have a witness commitment, but no witnesses. We treat those like blocks without a
+  // witness commitment, in which no transaction may have a witness.
   if (commitment === undefined || reserved === undefined) {
     if (layouts.some(({ witnessesAt }) => witnessesAt !== undefined)) return undefined;
   } else {
@@ -51,7 +52,7 @@ export function provenTransactions(raw: Uint8Array): Transaction[] | undefined {
   return [coinbase, ...others.map(({ bytes }) => Transaction.fromBuffer(bytes))];
 }
 
-/** Returns an empty list if the bytes are not a well-formed block. */
+/** Locates the transactions within a raw block. Returns an empty list if the bytes are not a well-formed block. */
 function layoutsOf(raw: Uint8Array): TransactionLayout[] {
   const scanner = new TransactionScanner(raw, HEADER_BYTES);
   const layouts: TransactionLayout[] = [];

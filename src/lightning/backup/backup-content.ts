@@ -23,7 +23,7 @@ export interface BackupContent {
    * channels in this backup.
    */
   readonly scanFromHeight: number;
-  /** No channel has used this index or a higher one. */
+  /** The index for the next new channel. No channel has used this index or a higher one. */
   readonly nextChannelIndex: number;
   readonly channels: readonly BackupChannel[];
   /** Omitted if empty, since earlier versions of Runnel reject unknown fields. */

@@ -51,8 +51,8 @@ export interface BackupWriterOptions {
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
   /**
-   * These two maps hold the channel fields and peer addresses from the last backup. We compare the current values with
-   * them to detect changes.
+   * `#listed` and `#addresses` hold the channel data and peer addresses that we wrote to the last backup. We use these
+   * two maps to detect changes.
    */
   readonly #listed = new Map<number, Listed>();
   readonly #addresses = new Map<NodeId, string>();
@@ -183,7 +183,8 @@ export class BackupWriter {
       file.write(draft.encode);
       numChannels = draft.numChannels;
     } catch (error) {
-      // A disk error may persist, so do not try again in every turn. Leave that to `retry`.
+      // The disk error may persist, so do not attempt the write again in every turn. The periodic call to `retry` will
+      // make the next attempt.
       this.#hasFailed = true;
       onProblem(error);
       return;

@@ -42,8 +42,8 @@ export interface Recovery {
   readonly addressGap?: number;
   /**
    * Says where an existing seed came from: it was `found` in the data folder, or `restored` from the seed phrase. Unset
-   * for a new seed. This matters on the node's first start, because an existing seed may have funds and channels that
-   * are missing from the database.
+   * for a new seed. On the node's first start, we need to know whether the seed already existed, because such a seed
+   * may control funds and channels that are missing from the database.
    */
   readonly seed?: 'found' | 'restored';
 }
@@ -73,9 +73,9 @@ export interface BackupsOptions {
 }
 
 /**
- * When we start from an existing seed without a backup, we pick the first channel index at random from this range. An
- * index must never be reused, but we cannot know which low indexes were already used with this seed. The range
- * therefore lies in the upper half of the index space.
+ * When we start from an existing seed without a backup, we pick the first channel index at random from the range that
+ * these two constants define. Reusing an index would reuse a channel's keys, and we cannot know which indexes were
+ * already used with this seed. Indexes normally start low, so we place the range in the upper half of the index space.
  */
 const UNKNOWN_PAST_BASE = 2 ** 30;
 const UNKNOWN_PAST_RANGE = 2 ** 29;
@@ -188,8 +188,8 @@ export class Backups {
   }
 
   /**
-   * Plans a restore from a peer storage backup. This method runs every time a peer connects, so it must be cheap. If an
-   * entry in the backup belongs to a live channel, we therefore skip the entry without verifying its keys.
+   * Plans a restore from a peer storage backup. This method runs every time a peer connects, so it must be cheap. To
+   * save time, we skip the backup's entries for channels that are currently live, and do not verify their keys.
    */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
     const { channels, streams, signer } = this.#options;
@@ -296,8 +296,8 @@ export class Backups {
   }
 
   /**
-   * Throws unless all of the node's live channels came from a backup. A restore replays old blocks, and a normally
-   * opened channel must not process those blocks a second time.
+   * Throws if the node has a live channel that was not restored from a backup. A restore replays old blocks, and such a
+   * channel must not process those blocks a second time.
    */
   #requireUnused(): void {
     const own = [...this.#options.channels.all()].filter(({ data }) => !data.isRecovered);

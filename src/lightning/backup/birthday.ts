@@ -20,18 +20,19 @@ export const birthHeightOn = (chainName: string): number | undefined => KNOWN_BL
 /**
  * Returns the earliest height at which any Runnel wallet on this network can have received funds.
  *
- * `isLight` is true for a light node, and only matters on the default signet. For a light node on that network, we
- * return the height just after the light node's checkpoint, since the checkpoint predates Runnel.
+ * `isLight` is true for a light node, and only matters on the default signet. In that case, we return the height just
+ * after the checkpoint block from which light nodes sync. That block predates Runnel, so no wallet can be older.
  */
 export const birthdayOf = (chainName: string, isLight = false): number =>
   isLight && chainName === 'signet' ? BITCOIN_NETWORKS.signet.checkpoint.height + 1 : (BIRTHDAYS[chainName] ?? 0);
 
 /**
- * Returns the height at which a restore starts scanning. We use `birthHeight` only on the expected chain, which we
- * recognize by this network's block in `KNOWN_BLOCKS`:
- * - If the chain lacks that block, we ignore `birthHeight`.
- * - If the chain has that block, we cap `birthHeight` at the block's height, since a higher value may have been copied
- *   incorrectly.
+ * Returns the height at which a restore starts scanning.
+ *
+ * `birthHeight` is meaningful only if we are on the expected chain. To check the chain, we look for the reference block
+ * that `KNOWN_BLOCKS` lists for this network:
+ * - If the chain lacks the reference block, we ignore `birthHeight`.
+ * - Otherwise, we cap `birthHeight` at the height of the reference block. A higher value may be a transcription error.
  */
 export async function firstHeightOfSeed(
   chain: Pick<Chain, 'tip' | 'blockAt' | 'light'>,

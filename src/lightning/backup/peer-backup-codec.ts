@@ -37,9 +37,9 @@ export const digestOf = ({ channels, streams }: BackupContent): string =>
   hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
- * Returns the backup without the unconfirmed channels in which we have no funds. Anybody can open such a channel for
- * free, and we may later delete the channel from our database. If a peer then returned an old backup that still listed
- * the channel, we would wrongly conclude that we had lost data.
+ * Filters the backup, dropping each channel that is unconfirmed and holds none of our funds. Anybody can open such a
+ * channel for free, and we may later delete the channel from our database. If a peer then returned an old backup that
+ * still listed the channel, we would wrongly conclude that we had lost data.
  */
 export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   ...content,
@@ -52,8 +52,8 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
  * 1. Our channels with `holder`.
  * 2. The other channels, sorted by their peer's node id, starting after `holder` and wrapping around.
  *
- * This order lets a restore proceed from peer to peer. Each partial backup lists channels with other peers, and those
- * peers store the next channels in the order.
+ * This order lets a restore proceed from peer to peer. The partial backup from one peer tells us about further peers.
+ * When we connect to those peers, they return partial backups that continue the list of channels.
  */
 export function peerBackupFor(content: BackupContent, holder: NodeId): BackupContent {
   const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;

@@ -202,8 +202,8 @@ export class PeerBackupRestorer {
   }
 
   /**
-   * Rescans the chain up to the node's own chain tip, and then calls `finish`. The check that the rescan has reached
-   * the node's tip runs in the same turn as `finish`.
+   * Rescans the chain until the rescan catches up with the node's chain tip, and then calls `finish`. We compare the
+   * two tips in the same turn in which we call `finish`.
    */
   #scan<T extends object>(history: FundingHistory, finish: (turn: Turn) => T): Promise<T> {
     const { chain, dispatcher, feed } = this.#options;
@@ -230,8 +230,8 @@ export class PeerBackupRestorer {
       !history.isConfirmed(lost.funding, soughtScript(lost));
     for (const lost of lostIn(this.#plan(content))) if (isUnfunded(lost)) this.#unfunded.add(lost.channelIndex);
     const plan = this.#plan(content);
-    // Deliver channel events immediately instead of queueing them. The events from one block determine which outputs a
-    // channel watches in the next block.
+    // Deliver channel events immediately instead of queueing them. A channel must process one block's events before we
+    // replay the next block, because those events determine which outputs the channel watches.
     const step = (work: (within: Turn) => void): void => {
       const events: TurnEvent[] = [];
       work({ ...turn, dispatch: (event) => void events.push(event) });

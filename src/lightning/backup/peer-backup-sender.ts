@@ -31,8 +31,8 @@ export interface PeerBackupSenderOptions
   /** Called with each backup that a peer returns. Returns whether the backup has channels that our database lacks. */
   readonly isNeeded: (nodeId: NodeId, content: BackupContent, blob: Uint8Array) => boolean;
   /**
-   * Called when a peer returns a backup that is newer than the last backup we sent, according to our database. Such a
-   * backup proves that the database is stale.
+   * Called when a peer returns a backup that proves our database to be stale. That is the case if the returned backup
+   * is newer than any backup that we have a record of sending to the peer.
    */
   readonly onDatabaseOld: () => void;
   /**
@@ -59,7 +59,10 @@ interface Connection {
    * without decrypting them.
    */
   hasReturned: boolean;
-  /** The digest of the full backup when we last updated this peer's copy. */
+  /**
+   * The digest that the full backup had when we last updated this peer. While the digest is unchanged, the peer needs
+   * no update.
+   */
   servedDigest?: string | undefined;
 }
 
@@ -119,9 +122,9 @@ export class PeerBackupSender {
       );
     else
       tried(() => {
-        // Our database is stale if this backup is newer than the last one we have a record of sending. The peer cannot
-        // forge a newer backup, because only we can encrypt one. An older backup proves nothing, since the peer may
-        // simply have ignored our updates.
+        // Compare the returned backup with the last backup that we have a record of sending. If the returned backup is
+        // newer, our database is stale. The peer cannot forge this evidence, because only we can encrypt a backup. If
+        // the returned backup is older, we learn nothing, since the peer may simply have ignored our updates.
         if (content.createdAtMs > (store.lastSentMs(nodeId) ?? Infinity)) {
           onDatabaseOld();
           store.noteSent(nodeId, content.createdAtMs);

@@ -77,7 +77,7 @@ export class PeerBackupStore {
     return this.#database.get<{ ms: number }>('SELECT made_at AS ms FROM sent_backups WHERE node_id = ?', nodeId)?.ms;
   }
 
-  /** Must be called before the backup is sent. */
+  /** Records the creation time of a backup for this peer. Must be called before the backup is sent. */
   noteSent(nodeId: NodeId, madeAtMs: number): void {
     const latestMs = Math.max(madeAtMs, this.lastSentMs(nodeId) ?? 0);
     this.#database.run('INSERT OR REPLACE INTO sent_backups VALUES (?, ?)', nodeId, latestMs);
@@ -88,7 +88,8 @@ export class PeerBackupStore {
   }
 
   /**
-   * Returns the backups in which we found channels that were missing from our database. The oldest entry comes first.
+   * Returns the peer storage backups that listed channels missing from our database. The backups are in the order in
+   * which we found them.
    */
   found(): FoundBackup[] {
     return this.#database

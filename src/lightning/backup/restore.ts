@@ -8,15 +8,19 @@ import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
 import { BackupError } from './errors.ts';
 
 /**
- * The number of channel indexes that a restore skips. The node may have opened more channels after it made the backup,
- * and reusing the index of such a channel would reuse its keys. A peer that knows the old channel's revocation secrets
- * could then steal the new channel's funds.
+ * The number of channel indexes that a restore skips. A channel's keys are derived from its index, and the node may
+ * have opened more channels after it made the backup. If a new channel reused the index of such a lost channel, the two
+ * channels would have the same keys. A peer that knows the lost channel's revocation secrets could then steal the new
+ * channel's funds.
  */
 const PASSED_OVER_INDEXES = 100_000;
 /** BIP 32: a hardened child index has 31 bits. */
 const MAX_NEXT_INDEX = 0x7fff_ffff;
 
-/** Returns a safe next index, assuming that lost channels may have used indexes from `nextIndex` upwards. */
+/**
+ * Returns a channel index that is safe to use for the next new channel. We skip well past `nextIndex`, because channels
+ * missing from our database may already have used `nextIndex` and the indexes after it.
+ */
 export const pastUnknownIndexes = (nextIndex: number): number =>
   Math.min(nextIndex + PASSED_OVER_INDEXES, MAX_NEXT_INDEX);
 

@@ -26,7 +26,9 @@ interface Wait {
    * we are not waiting.
    */
   due: number | undefined;
-  /** The most recent value of `due` other than undefined. Unlike `due`, this field survives a disconnect. */
+  /**
+   * The last value that `due` had while we were waiting for a message. Unlike `due`, this field survives a disconnect.
+   */
   last: number | undefined;
   /** The current timeout. It doubles each time that it expires, and is reset when the message arrives. */
   timeoutMs: number;

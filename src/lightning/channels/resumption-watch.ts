@@ -8,14 +8,14 @@ import type { LiveChannel } from './live-channel.ts';
 export const RECONNECTION_MS = 15_000;
 
 /**
- * After a Core Lightning peer sends `stfu`, we wait this long for the peer to sign our pending updates, and then
- * reconnect.
+ * How long we wait for a Core Lightning peer to sign our pending updates after it has sent `stfu`. If the peer has not
+ * signed by then, we reconnect.
  */
 export const STALL_MS = 5_000;
 
 export interface ResumptionWatchOptions {
   readonly clock: Clock;
-  /** Returns the features of a peer's `init`. */
+  /** Returns the feature bits from a peer's `init` message. */
   readonly featuresOf: (nodeId: NodeId) => Uint8Array;
   /** Disconnects and immediately reconnects. */
   readonly reconnect: (nodeId: NodeId, reason: string) => void;
@@ -26,9 +26,10 @@ export interface ResumptionWatchOptions {
 type Stage = 'replying' | 'paused' | 'resumed' | 'away';
 
 /**
- * Guesses from a peer's feature bits whether the peer runs Core Lightning. We only need to rule out the other
- * implementations that support splicing. Unlike Core Lightning, LDK lacks `gossip_queries_ex`, and the remaining
- * implementations support `option_attribution_data`.
+ * Guesses from a peer's feature bits whether the peer runs Core Lightning. We only need to tell Core Lightning apart
+ * from the other implementations that support splicing:
+ * - Core Lightning advertises `gossip_queries_ex`, but LDK does not.
+ * - The remaining implementations advertise `option_attribution_data`, but Core Lightning does not.
  */
 const seemsCoreLightning = (features: Uint8Array): boolean =>
   hasFeature(features, 'gossip_queries_ex') && !hasFeature(features, 'option_attribution_data');

@@ -94,8 +94,9 @@ function byCommitment(data: ChannelData, htlcs: HtlcRows, side: Side, version: V
 function holderOf(output: OutputRow | undefined): 'us' | 'peer' | undefined {
   if (output?.htlc === undefined) return undefined;
   const { kind, state, spend, htlc } = output;
-  // A trimmed HTLC has no output, so its amount goes to the miners as a fee. The side that offered the HTLC bears this
-  // fee. We compute each side's share before deducting fees, so the amount counts towards the offering side's share.
+  // Assign an HTLC without an output to the side that offered it. The value of a trimmed HTLC really goes to the
+  // miners, but we regard that value as a fee paid by the offering side. Each side's share is computed before fees are
+  // deducted.
   if (kind === 'no_output') return htlc.direction === 'offered' ? 'us' : 'peer';
   // If the peer offered the HTLC and its output is still unspent long after the expiry, assign the amount to the peer.
   return spend?.by ?? (state === 'resolved' ? 'peer' : undefined);
@@ -165,6 +166,7 @@ export function htlcTakingOf({ kind, htlc, spend, paymentPreimage }: OutputRow):
   const isByUs = spend?.by === 'us';
   if (kind === 'revoked_htlc' && isByUs) return 'punished';
   if ((htlc?.direction === 'offered') === isByUs) return 'timedOut';
-  // If the peer spent our offered HTLC and revealed no preimage, the peer must have used the revocation key.
+  // An HTLC that we offered can be spent by the peer only with the preimage or with the revocation key. If the peer's
+  // spend revealed no preimage, the spend was therefore a penalty.
   return kind === 'htlc' && !isByUs && paymentPreimage === undefined ? 'punished' : 'claimed';
 }

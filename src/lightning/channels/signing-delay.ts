@@ -17,7 +17,7 @@ import type { LiveChannel } from './live-channel.ts';
 export const SIGNING_DELAY_MS = 25;
 
 export interface SigningDelayOptions {
-  /** 0 disables the delay. */
+  /** How long to delay our `commitment_signed`. A value of 0 disables the delay. */
   readonly delayMs: number;
   readonly clock: Clock;
   readonly tasks: Tasks;

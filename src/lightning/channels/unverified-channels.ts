@@ -39,8 +39,8 @@ import { UnverifiedStore, EVERY_CHANNEL } from './unverified-store.ts';
 const COMMITMENT_LOCKTIME = 0x20;
 
 /**
- * The minimum number of channel indexes to skip after an unclean shutdown. A stale database may be missing some
- * channels, and those channels may already have used the next indexes.
+ * The minimum number of channel indexes to skip after an unclean shutdown. The database may have lost some recent
+ * channels. A new channel must not reuse the index of a lost channel, since both would have the same keys.
  */
 const UNCLEAN_STOP_INDEXES = 1_000;
 
@@ -72,8 +72,9 @@ export class UnverifiedChannels {
   #states: Map<number, Doubt>;
   readonly #withheld = new Map<number, Transaction>();
   /**
-   * The channels that neither a peer nor a watchtower has verified since startup, including channels that we currently
-   * trust. If the database turns out to be stale, every channel in this set becomes `suspect`.
+   * The channels whose state has not been checked against a peer or a watchtower since startup. A channel can be in
+   * this set even if we have no reason to doubt its state. If the database turns out to be stale, every channel in this
+   * set becomes `suspect`.
    */
   readonly #uncheckedSinceStart = new Set<number>();
   #alarmsEarly = false;
@@ -107,7 +108,7 @@ export class UnverifiedChannels {
     });
   }
 
-  /** Must be called when all blocks up to `height` are processed. */
+  /** Must be called once all blocks up to `height` have been processed. */
   watch(height: number): void {
     if ([...this.#states.values()].includes('crashed')) {
       const due = this.#store.crashedFor(OBJECTION_BLOCKS, height);
@@ -136,20 +137,22 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Returns whether a channel is unverified and is still waiting for the peer to verify its state. We cannot safely
-   * enforce the HTLCs of such a channel on chain.
+   * Returns true if the channel's stored state may be stale, and we are still waiting for the peer to verify that
+   * state. We cannot safely enforce the HTLCs of such a channel on chain.
    */
   isWaiting(index: number): boolean {
     const channel = this.#states.has(index) ? this.#parts.channels.get(index) : undefined;
     if (channel === undefined || isSpent(channel)) return false;
-    // Check the connection too, because `#states` is only updated after the turn is committed. If the channel is
-    // online, `channel_reestablish` has already verified its state, even though `#states` may still list the channel.
+    // Being listed in `#states` does not prove that the channel is still unverified, because we update `#states` only
+    // after the turn is committed. We therefore check the connection too: if the channel is online and has not failed,
+    // `channel_reestablish` has already verified its state.
     return channel.lifecycle === 'failed' || channel.value.connection !== 'online';
   }
 
   /**
-   * Returns the verification state to show to the node's owner. We also check the `EVERY_CHANNEL` entry, which marks
-   * all channels as unverified until `start` replaces it with one entry per channel.
+   * Returns the channel's verification state, as shown to the node's owner. Before `start` has run, a single
+   * `EVERY_CHANNEL` entry may mark all channels as unverified. We therefore check that entry as well as the channel's
+   * own entry.
    */
   stateOf({ index }: Pick<LiveChannel, 'index'>): Exclude<DoubtState, 'awaitingPeer' | 'crashed'> {
     const both = [this.#states.get(index), this.#states.get(EVERY_CHANNEL)];
@@ -157,7 +160,10 @@ export class UnverifiedChannels {
     return both.some((doubt) => doubt !== undefined) ? 'unconfirmed' : 'trusted';
   }
 
-  /** Returns true if `transaction` must not be broadcast because it is our commitment for an unverified channel. */
+  /**
+   * Returns true if we must withhold `transaction` instead of broadcasting it. We withhold our own commitment when the
+   * channel is unverified, meaning that its stored state may be stale.
+   */
   withholds(transaction: Transaction): boolean {
     const [input] = transaction.ins;
     if (input === undefined || transaction.locktime >>> 24 !== COMMITMENT_LOCKTIME) return false;
@@ -214,8 +220,10 @@ export class UnverifiedChannels {
 
   /**
    * Records the result of comparing our database with the owner's watchtower. `agreed` lists the channels whose state
-   * matched. Must be called before we send any update to the watchtower, since afterwards the watchtower would only
-   * echo our database.
+   * matched.
+   *
+   * Must be called before we send any update to the watchtower. After an update, the watchtower's data would come from
+   * our own database, so a match would prove nothing.
    */
   compared(agreed: LiveChannel[]): void {
     this.end('towerAgrees', agreed);
@@ -223,8 +231,9 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Sends the event `reason` to the verification statechart of each channel in `channels`. If a channel becomes trusted
-   * as a result, broadcasts any commitment that we withheld for it. Returns the channels that became trusted.
+   * Sends `reason` as an event to the `doubtMachine` of each channel in `channels`. The event may make us trust a
+   * channel's stored state again. If so, we broadcast any commitment that we had withheld for that channel. Returns the
+   * channels that became trusted.
    */
   end(
     reason: Exclude<DoubtEvent['type'], 'processCrashed' | 'uncleanStop' | 'evidence' | 'broadcast' | 'towerLacks'>,
@@ -248,8 +257,8 @@ export class UnverifiedChannels {
   async #markEachUnverified(doubt: Doubt): Promise<void> {
     const { channels, dispatcher } = this.#parts;
     const { database, chainHash, randomBytes } = this.#options;
-    // Skip a range of channel indexes. A stale database may be missing channels that used those indexes, and we must
-    // not reuse the keys of such channels. The size of the range is random, so that restoring the same stale database
+    // Skip a range of channel indexes. A stale database may be missing channels that used those indexes, and reusing an
+    // index would reuse that channel's keys. The size of the range is random, so that restoring the same stale database
     // twice does not lead to the same indexes. We skip fewer indexes if the node merely crashed, since crashes may be
     // frequent.
     const [high = 0, low = 0] = randomBytes(2);
@@ -257,8 +266,8 @@ export class UnverifiedChannels {
       doubt === 'suspect'
         ? pastUnknownIndexes(channels.nextIndex + 256 * high + low)
         : channels.nextIndex + UNCLEAN_STOP_INDEXES + 256 * (high % 16) + low;
-    // Do not mark a channel as unverified if its stored state is failed or closing. Such a channel accepts no more
-    // updates, so its stored commitment is the latest even if the database is stale.
+    // Skip the channels that are stored as failed or closing. Such a channel stopped accepting updates when it entered
+    // that state. Its stored commitment is therefore the latest, even if the database is stale.
     const open = [...channels.all()].filter(({ lifecycle }) => !isResolvingOnChain(lifecycle));
     await dispatcher.inTurn((turn) => channels.recover([], chainHash, nextIndex, turn));
     database.transaction(() => {
@@ -280,7 +289,8 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Sends an event to the verification statechart of an unverified channel. Returns true if the channel became trusted.
+   * Sends an event to the statechart that tracks whether a channel's stored state may be stale. Returns true if the
+   * event makes us trust the stored state again.
    */
   #send(index: number, event: DoubtEvent): boolean {
     const doubt = this.#states.get(index);
@@ -298,8 +308,9 @@ export class UnverifiedChannels {
   }
 
   /**
-   * Raises an alarm for each unverified channel that has HTLCs at stake, unless we would risk a force close to enforce
-   * those HTLCs. Raising the alarm early gives the node's owner time to act.
+   * Raises an alarm for each unverified channel whose HTLCs we would not enforce on chain, because our commitment may
+   * be revoked. No alarm is needed if the HTLCs are valuable enough that we would force close despite that risk.
+   * Raising the alarm early gives the node's owner time to act.
    */
   #alarmWaiting(): void {
     for (const channel of this.#channels()) {

@@ -23,8 +23,8 @@ export class UnverifiedStore {
   }
 
   /**
-   * Arranges for all channels to be marked as unverified at the next startup. `doubt` gives the severity. If a higher
-   * severity is already stored, we keep the stored value.
+   * Arranges for all channels to be marked as unverified at the next startup. `doubt` says how strongly we suspect that
+   * the stored state is stale. If a stronger suspicion is already recorded, we keep the recorded value.
    */
   markAllUnverified(doubt: Doubt = 'suspect'): void {
     this.save(EVERY_CHANNEL, nextDoubt(this.all().get(EVERY_CHANNEL) ?? 'trusted', START_EVENTS[doubt]));
@@ -41,8 +41,8 @@ export class UnverifiedStore {
   }
 
   /**
-   * Returns the channels that have been in the `crashed` state for at least `blocks` blocks. The first call to this
-   * method after a crash stores `height` as the start of the count. Further crashes do not restart the count.
+   * Returns the channels that have been in the `crashed` state for at least `blocks` blocks. We count those blocks from
+   * the `height` passed to the first call after the crash. Further crashes do not restart the count.
    */
   crashedFor(blocks: number, height: number): number[] {
     this.#database.run(

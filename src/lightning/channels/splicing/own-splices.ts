@@ -33,9 +33,9 @@ export function ownSplicesOf(data: ChannelData): OwnSplice[] {
  * Returns the confirmation height of the current funding transaction, or undefined if it is unconfirmed.
  *
  * The height normally comes from `confirmation`. However, that field is unset after a reorg reverts the channel to an
- * earlier funding output. We then take the height from the short channel id, but only if a spend of the funding output
- * has confirmed. The spend proves that the funding transaction is confirmed. The short channel id alone would not,
- * because we keep the id after a reorg.
+ * earlier funding output. In that case, we fall back to the height in the short channel id. Since we keep that id even
+ * after a reorg, the id does not prove that the funding transaction is still confirmed. We therefore use the fallback
+ * only if a confirmed transaction spends the funding output.
  */
 const fundedHeight = ({ confirmation, fundingSpend, shortChannelId }: ChannelData): number | undefined =>
   confirmation?.blockHeight ?? (fundingSpend && heightOf(shortChannelId));

@@ -35,10 +35,10 @@ export const hasReleasedUtxos = ({ value }: Pick<LiveChannel, 'value'>): boolean
 /**
  * Returns whether the UTXOs that we contributed must stay reserved.
  *
- * - For a splice, they stay reserved until the splice is signed and recorded in the wallet.
- * - For a dual-funded open, they stay reserved for as long as the funding transaction can still confirm, because the
- *   wallet does not record that transaction until it confirms. Recording it earlier would be unsafe: the peer could
- *   double-spend or replace the transaction, which would invalidate any spend of our change.
+ * - For a splice, the UTXOs stay reserved until the splice is signed and recorded in the wallet.
+ * - For a dual-funded open, the wallet records the funding transaction only once it confirms. Until then, the UTXOs
+ *   stay reserved, unless the transaction can no longer confirm. Recording the transaction earlier would be unsafe: the
+ *   peer could double-spend or replace it, and thereby invalidate any spend of our change.
  */
 export function reservesUtxos(channel: Pick<LiveChannel, 'value' | 'data' | 'isEnded'>): boolean {
   const { openingAttempts: attempts } = channel.data;
@@ -61,8 +61,8 @@ export interface UtxoRequest {
 }
 
 /**
- * Selects and reserves UTXOs for our contribution, and adds change, in the same way as when funding a new channel.
- * Throws `SpliceError` or `WalletError`.
+ * Selects and reserves UTXOs for our contribution, and adds a change output. Coin selection works the same way as for
+ * funding a new channel. Throws `SpliceError` or `WalletError`.
  */
 export function selectUtxos(wallet: Wallet, channel: LiveChannel, request: UtxoRequest): Contribution {
   const { amountSat, feeratePerKw, commonWeight } = request;

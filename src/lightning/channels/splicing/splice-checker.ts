@@ -116,12 +116,13 @@ export class SpliceChecker {
 
   /**
    * Stops a peer from merging two of our dual-funded opens into one transaction. The two opens may use the same change
-   * address. In a merged transaction, the peer could include our change output only once and keep the other change
-   * amount.
+   * address. The peer could then include only one of our two change outputs in the merged transaction, and steal the
+   * value of the other output.
    *
-   * To merge the opens, the peer must add our UTXO from one open as its own input in the other. We therefore reject any
-   * input that we have contributed to a pending dual-funded open. We do not reject our other UTXOs, because the peer
-   * could use the rejections to probe which UTXOs are ours.
+   * To merge the opens, the peer has to take a UTXO that we contributed to the first open, and add that UTXO to the
+   * second open as if it were the peer's own. We therefore reject the peer's input if we have contributed the same UTXO
+   * to a pending dual-funded open. We do not reject the other UTXOs in our wallet, because the peer could use the
+   * rejections to probe which UTXOs are ours.
    */
   #mergerFault({ data: { spliceRequest } }: LiveChannel, coin: Funding | undefined): Fault {
     if ((spliceRequest?.contribution.inputs.length ?? 0) === 0) return undefined;
@@ -144,7 +145,7 @@ export class SpliceChecker {
 
   async #peerInputFault(channel: LiveChannel, coin: Funding): Promise<Fault> {
     const { chain } = this.#options;
-    // A light node has no UTXO set to check against.
+    // Skip this check on a light node, which has no UTXO set in which to look up the peer's input.
     if (chain.light !== undefined) return undefined;
     const { outputIndex } = coin;
     const txid = displayTxid(coin.txid);

@@ -34,7 +34,10 @@ export const exposedMsat = ({ data }: Channel, amountMsat: Msat): Msat =>
 export const exposureMsat = ({ data, htlcs }: Channel): Msat =>
   sumOf(Array.from(htlcSums(data, htlcs, 'local'), ({ amountMsat, dustMsat }) => amountMsat - dustMsat));
 
-/** Returns an error text if the channel's HTLCs exceed the limit for starting a splice. */
+/**
+ * Returns an error message if the channel's HTLCs are worth more than `limitSat`, in which case a splice must not
+ * start.
+ */
 export function exposureFault(channel: Channel, limitSat: Sat): string | undefined {
   const gotMsat = exposureMsat(channel);
   return gotMsat > toMsat(limitSat)

@@ -35,8 +35,8 @@ const ROUNDING_WEIGHT = 8;
 export const openingWeight = (isInitiator: boolean): number => (isInitiator ? FUNDING_WEIGHT : 0) + ROUNDING_WEIGHT;
 
 /**
- * Returns an upper bound on the weight that we pay for: our inputs, our outputs and `commonWeight`. By default,
- * `commonWeight` covers the shared parts of a splice, which the initiator pays for.
+ * Returns an upper bound on the weight that we pay for: our inputs, our outputs and `commonWeight`. The default
+ * `commonWeight` assumes that we initiate a splice, and therefore pay for the shared parts of the transaction.
  */
 export const weightOf = (
   { inputs, outputs }: Pick<Contribution, 'inputs' | 'outputs'>,
@@ -102,8 +102,8 @@ export function replacementOf(
   commonWeight = SPLICE_WEIGHT,
 ): Contribution {
   const weight = weightOf(before, commonWeight);
-  // Only the initiator has to pay the incremental relay fee of BIP 125. The initiator also pays for the transaction's
-  // common fields, so we are the initiator if `commonWeight` is at least `FUNDING_WEIGHT`.
+  // Only the initiator has to pay the incremental relay fee of BIP 125. We can tell from `commonWeight` whether we are
+  // the initiator: only the initiator pays for the transaction's common fields, which weigh at least `FUNDING_WEIGHT`.
   const minSat = commonWeight < FUNDING_WEIGHT ? 0n : feeFor(weight, INCREMENTAL_FEERATE_PER_KW);
   const dueSat = feeFor(weight, feeratePerKw) - feeOf(before);
   const moreSat = dueSat > minSat ? dueSat : minSat;

@@ -27,8 +27,8 @@ type Channel = Pick<ChannelSnapshot, 'data' | 'value'>;
 /**
  * Returns the splice attempt that has confirmed. If no attempt has confirmed, returns the latest one.
  *
- * Returns undefined once a close has spent the funding output. In that case, `data` still lists the attempts only
- * because a reorg could undo the close.
+ * Returns undefined once a closing transaction has spent the funding output. The attempts can then no longer confirm,
+ * although `data` keeps them in case a reorg undoes the close.
  */
 export const leadingSplice = (data: ChannelData): Splice | undefined =>
   data.fundingSpend === undefined ? (confirmedSplice(data) ?? data.splices?.at(-1)) : undefined;

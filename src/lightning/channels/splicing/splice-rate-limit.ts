@@ -33,8 +33,8 @@ const COUNTED: ReadonlySet<Message['type']> = new Set([
 ] as const);
 
 /**
- * The states of the `funding` region in which we accept `tx_abort` even if the peer is over the rate limit. Some of
- * these states survive a reconnect, so the channel could get stuck in them without a `tx_abort`.
+ * In these states of the channel's `funding` region, we accept `tx_abort` even if the peer is over the rate limit. Some
+ * of these states survive a reconnect, so rejecting the `tx_abort` could leave the channel stuck.
  */
 const ABORTABLE = ['aborting', 'signing.awaitingCommitment', 'signing.awaitingSignatures', 'signing.withoutCoins'];
 

@@ -171,8 +171,8 @@ export class Splicer {
     const { wallet, channels } = this.#options;
     const { index: channelIndex } = channel;
     if (!hasReleasedUtxos(channel) || !areUtxosFree(channel, wallet)) return;
-    // If the wallet's fee reserve needs these UTXOs to enforce pending HTLCs on chain, do not sign the splice yet. The
-    // peer retransmits `tx_signatures` on every reconnect, so the splice can complete later.
+    // Do not sign the splice yet if we may need these UTXOs to pay the fees for enforcing pending HTLCs on chain. The
+    // splice can still complete later, because the peer retransmits `tx_signatures` on every reconnect.
     if (!wallet.reserve.sparesHtlcs(utxosOf(channel.data), channelIndex)) return;
     wallet.reserveUtxos(utxosOf(channel.data), spliceReference(channelIndex));
     turn.dispatch({ to: 'channel', channelIndex, event: { type: 'spliceCoinsReserved' } });
@@ -216,8 +216,8 @@ export class Splicer {
     const { clock, dispatcher } = this.#options;
     const { index: channelIndex, data } = channel;
     const cancel = this.#cancelTimers.get(channelIndex);
-    // Only a splice's first attempt needs a timer to release our UTXOs. In an RBF attempt there is nothing to release,
-    // since the previous attempt already spends the same UTXOs.
+    // Only a splice's first attempt needs a timer that releases our UTXOs if the peer does not sign. During an RBF
+    // attempt we cannot release the UTXOs, since the previous attempt already spends them.
     if (data.splices?.length !== 1 || utxosOf(data).length === 0 || !reservesUtxos(channel)) {
       cancel?.();
       this.#cancelTimers.delete(channelIndex);
@@ -261,7 +261,7 @@ export class Splicer {
     requireReady(channel);
     if (this.#options.channels.isFrozen(index)) throw refused('the channel is frozen');
     // Refuse an output if a pending splice of another channel has an identical output. A peer could merge the two
-    // splices into one transaction, pay the output once, and keep the other amount.
+    // splices into one transaction, include only one of the two outputs, and steal the value of the other output.
     const others = [...this.#options.channels.all()].filter((other) => other.index !== index).flatMap(pendingOutputs);
     const isPending = ({ script, amountSat }: Output): boolean =>
       others.some((other) => other.amountSat === amountSat && equals(other.script, script));
