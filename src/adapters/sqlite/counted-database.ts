@@ -7,11 +7,13 @@ import { RecordingDatabase } from '../../common/storage/recording-database.ts';
 import { CommitFile, writeCommitFile } from './commit-file.ts';
 
 /**
- * Wraps a node's database to number its commits, and to keep the `is_running` flag set until `close`.
+ * Wraps a node's database. The wrapper assigns a number to each commit, and keeps the `is_running` flag set until
+ * `close` is called.
  *
- * A commit is durable as soon as `transaction` returns, so the node's `Gate` is normally open. After a disk failure,
- * the gate closes and all further writes are rejected. Retrying would be unsafe: once an fsync has failed, a later
- * successful fsync does not prove that the data is on disk.
+ * The node's `Gate` holds back outgoing messages until earlier commits are durable. Here a commit is durable as soon as
+ * `transaction` returns, so the gate is normally open. After a disk failure, the gate closes and all further writes are
+ * rejected. Retrying would be unsafe: once an fsync has failed, a later successful fsync does not prove that the data
+ * is on disk.
  */
 export class CountedDatabase extends RecordingDatabase {
   readonly gate: Gate = new Gate();
@@ -27,16 +29,16 @@ export class CountedDatabase extends RecordingDatabase {
     migrateLastCommit(inner);
     const last = lastCommitOf(inner);
     const databaseId = last?.database_id ?? randomUUID();
-    // Write a new database id to the commit file first, and then to the database. In the opposite order, a crash
-    // between the two writes would leave the id only in the database. The next startup would then mistake the database
-    // for a copy from another data folder.
+    // The database id is stored both in the database and in a separate commit file. If the id is new, write it to the
+    // commit file first. In the opposite order, a crash between the two writes would leave the id only in the database.
+    // The next startup would then mistake the database for a copy from another data folder.
     if (databaseId !== last?.database_id) writeCommitFile(inner.path, { databaseId, number: 0 });
     const number = (this.#number = (last?.number ?? 0) + 1);
     const sql = 'UPDATE last_commit SET database_id = ?, node_id = ?, number = ?, is_running = 1';
     inner.run(sql, databaseId, nodeId, number);
     this.#file = new CommitFile(inner.path, { databaseId, number });
-    // Checkpoint now, so that `is_running = 1` reaches the main database file. The flag lets us recognize a file that
-    // was copied from a running node without its WAL.
+    // Checkpoint the WAL now, so that `is_running = 1` reaches the main database file. If somebody copies that file
+    // from a running node and omits the WAL, the flag lets us recognize the incomplete copy.
     inner.get('PRAGMA wal_checkpoint(PASSIVE)');
   }
 

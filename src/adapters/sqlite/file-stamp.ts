@@ -13,8 +13,8 @@ import { readFileSync, statSync } from 'node:fs';
 import { uptime } from 'node:os';
 
 /**
- * The maximum delay between taking a stamp's time and writing the stamp to the file. If the file's ctime is later than
- * this delay allows, we assume that the file was overwritten.
+ * The maximum delay between reading the clock and writing that timestamp to the file. If the file's ctime exceeds the
+ * timestamp by more than this delay, we assume that the file was overwritten.
  */
 export const MAX_WRITE_DELAY_MS = 500;
 /** Some filesystems round file timestamps down by up to this many milliseconds. */
@@ -36,12 +36,16 @@ export function identityOf(path: string, boot: string = bootId()): string {
   return createHash('sha256').update(`${boot} ${dev} ${ino}`).digest('hex').slice(0, 32);
 }
 
-/** Stamps have a fixed length, so that each fully overwrites the previous stamp. */
+/**
+ * Returns the stamp to write at the end of a file: the file's `identity`, followed by the current time. Stamps have a
+ * fixed length, so that a new stamp fully overwrites the previous stamp.
+ */
 export const stampOf = (identity: string): string => `${identity} ${String(Date.now()).padStart(16, '0')}\n`;
 
 /**
- * Returns true if the stamp matches the current boot and the file's inode, and the file has not changed since it was
- * stamped.
+ * Returns true if the file appears to be the original rather than a copy. The file's last line is a stamp that records
+ * the boot id, the inode and the time of the last write. The boot id and inode must still match, and the file must not
+ * have changed since that time.
  */
 export function isAsStamped(path: string): boolean {
   const [identity, digits] = readFileSync(path, 'utf8').trimEnd().split('\n').at(-1)?.split(' ') ?? [];

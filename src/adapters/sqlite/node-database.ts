@@ -16,9 +16,9 @@ import { adoptCopy, copySoundParts, damageOf, undoHalfAdoption } from './repair.
 import { needsWholeCheck, noteDamage } from './start-check.ts';
 
 /**
- * At startup, we find unfinished payments, circuits and invoices through indexes, because their tables are large. A
- * damaged index could hide a row. To detect that, we count the unfinished rows (the first query of each pair) and
- * compare the count with a total maintained by triggers (the second query).
+ * Pairs of queries that detect a damaged index. At startup, we use indexes to find the unfinished payments, forwards
+ * (circuits) and invoices, because the tables are large. A damaged index could hide a row. The first query of each pair
+ * counts the unfinished rows. The second query reads the expected total, which is maintained by SQL triggers.
  */
 const LIVE_ROWS = [
   ['payments WHERE finished_ms IS NULL', "payment_totals WHERE state NOT IN ('succeeded', 'probed', 'failed')"],
@@ -96,8 +96,8 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   if (last === undefined) {
     if (noted !== undefined) throw behind(path, 'it is from before the upgrade of this data folder');
     // This database has the legacy format, which uses a redo log and stores a salt for the log's checksums (see
-    // redo-log.ts). A clean shutdown resets the salt to 0 and removes the log. A non-zero salt therefore means that the
-    // node was still running.
+    // redo-log.ts). A clean shutdown resets the salt to 0 and removes the log. A non-zero salt therefore means that
+    // this file does not come from a clean shutdown.
     if (saltOf(file) !== 0) return 'unconfirmed';
     return existsSync(redoPathOf(path)) ? 'suspect' : hasLog ? 'unconfirmed' : undefined;
   }
@@ -108,8 +108,9 @@ function doubtOf(file: Database, hasLog: boolean): Doubt | undefined {
   }
   if (last.number < noted.number)
     throw behind(path, `its last commit is number ${last.number}, but the node had reached ${noted.number}`);
-  // The commit file records the last commit number outside SQLite. After a crash, that number may lag behind the
-  // database. After a clean shutdown, the two must match.
+  // The number of the last commit is stored twice: in the database (`last`), and in a separate commit file (`noted`).
+  // After a crash, the commit file may lag behind the database. After a clean shutdown, we trust the database only if
+  // the two numbers match.
   if (last.is_running === 0) return last.number > noted.number ? 'unconfirmed' : undefined;
   return isAsStamped(commitPathOf(path)) ? 'crashed' : 'unconfirmed';
 }

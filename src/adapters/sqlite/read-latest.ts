@@ -4,8 +4,8 @@ import { readRedoLog, redo, saltOf } from './redo-log.ts';
 import { openDatabase } from './sqlite-database.ts';
 
 /**
- * Reads a database and any legacy redo log, without changing either. `work` gets an in-memory copy, so this is suitable
- * only for small test databases.
+ * Reads a database and any legacy redo log, without changing either. The callback `work` receives an in-memory copy of
+ * the whole database, so this function is suitable only for small test databases.
  */
 export function readLatest<Result>(path: string, work: (copy: Database) => Result): Result {
   const file = openDatabase({ path, readonly: true });

@@ -17,8 +17,9 @@ import { decodeStatements, runAgain, type Statement } from '../../common/storage
 const LOG_BYTES = 2 * 1_024 * 1_024;
 const HEAD_BYTES = 8;
 /**
- * A delta-encoded text parameter is `MARK` followed by a list of pieces. To decode it, `unshortened` resolves the
- * pieces and joins them with `SEPARATOR`.
+ * The redo log may store a SQL text parameter as a delta from the parameter's previous value. Such a delta starts with
+ * `MARK`, followed by a list of pieces. Each piece is either literal text or a reference into the previous value. The
+ * function `unshortened` resolves the references and joins the pieces with `SEPARATOR`.
  */
 const [MARK, SEPARATOR] = ['\0', '"}'];
 
@@ -73,12 +74,13 @@ export function redo(database: Database, statements: readonly Statement[]): void
 
 /** Replays and commits the redo log of a crashed process, and then removes the log. */
 export function recover(database: Database): void {
-  // A salt of 0 means that the database no longer needs the redo log. If the log file still exists, we nevertheless
-  // commit once more before deleting the file. The previous process may have been killed while resetting the salt, so
-  // that reset may not be durable yet.
+  // The database stores a salt for the redo log's checksums. The salt is reset to 0 once the log is no longer needed.
+  // If the salt is 0 but the log file still exists, the previous process may have been killed before the reset was
+  // durable. We therefore commit the reset again before we delete the file.
   if (saltOf(database) === 0 && !existsSync(redoPathOf(database.path))) return;
   database.transaction(() => {
-    // Read the redo log's salt again, since another process may have committed while we waited for the write lock.
+    // The database stores the checksum salt of the redo log. Read the salt again, since another process may have
+    // changed it while we waited for the write lock.
     const salt = saltOf(database);
     if (salt !== 0) redo(database, readRedoLog(database.path, salt));
     database.execute('PRAGMA user_version = 0');

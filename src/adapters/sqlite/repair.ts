@@ -105,8 +105,9 @@ export function adoptCopy(path: string): string {
 }
 
 /**
- * Recovers from a crash in the middle of `adoptCopy`. If the write-ahead log was already moved aside but the database
- * file was not yet replaced, moves the log back.
+ * Recovers from a crash in the middle of `adoptCopy`, which replaces a damaged database with a repaired copy. The crash
+ * may have happened after the write-ahead log was moved aside, but before the database file was replaced. In that case
+ * we move the log back.
  */
 export function undoHalfAdoption(path: string): void {
   const aside = asideOf(path);
@@ -127,8 +128,9 @@ type Row = Record<string, SqlValue> & { readonly sequence: number };
 /**
  * Copies each channel's journal into `copy`, which must already contain all other tables.
  *
- * If a journal is damaged, we find its first checkpoint after the damage, and drop all earlier entries. Throws
- * `StorageError` if there is no such checkpoint, because the remaining entries cannot be replayed without one.
+ * If a journal is damaged, we find the first checkpoint (a snapshot of the channel's state) after the damage, and drop
+ * all earlier entries. Throws `StorageError` if there is no such checkpoint, because a replay of the remaining entries
+ * would have no state to start from.
  */
 function copyJournals(database: Database, copy: Database): void {
   for (const { at } of copy.all<{ at: number }>('SELECT channel_index AS at FROM channels')) {
@@ -147,8 +149,8 @@ function copyJournals(database: Database, copy: Database): void {
 }
 
 /**
- * Copies a channel's journal, newest entry first. If a row is unreadable, stops there and returns the lowest sequence
- * number copied so far. Returns undefined if the whole journal was copied.
+ * Copies a channel's journal, newest entry first. Copying stops at the first unreadable row, and the function then
+ * returns the lowest sequence number that it copied. Returns undefined if the whole journal was copied.
  */
 function copyFromEnd(database: Database, copy: Database, channelIndex: number): number | undefined {
   const sql = 'SELECT * FROM journal WHERE channel_index = ? AND sequence < ? ORDER BY sequence DESC LIMIT 1';

@@ -112,8 +112,8 @@ export class SeedChannelSigner implements ChannelSigner, OutputSigner {
   }
 
   #refuseRevoked(commitmentNumber: number, lowestUnrevoked: number): void {
-    // BOLT 5, "Revoked Transaction Close Handling": if we broadcast a revoked commitment, the peer can take all of the
-    // channel's funds.
+    // Refuse to sign for a revoked commitment. If we broadcast that commitment, the peer could take all of the
+    // channel's funds (BOLT 5, "Revoked Transaction Close Handling").
     if (commitmentNumber >= lowestUnrevoked) return;
     throw new KeysError(
       'commitment_revoked',

@@ -125,7 +125,7 @@ export interface ChannelSigner {
    * Returns the secret that revokes our own commitment `commitmentNumber`.
    *
    * `latestLocalCommitment` is the number of our newest commitment with valid signatures from the peer. Those
-   * signatures must already be on disk, or be written in the current turn.
+   * signatures must already be on disk, or be written in the current database transaction.
    *
    * Throws a `KeysError` with the code `commitment_not_superseded` unless `commitmentNumber` is lower than
    * `latestLocalCommitment`. Revoking our newest commitment would leave us unable to force close.
@@ -180,9 +180,9 @@ export interface OutputSigner {
    */
   signRevokedOutput(sighash: Uint8Array, perCommitmentSecret: Uint8Array): Uint8Array;
   /**
-   * Returns the revocation basepoint secret, for use by the node owner's own watchtower. The secret has a hardened
-   * derivation path, so it reveals no other key. The secret can spend only outputs of the peer's commitments, and only
-   * in combination with the peer's per-commitment secret.
+   * Returns the revocation basepoint secret, for use by a watchtower that the node's owner runs. The secret has a
+   * hardened derivation path, so it reveals no other key. The secret can spend only outputs of the peer's commitments,
+   * and only in combination with the peer's per-commitment secret.
    */
   revocationBasepointSecret(): Uint8Array;
   /** Signs a spend of our anchor output, on our commitment or the peer's. Uses the funding key. */
@@ -204,14 +204,15 @@ export interface StreamSigner {
   payerKeys(channelIndex: number): { readonly payerKey: Uint8Array; readonly refundKey: Uint8Array };
   /**
    * Returns the secret key that signs the payments of one stream channel. The key may be given to a web page or a
-   * program. Whoever holds the key can only pay this channel's payee, up to the channel's capacity.
+   * program. Whoever holds the key can pay only the stream channel's payee, and no more than the stream channel's
+   * capacity.
    */
   payerSecret(channelIndex: number): Uint8Array;
   /** Returns the refund key's origin in output descriptor notation: `[fingerprint/9735h/…]`. */
   refundKeyOrigin(channelIndex: number): string;
   /**
-   * Signs with the refund key of a stream channel in which we are the payer. That key spends either the channel's
-   * refund path, or our output of the payee's closing transaction.
+   * Signs with our refund key for an outgoing stream channel, in which we are the payer. We use this key to spend the
+   * stream channel's refund path, or to spend our output of the payee's closing transaction.
    */
   signRefund(sighash: Uint8Array, channelIndex: number): Uint8Array;
 }

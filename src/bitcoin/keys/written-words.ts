@@ -80,8 +80,9 @@ function numberedWords(text: string): string[] | undefined {
   for (const [, number, word = ''] of text.matchAll(/(?<![\p{L}\p{N}])([0-9]{1,2})[^\p{L}\p{N}]{0,8}(\p{L}+)/gu)) {
     found[Number(number) - 1]?.push(complete(word));
   }
-  // The same number may precede several words. For example, 24 also appears in the title "24 words". If a number has
-  // several candidate words, keep only the candidates that are in the BIP 39 word list.
+  // Each word of the mnemonic should follow its position number, but the same number may appear elsewhere in the text.
+  // For example, the title "24 words" makes "words" a candidate for position 24. If a position has several candidates,
+  // keep only the candidates that are in the BIP 39 word list.
   const words = found.map((all) => (all.length === 1 ? all : all.filter((word) => known.has(word))));
   return words.every(({ length }) => length === 1) ? words.flat() : undefined;
 }

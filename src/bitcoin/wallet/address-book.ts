@@ -35,8 +35,9 @@ export class AddressBook {
   readonly #network: Network;
   readonly #gapLimit: number;
   /**
-   * For each BIP84 chain, the range of address indexes that we may give out without a restore from the seed missing
-   * them. The ranges are cached because computing them requires a scan of all received payments.
+   * The range of address indexes that are safe to give out, for each BIP84 chain. An address is safe if a restore from
+   * the seed would find payments to it. We cache the ranges because computing them requires a scan of all received
+   * payments.
    */
   readonly #safe: [IndexRange, IndexRange] = [
     safeRange([], gapOfChain(0, RESTORE_GAP)),
@@ -45,7 +46,7 @@ export class AddressBook {
   /** The watched scripts of each BIP84 chain, by address index. The `watched` method adds new scripts to this cache. */
   readonly #scripts: [Uint8Array[], Uint8Array[]] = [[], []];
 
-  /** `gapLimit` is the number of addresses that are watched beyond the last one in use (BIP44). */
+  /** `gapLimit` is the number of addresses that we watch beyond the last used address (BIP44). */
   constructor(store: AddressStore, signer: OnchainSigner, network: Network, gapLimit: number) {
     this.#store = store;
     this.#signer = signer;
@@ -109,8 +110,8 @@ export class AddressBook {
   }
 
   /**
-   * Returns the gap limit needed for a restore from the seed to find every receiving address given out so far. Returns
-   * undefined if the default, `RESTORE_GAP`, is enough.
+   * Returns the gap limit that a restore from the seed would need. With this limit, the restore finds every receiving
+   * address that we have given out. Returns undefined if the default, `RESTORE_GAP`, is enough.
    */
   widerGapNeeded(): number | undefined {
     const last = this.#store.nextIndex(0) - 1;

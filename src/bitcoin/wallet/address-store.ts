@@ -8,7 +8,7 @@ const REUSED_COLUMN = ['reused_receive', 'reused_change'] as const;
 export class AddressStore {
   readonly #database: Database;
 
-  /** The tables must already exist. `WalletStore` creates them. */
+  /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
   }

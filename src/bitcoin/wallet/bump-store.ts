@@ -18,7 +18,7 @@ export interface OwnTransaction {
 export class BumpStore {
   readonly #database: Database;
 
-  /** The tables must already exist. `WalletStore` creates them. */
+  /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
   }
@@ -64,8 +64,8 @@ export class BumpStore {
    * - If the closing transaction is confirmed, `blockHeight` is its height, and we look for a child in the same block.
    * - If `blockHeight` is undefined, we look for an unconfirmed child.
    *
-   * In both cases, the child was created while the closing transaction was still unconfirmed. The wallet spends from an
-   * unconfirmed closing transaction only for CPFP, so any child that we find is a CPFP transaction.
+   * Either search finds only children that we created before the closing transaction confirmed. The wallet spends the
+   * output of an unconfirmed closing transaction only for CPFP, so any child that we find is a CPFP transaction.
    */
   cpfpTransaction(txid: DisplayTxid, blockHeight: number | undefined): CpfpTransaction | undefined {
     const [child] = this.#database.all<{ txid: DisplayTxid }>(
@@ -79,10 +79,10 @@ export class BumpStore {
   }
 
   /**
-   * Returns the total fee of all CPFP transactions for the parent `txid`, whether or not they are confirmed. A child
-   * counts as a CPFP transaction if both of these hold:
-   * - Its only output is a change output.
-   * - It was created before the parent confirmed, judging by the child's locktime.
+   * Returns the total fee of all confirmed and unconfirmed CPFP transactions for the parent `txid`. A child counts as a
+   * CPFP transaction if it meets both conditions:
+   * - The child's only output is a change output.
+   * - The child's locktime shows that we created the child before the parent confirmed.
    */
   childFeeSat(txid: DisplayTxid): Sat {
     const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(

@@ -12,7 +12,7 @@ export interface Payment {
 export interface Selection {
   readonly utxos: readonly Utxo[];
   readonly feeSat: Sat;
-  /** The change, or 0 if a change output would be dust. Dust is added to the fee. */
+  /** The change amount. If the change would be dust, this is 0 and the leftover goes to the fee. */
   readonly changeSat: Sat;
 }
 
@@ -183,8 +183,9 @@ function outputWeight(scriptLength: number): number {
 }
 
 /**
- * Returns the weight of a transaction's common fields, excluding inputs and outputs. The caller passes the number of
- * all available UTXOs as `inputCount`, so the varint for the input count has its worst-case size.
+ * Returns the weight of a transaction's common fields, excluding inputs and outputs. This weight includes the varint
+ * that encodes the number of inputs. To cover the worst case, the caller sets `inputCount` to the number of available
+ * UTXOs.
  */
 function fixedWeight(inputCount: number, outputCount: number): number {
   return transactionWeight(inputCount, []) - inputCount * INPUT_WEIGHT + 4 * (countSize(outputCount) - countSize(0));

@@ -14,8 +14,8 @@ declare module 'coinselect' {
     readonly script: { readonly length: number };
   }
   /**
-   * If the candidates cannot cover the targets, the result has no `inputs`, and its `fee` is the fee for spending all
-   * candidates.
+   * Selects inputs from `candidates` to pay the outputs in `targets`. If the candidates are not enough, the result has
+   * no `inputs`, and its `fee` is the fee for spending all candidates.
    */
   export default function coinSelect<C extends Candidate>(
     candidates: readonly C[],

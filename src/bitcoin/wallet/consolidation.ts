@@ -34,8 +34,8 @@ export function withSendable(
     maxInputs([...lengths, P2WPKH_SCRIPT_LENGTH]),
   );
   const missingSat = keptSat - (sumOf(utxos) - sumOf(largest));
-  // If the change has to supply part of `keptSat`, make sure that the change is above the dust limit. Dust change would
-  // be added to the fee, leaving less than `keptSat` in the wallet.
+  // The wallet must keep `keptSat`. If the unselected UTXOs fall short of that amount, the change output makes up the
+  // difference. The change must then be above the dust limit, or it would go to the fee and leave the wallet short.
   const changeSat = missingSat > 0n ? missingSat + CHANGE_DUST_SAT : 0n;
   const sendableSat = netSat(largest, lengths, feeratePerKw) - changeSat;
   if (sendableSat <= 0n) return error;
@@ -83,8 +83,8 @@ export function selectMerge(
  */
 function withoutReserve(utxos: readonly Utxo[], reserveSat: Sat): readonly Utxo[] {
   if (reserveSat <= 0n) return utxos;
-  // Set aside the largest UTXOs first. They may exceed `reserveSat`, which is useful because a force close at high
-  // feerates can cost more than that amount.
+  // Set aside the largest UTXOs first. Their total may exceed `reserveSat`. The surplus is useful, because a force
+  // close at high feerates can cost more than `reserveSat`.
   let keptSat = 0n;
   const last = utxos.findIndex(({ amountSat }) => (keptSat += amountSat) >= reserveSat);
   return last < 0 ? [] : utxos.slice(last + 1);

@@ -46,7 +46,9 @@ export interface FeeBumperOptions {
   readonly waitingClose: (txid: DisplayTxid) => PaidTransaction | undefined;
 }
 
-/** A fee bump, with the data needed to bump it again by RBF. */
+/**
+ * A fee bump that we have built. `replaceable` holds the data needed to raise the new transaction's fee later by RBF.
+ */
 export type MadeBump = FeeBump & { readonly replaceable: Replaceable };
 
 /** The original withdrawal that an RBF attempt will replace. */
@@ -57,7 +59,8 @@ interface Old extends OwnTransaction {
 }
 
 /**
- * Builds RBF and CPFP fee bumps, but leaves recording them to the caller. Runs in the caller's database transaction.
+ * Builds RBF and CPFP transactions. The caller must record them in the wallet. All methods run within the caller's
+ * database transaction.
  */
 export class FeeBumper {
   readonly #options: FeeBumperOptions;
@@ -77,8 +80,8 @@ export class FeeBumper {
   }
 
   /**
-   * Describes the package formed by `txid` and its unconfirmed ancestors. The transaction must be unconfirmed, and we
-   * must know its fee (see `#paid`). Otherwise, returns undefined.
+   * Describes the package formed by `txid` and its unconfirmed ancestors. Returns undefined unless `txid` is
+   * unconfirmed and we know its fee (see `#paid`).
    */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined {
     const { store, bumps } = this.#options;
@@ -127,8 +130,8 @@ export class FeeBumper {
     const paying = children.find((child) => this.#onlyPays(child));
     if (paying !== undefined) return this.#bump(paying, feeratePerKw, isByOwner);
     if (free !== undefined) return this.#child(own, { ...free, txid }, feeratePerKw);
-    // The transaction has no spendable output left for CPFP. If a child already spends the change, bump that child
-    // instead. Doing so raises the feerate of the whole package.
+    // `txid` has no free output that a new CPFP transaction could spend. If a child transaction already spends the
+    // change of `txid`, fee-bump the child instead. Doing so raises the feerate of the whole package.
     const [child] = children;
     if (child !== undefined && this.#paid(child) === undefined) {
       const why = `the change of ${txid} is spent by ${child}, which also has inputs from outside this wallet (a splice, for example)`;
@@ -165,7 +168,10 @@ export class FeeBumper {
     return { transaction, feeSat: output.amountSat - valueOf(transaction) };
   }
 
-  /** Returns true if the transaction exists only for CPFP, and can be replaced. */
+  /**
+   * Returns true if `txid` is a pure CPFP transaction that we can replace by RBF. Such a transaction has a single
+   * output, which pays the wallet and is still free to spend.
+   */
   #onlyPays(txid: DisplayTxid): boolean {
     const { bumps, utxos } = this.#options;
     const isOneOutput = bumps.replaceable(txid) !== undefined && this.#paid(txid)?.transaction.outs.length === 1;
@@ -325,7 +331,7 @@ export class FeeBumper {
 interface Replacement {
   readonly utxos: readonly SpendableUtxo[];
   readonly outputs: readonly Payment[];
-  /** The output that would pay for a further fee bump. */
+  /** If we fee-bump this transaction again, the extra fee is deducted from this output. */
   readonly feeOutput: Payment | undefined;
   readonly weight: number;
 }
@@ -333,7 +339,8 @@ interface Replacement {
 type Paid = Pick<OwnTransaction, 'weight' | 'feeSat'>;
 
 /**
- * Returns the extra fee that the transactions together need to reach the feerate. Negative if they exceed the feerate.
+ * Returns the extra fee needed to bring the combined feerate of `transactions` up to `feeratePerKw`. The result is
+ * negative if the transactions already pay more.
  */
 function missingOf(transactions: readonly Paid[], feeratePerKw: number): Sat {
   return transactions.reduce((sum, { weight, feeSat }) => sum + feeFor(weight, feeratePerKw) - feeSat, 0n);

@@ -37,9 +37,9 @@ export function feeReserveSat(anchorChannels: number): Sat {
 /**
  * Returns how much the `maxInputs` largest UTXOs can contribute to fees.
  *
- * We deduct the cost of spending each UTXO. Anybody can send us tiny UTXOs, and after the deduction they add almost
- * nothing. The first `RESERVE_UTXOS` inputs are exempt from the deduction, because the required fee reserve already
- * includes the cost of spending them.
+ * We deduct the cost of spending each UTXO, so that nobody can inflate the result by sending us tiny UTXOs. The first
+ * `RESERVE_UTXOS` inputs are exempt from the deduction, because the required fee reserve already includes the cost of
+ * spending them.
  */
 export function worthForFees(utxos: readonly Amount[], feeratePerKw: number, maxInputs: number): Sat {
   const inputSat = feeFor(INPUT_WEIGHT, feeratePerKw);

@@ -24,7 +24,7 @@ export interface Shortage {
   readonly inputs: readonly { readonly amountSat: Sat; readonly weight: number }[];
   readonly outputs: readonly Payment[];
   readonly feeratePerKw: number;
-  /** An extra fee on top of the fee for the transaction's own weight. */
+  /** An amount to add to the fee that the transaction pays for its own weight. */
   readonly extraFeeSat: Sat;
   readonly minFeeSat?: (weight: number) => Sat;
   readonly needsChange?: boolean;
@@ -53,9 +53,9 @@ export function withFunds(
 }
 
 /**
- * Like `selectFunds`, but protects the fee reserves of zero-fee channels (`singlesSat`). Each of these amounts must
- * remain available within a single UTXO. If we have to spend such a UTXO, the reserved amount comes back as change, and
- * only the rest of the UTXO can go toward the fee.
+ * Like `selectFunds`, but protects the wallet's fee reserve for zero-fee channels. `singlesSat` lists the amount
+ * reserved for each such channel, and each amount must remain available within a single UTXO. If we have to spend a
+ * UTXO that holds a reserved amount, that amount comes back as change. Only the rest of the UTXO can go toward the fee.
  */
 function selectBeside(singlesSat: readonly Sat[], shortage: Shortage, first: Utxo[], others: Utxo[]): AddedFunds {
   const [all, usual] = [[...first, ...others], selectFunds(shortage, first, others)];
@@ -107,8 +107,8 @@ export function selectFunds(shortage: Shortage, first: readonly Utxo[], others: 
 }
 
 /**
- * Returns the fee, change and weight after adding `utxoCount` UTXOs worth `utxosSat`, or undefined if they do not
- * suffice.
+ * Returns the transaction's fee, change and weight after adding `utxoCount` UTXOs with a total value of `utxosSat`.
+ * Returns undefined if those UTXOs are not enough to fund the transaction.
  */
 function complete(shortage: Shortage, utxoCount: number, utxosSat: Sat): Omit<AddedFunds, 'utxos'> | undefined {
   const { inputs, outputs } = shortage;

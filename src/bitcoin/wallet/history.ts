@@ -22,7 +22,7 @@ export interface Movement {
 export interface MovementQuery {
   readonly limit: number;
   readonly offset: number;
-  /** The `next` value of the previous page. */
+  /** The pagination cursor. Pass the `next` field from the previous page of results. */
   readonly cursor?: string | undefined;
   readonly sinceMs?: number | undefined;
   readonly untilMs?: number | undefined;
@@ -142,7 +142,10 @@ export class WalletHistory {
     return this.#database.get<{ coins_sat: Sat | null }>(sql, height, height)?.coins_sat ?? 0n;
   }
 
-  /** Gives a transaction a label, or removes it. Returns false if the wallet does not know the transaction. */
+  /**
+   * Sets a transaction's label, or removes the label if `label` is undefined. Returns false if the wallet does not know
+   * the transaction.
+   */
   setLabel(txid: DisplayTxid, label: string | undefined): boolean {
     if (this.#database.get('SELECT 1 FROM wallet_transactions WHERE txid = ?', txid) === undefined) return false;
     if (label === undefined) this.#database.run('DELETE FROM wallet_labels WHERE txid = ?', txid);

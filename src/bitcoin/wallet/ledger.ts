@@ -65,7 +65,10 @@ export class Ledger {
     this.#store.setTip(block.height, block.hash);
   }
 
-  /** Records the block's wallet transactions. Returns true if that extended the set of watched addresses. */
+  /**
+   * Records each transaction in the block that involves the wallet. Returns true if we started watching more addresses
+   * as a result.
+   */
   #scan(block: Block, mayConflict: boolean): boolean {
     let grew = false;
     for (const [position, transaction] of block.transactions.entries()) {
@@ -78,14 +81,18 @@ export class Ledger {
 
   #disconnect(block: BlockRef): void {
     this.#expect(block.height, block.hash, 0);
-    // A coinbase is valid only in its own block, so neither it nor its descendants can confirm again.
+    // A coinbase transaction is valid only in its own block. Once that block is disconnected, the coinbase and its
+    // descendants cannot confirm in another block, so we delete them.
     for (const txid of this.#store.coinbasesAt(block.height)) this.#delete(txid);
     this.#store.disconnect(block.height);
     this.#resolveConflicts();
     this.#store.setTip(block.height - 1, undefined);
   }
 
-  /** Throws unless the wallet's tip has this `hash` and is at `height - distance`. */
+  /**
+   * Checks that a chain event arrives in order. Throws unless the last block that the wallet processed has the hash
+   * `hash` and the height `height - distance`.
+   */
   #expect(height: number, hash: string, distance: number): void {
     const tip = this.#store.tip();
     if (tip.height === undefined || (height === tip.height + distance && (tip.hash === undefined || hash === tip.hash)))
@@ -113,12 +120,12 @@ export class Ledger {
   }
 
   /**
-   * Resolves conflicts among unconfirmed transactions. For example, a reorg can leave both a sweep and its RBF attempt
-   * unconfirmed.
+   * Resolves conflicts among unconfirmed transactions. For example, after a reorg, both a sweep and its RBF replacement
+   * can be unconfirmed.
    *
-   * The winner is the transaction that entered the unconfirmed set last, because that is the version in the miners'
-   * mempools. A transaction enters the set when we record it, or when a reorg removes it from the chain. The losers and
-   * their descendants stay in the database, in case the winner is later replaced or removed.
+   * The transaction that most recently became unconfirmed wins, because miners have that version in their mempools. A
+   * transaction becomes unconfirmed when we record it, or when a reorg removes it from the chain. The losers and their
+   * descendants stay in the database, in case the winner is later replaced or removed.
    */
   #resolveConflicts(): void {
     this.#store.replaceDisplaced();

@@ -18,7 +18,7 @@ const MAX_BYTES = 65_000;
 export class Parents {
   readonly #database: Database;
 
-  /** The tables must already exist. `WalletStore` creates them. */
+  /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
   }

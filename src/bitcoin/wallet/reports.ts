@@ -26,7 +26,7 @@ export class WalletReports {
     return this.#parts.store.firstHeight();
   }
 
-  /** Returns the wallet's transactions in a block. */
+  /** Returns the wallet's transactions that confirmed at `height`. */
   movementsAt(height: number): BlockMovement[] {
     const { store, addresses, history } = this.#parts;
     const txids = store.txidsAt(height);

@@ -5,12 +5,15 @@ import type { Outpoint } from './records.ts';
 export class ReservationStore {
   readonly #database: Database;
 
-  /** The tables must already exist. `WalletStore` creates them. */
+  /** The database must already contain the wallet's tables, which `WalletStore` creates. */
   constructor(database: Database) {
     this.#database = database;
   }
 
-  /** `changeIndex` is the index of the change address that the transaction uses. */
+  /**
+   * Reserves a UTXO for a transaction under construction. `reference` names the reservation, and `changeIndex` is the
+   * index of that transaction's change address.
+   */
   reserve({ txid, outputIndex }: Outpoint, reference: string, changeIndex: number | undefined): void {
     this.#database.run(
       'INSERT INTO wallet_reservations (txid, output_index, reference, change_index) VALUES (?, ?, ?, ?)',
@@ -29,9 +32,9 @@ export class ReservationStore {
   /**
    * Frees the UTXOs reserved under `reference`.
    *
-   * Also rewinds the next change index, so that the reservation's change address is given out again if nothing else
-   * uses it. Otherwise, abandoned transactions would leave a gap of unused addresses, and a restore from the seed could
-   * miss the funds beyond that gap.
+   * Also rewinds the index of the next change address, so that the reservation's change address can be reused if
+   * nothing else needs it. Without the rewind, abandoned transactions would leave a gap of unused addresses. A restore
+   * from the seed could then miss the funds beyond that gap.
    */
   release(reference: string): void {
     this.#database.run('DELETE FROM wallet_reservations WHERE reference = ?', reference);

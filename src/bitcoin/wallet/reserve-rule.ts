@@ -40,7 +40,10 @@ export class ReserveRule {
   readonly #utxoSet: UtxoSet;
   readonly #bumps: BumpStore;
   readonly #options: ReserveOptions;
-  /** Caches the result of `utxos()` until the wallet's next write, because we check the fee reserve for every HTLC. */
+  /**
+   * Caches the result of `utxos()`, because we check the wallet's fee reserve for every HTLC. The wallet's next write
+   * clears the cache.
+   */
   #utxos: readonly Utxo[] | undefined;
 
   constructor(utxos: UtxoSet, bumps: BumpStore, options: ReserveOptions) {
@@ -98,8 +101,8 @@ export class ReserveRule {
    */
   worthSat(utxos: readonly { readonly amountSat: Sat }[], singlesSat: readonly Sat[] = []): Sat {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
-    // The limit on CPFP inputs depends on our channels' commitment formats. We usually have so few UTXOs that even the
-    // strictest limit is met, and in that case we skip the lookup.
+    // The maximum number of inputs in a CPFP transaction depends on our channels' commitment formats. Look that limit
+    // up only if we have more UTXOs than the strictest format allows. Usually we have fewer.
     const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
     return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
   }

@@ -32,8 +32,8 @@ export interface IndexRange {
 }
 
 /**
- * Returns the range of address indexes that are safe to give out. `paid` lists the address index of each received
- * payment, oldest first.
+ * Returns the range of address indexes that are safe to give out, meaning that a restore from the seed would find
+ * payments to those addresses. `paid` lists the address index of each received payment, oldest first.
  *
  * The range spans only half of the gap limit. The other half is a safety margin, both for deep reorgs and for older
  * wallets that gave out addresses without a limit.

@@ -16,8 +16,8 @@ export class Singles {
   }
 
   /**
-   * Sets `amountSat` aside within one UTXO. Picks the largest UTXO that still has enough unreserved value, or returns
-   * false if there is none.
+   * Sets aside `amountSat` from the value of a single UTXO. Picks the largest UTXO that can cover `amountSat` on top of
+   * the amounts already set aside from it. Returns false if there is no such UTXO.
    */
   keep(amountSat: Sat): boolean {
     if (amountSat === 0n) return true;

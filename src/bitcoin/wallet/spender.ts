@@ -143,8 +143,8 @@ export class Spender {
 
   /**
    * Selects UTXOs for a payment. If possible, leaves enough confirmed UTXOs unspent to cover the wallet's fee reserve.
-   * Otherwise, the reserve ends up in the payment's change output, and cannot fund a fee bump until the payment
-   * confirms.
+   * If that is impossible, the reserved funds end up in the payment's change output, and cannot pay for a fee bump
+   * until the payment confirms.
    */
   #sparingReserve(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const confirmed = this.#options.utxos.confirmed();
@@ -161,9 +161,9 @@ export class Spender {
   }
 
   /**
-   * Selects UTXOs for a payment, while preserving the fee reserve of each zero-fee channel. After the payment, each of
-   * these reserves must still be covered by a single UTXO. If the usual selection breaks this rule, we select again,
-   * and require a change output large enough for all of these reserves.
+   * Selects UTXOs for a payment, while preserving the wallet's fee reserve for zero-fee channels. After the payment,
+   * the amount reserved for each such channel must still be available in a single UTXO. If the usual selection breaks
+   * this rule, we select again, and require a change output large enough for all of the reserved amounts.
    */
   #keepingSingles(outputs: readonly Payment[], feeratePerKw: number, isZeroConf: boolean): Selection {
     const usual = this.#sparingReserve(outputs, feeratePerKw, isZeroConf);
@@ -177,7 +177,10 @@ export class Spender {
     }
   }
 
-  /** Selects UTXOs that leave at least `minSat` of change, by treating the change as one more payment. */
+  /**
+   * Selects enough UTXOs to pay `outputs` and leave at least `minSat` of change. To guarantee the change, we pass it to
+   * coin selection as an extra payment.
+   */
   #withChange(outputs: readonly Payment[], feeratePerKw: number, minSat: Sat, isZeroConf: boolean): Selection {
     const change = { script: new Uint8Array(P2WPKH_SCRIPT_LENGTH), amountSat: minSat };
     const { utxos } = this.#sparingReserve([...outputs, change], feeratePerKw, isZeroConf);
@@ -212,8 +215,9 @@ export class Spender {
     const lengths = outputs.map(({ script }) => script.length);
     const isWithChange = selection.utxos.some(({ blockHeight }) => blockHeight === undefined);
     const countsChange = !isWithChange || reserve.leftSat({ ...selection, feeratePerKw: 0 }) - reserveSat === spareSat;
-    // If the new transaction has an unconfirmed parent with a lower feerate, the new change output does not count
-    // toward the fee reserve. In that case, compute the sendable amount from the confirmed UTXOs alone.
+    // Compute how much the user could send instead, for the error message. The new transaction's change normally counts
+    // toward the wallet's fee reserve. The change does not count if the transaction has an unconfirmed parent with a
+    // lower feerate. In that case, compute the amount from the confirmed UTXOs alone.
     const sendableSat = countsChange
       ? sumOf(outputs) + spareSat
       : netSat(economicalUtxos(utxos.confirmed(), feeratePerKw), lengths, feeratePerKw) - reserveSat;
@@ -244,8 +248,8 @@ export class Spender {
   }
 
   /**
-   * Builds and signs the transaction, and reserves its inputs. Each amount in `reserveSat` is split off the change as
-   * an extra output for the fee reserve.
+   * Builds and signs the transaction, and reserves its inputs. For each amount in `reserveSat`, we create an extra
+   * wallet output and deduct the amount from the change. These outputs become UTXOs for the wallet's fee reserve.
    */
   #complete(
     payments: readonly Payment[],

@@ -1,8 +1,8 @@
 import type { Database } from '../../common/storage/database.ts';
 
 /**
- * A call that used an idempotency key. If `answer` and `failure` are both null, the call is still running or was
- * interrupted by a shutdown.
+ * The stored record of an API call that had an idempotency key. If `answer` (the response) and `failure` are both null,
+ * the call is still running or was interrupted by a shutdown.
  */
 export interface KeyedCall {
   readonly terms: string;

@@ -132,8 +132,8 @@ export class WalletStore {
   }
 
   /**
-   * Permanently records that this node stored the transaction in order to broadcast it. Transactions that we first saw
-   * in a block do not get this mark.
+   * Permanently marks a transaction as one that this node intended to broadcast. Transactions that we first saw in a
+   * block do not get this mark.
    */
   setRecorded(txid: DisplayTxid): void {
     this.#database.run('INSERT OR IGNORE INTO wallet_recorded (txid) VALUES (?)', txid);
@@ -163,7 +163,9 @@ export class WalletStore {
     )?.conflict_height;
   }
 
-  /** Returns true if any transaction is unconfirmed, including conflicted transactions. */
+  /**
+   * Returns true if the wallet has any unconfirmed transaction, even if that transaction was replaced or double-spent.
+   */
   hasUnconfirmed(): boolean {
     return this.#database.get('SELECT 1 FROM wallet_transactions WHERE block_height IS NULL LIMIT 1') !== undefined;
   }
@@ -196,7 +198,10 @@ export class WalletStore {
     );
   }
 
-  /** Counts the transaction and its unconfirmed ancestors. `isOwn` is true if all their inputs belong to the wallet. */
+  /**
+   * Returns the number of unconfirmed ancestors of `txid`, plus one for the transaction itself. `isOwn` is true if all
+   * of these transactions spend only wallet UTXOs.
+   */
   unconfirmedAncestry(txid: DisplayTxid): { readonly count: number; readonly isOwn: boolean } {
     const row = this.#database.get<{ count: number; foreign_count: number }>(
       `WITH RECURSIVE earlier(txid) AS (
@@ -233,14 +238,15 @@ export class WalletStore {
     );
   }
 
-  /** Clears the "replaced" mark that `displace` sets, on all transactions. */
+  /** Undoes `displace` for all transactions, so that none remains marked as replaced by an unconfirmed transaction. */
   replaceDisplaced(): void {
     this.#database.run(`UPDATE wallet_transactions SET conflict_height = NULL WHERE conflict_height = ${DISPLACED}`);
   }
 
   /**
    * Returns each pair of unconfirmed transactions that spend the same output. Ignores transactions already marked as
-   * conflicted. In each pair, `standing` is newer than `rival`. The pairs are sorted by `standing`, newest first.
+   * conflicted. In each pair, `standing` is the txid of the newer transaction, and `rival` is the txid of the older
+   * transaction. The pairs are sorted by `standing`, newest first.
    */
   conflicts(): { readonly standing: string; readonly rival: string }[] {
     return this.#database.all(
@@ -278,8 +284,8 @@ export class WalletStore {
   }
 
   /**
-   * Returns the raw bytes of the unconfirmed transactions, parents before children. Skips a transaction if it is
-   * conflicted or its bytes are not stored.
+   * Returns the raw bytes of the unconfirmed transactions, parents before children. Skips a transaction if it was
+   * replaced or double-spent, or if its bytes are not stored.
    */
   unconfirmedRaw(): Uint8Array[] {
     return this.#database

@@ -13,7 +13,10 @@ export interface WalletBalance {
   /** Confirmed funds that are free to spend. */
   readonly confirmedSat: Sat;
   readonly unconfirmedSat: Sat;
-  /** The full value of the UTXOs reserved for transactions under construction, including any future change. */
+  /**
+   * The total value of the UTXOs that are reserved for transactions under construction. The change that those
+   * transactions will return is not deducted.
+   */
   readonly reservedSat: Sat;
   /** Coinbase outputs with fewer than 100 confirmations. */
   readonly immatureSat: Sat;
@@ -43,11 +46,16 @@ export interface ListedUtxo {
   readonly reserved: boolean;
 }
 
-/** A signed transaction whose inputs are reserved under `reference`. */
+/**
+ * A signed transaction. The wallet has reserved the transaction's inputs, and `reference` identifies that reservation.
+ */
 export interface FundedTransaction {
   readonly transaction: Transaction;
   readonly txid: DisplayTxid;
-  /** The index of each requested output, in the order of the request. */
+  /**
+   * For each requested output, its index in the transaction. The entries have the same order as the outputs in the
+   * request.
+   */
   readonly outputIndexes: readonly number[];
   readonly feeSat: Sat;
   readonly changeSat: Sat;
@@ -113,13 +121,20 @@ export interface WaitingPackage {
    */
   readonly feeratePerKw: number;
   readonly numAncestors: number;
-  /** The unconfirmed ancestors whose own parents are all confirmed. */
+  /**
+   * The oldest generation of the transaction's unconfirmed ancestors. Each of these ancestors spends only confirmed
+   * outputs.
+   */
   readonly firstAncestors: readonly DisplayTxid[];
 }
 
 /** A transaction that fee-bumps another transaction. It is already recorded, and ready to be broadcast. */
 export interface FeeBump {
-  /** `replacement` replaces `bumpedTxid` by RBF (BIP 125). `child` spends the change of `bumpedTxid` for CPFP. */
+  /**
+   * The method of the fee bump:
+   * - `replacement`: the new transaction replaces `bumpedTxid` by RBF (BIP 125).
+   * - `child`: the new transaction spends the change output of `bumpedTxid` (CPFP).
+   */
   readonly kind: 'replacement' | 'child';
   /** The transaction that was actually bumped: either the requested transaction or its last descendant. */
   readonly bumpedTxid: DisplayTxid;
@@ -154,8 +169,8 @@ export interface WalletOptions {
   /** Returns the txids of our unconfirmed zero-conf funding transactions. By default there are none. */
   readonly zeroConfFundingTxids?: () => readonly DisplayTxid[];
   /**
-   * Returns the wallet UTXOs that a peer could still spend, because the peer holds a transaction with our signatures
-   * for them. By default there are none.
+   * Returns the wallet UTXOs that a peer could still spend. We have signed a transaction with these UTXOs as inputs,
+   * and the peer could broadcast that transaction. By default there are no such UTXOs.
    */
   readonly contestedUtxos?: () => readonly Outpoint[];
   /** Returns the change that the wallet receives once its pending dual-funded channels confirm. The default is 0. */
@@ -167,8 +182,8 @@ export interface WalletOptions {
   readonly reserveFeeratePerKw?: () => number;
   /**
    * Returns the unconfirmed mutual close transactions, with their fees. The wallet cannot compute these fees by itself,
-   * even if it receives one of the outputs. A closing transaction spends the funding output, which is not a wallet
-   * UTXO.
+   * even if it receives one of the outputs. It does not know the input amount, because the funding output is not a
+   * wallet UTXO.
    */
   readonly waitingCloses?: () => readonly PaidTransaction[];
   readonly cold?: ColdWallet | undefined;
