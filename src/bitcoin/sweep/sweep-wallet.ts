@@ -128,8 +128,9 @@ export interface SweepWallet {
    */
   abandonTransaction(txid: DisplayTxid): void;
   /**
-   * Returns the total weight and fee of the unconfirmed transaction `txid` and its unconfirmed ancestors. Returns
-   * undefined unless `txid` is unconfirmed and all of its inputs belong to the wallet.
+   * Returns the total weight and fee of the transaction `txid` and its unconfirmed ancestors. Returns undefined unless
+   * `txid` is unconfirmed and the wallet knows its fee. The wallet knows the fee if all inputs are ours, or if the
+   * transaction is a mutual close of one of our channels.
    */
   waitingPackage(txid: DisplayTxid): WaitingPackage | undefined;
   /** Creates and records a CPFP transaction for a wallet transaction, or fee-bumps the existing CPFP transaction. */
