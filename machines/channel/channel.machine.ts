@@ -42,9 +42,11 @@ export const channelMachine = channelSetup.createMachine({
   type: 'parallel',
   on: {
     error: [
-      // The next two guards match `error` messages after which lnd keeps the channel open, so we keep the channel open
-      // too. Other implementations make similar exceptions. Core Lightning and eclair tolerate "internal error". LDK
-      // and eclair tolerate lnd's error about a shutdown with pending HTLCs.
+      // We normally fail the channel when the peer sends an `error`. The next two guards match the exceptions: lnd
+      // sends these errors but keeps the channel open, so we keep it open too. Other implementations make similar
+      // exceptions:
+      // - Core Lightning and eclair tolerate "internal error".
+      // - LDK and eclair tolerate lnd's error about a shutdown with pending HTLCs.
       { guard: 'saysInternalError', actions: ['disconnect', 'dropConnection'] },
       { guard: 'cannotShutDownYet' },
       { actions: 'failOnPeerError' },
@@ -65,9 +67,9 @@ export const channelMachine = channelSetup.createMachine({
         // Handled in every state, since the funding transaction can still confirm after the channel has failed or begun
         // to close.
         fundingDepth: [wrongFunding, { actions: 'noteDepth' }],
-        // We abandon a channel if its funding transaction does not confirm in time. However, we keep a zero-conf
-        // channel if it is still open and we have funds in it, since the opener may yet get the funding transaction
-        // confirmed.
+        // We abandon a channel if its funding transaction does not confirm in time. The exception is a zero-conf
+        // channel that is still open and holds funds of ours. We keep such a channel, since the opener may still get
+        // the funding transaction confirmed.
         fundingTimedOut: {
           guard: and(['isUnconfirmed', or([not('holdsTrustedMoney'), stateIn({ lifecycle: 'failed' }), 'isClosing'])]),
           target: '.abandoned',

@@ -19,9 +19,9 @@ type LaterRegion = 'quiescence' | 'funding';
 export type ChannelStateValue = Omit<Regions, LaterRegion> & Partial<Pick<Regions, LaterRegion>>;
 
 /**
- * Returns the statechart state in the form used by the database and by checkpoints. This form omits the default values
- * `quiescence: 'active'` and `funding: 'single'`. Older journals were written without these two regions. If we included
- * the defaults, replaying those journals would produce different state hashes.
+ * Converts the statechart's state to the form that we store in the database and in checkpoints. This form omits the
+ * `quiescence` and `funding` regions while they have their default values. Older journals were written without these
+ * two regions, so including the default values would change the state hashes when those journals are replayed.
  */
 export function storedValue(value: ChannelStateValue): ChannelStateValue {
   const { quiescence = 'active', funding = 'single', ...others } = value;
@@ -29,8 +29,8 @@ export function storedValue(value: ChannelStateValue): ChannelStateValue {
 }
 
 /**
- * Returns the statechart state with every region present, as the API shows it. If `value` omits a region, the result
- * has that region's initial state.
+ * Fills in any regions that `value` omits, using each region's initial state. The API shows the statechart's state in
+ * this complete form.
  */
 export const wholeValue = (value: ChannelStateValue): Regions => ({
   ...value,
@@ -59,7 +59,7 @@ export function createChannel(data: ChannelData, environment: ChannelEnvironment
 
 /**
  * Restores a channel from a stored snapshot. The channel starts disconnected, since no connection survives a restart.
- * The first event must be `restored`.
+ * The caller must send `restored` as the channel's first event.
  */
 export function restoreChannel({ value, data, htlcs }: ChannelSnapshot, environment: ChannelEnvironment): ChannelActor {
   const connection = value.connection === 'refusing' ? 'refusing' : 'offline';

@@ -17,8 +17,8 @@ export const closingEstimate = { closingFeerate: { guard: 'followsEstimate', act
 /** The peer is connected, and both sides have reestablished the channel. */
 export const online = stateIn({ connection: 'online' });
 
-/** The peer is connected, and this node waits for its channel_reestablish. */
+/** The peer is connected, and we are waiting for the peer's channel_reestablish. */
 export const reestablishing = stateIn({ connection: 'reestablishing' });
 
-/** A splice is being signed. Neither commitment may be updated until that is finished. */
+/** A splice is being signed. Neither commitment may be updated until the signing is finished. */
 export const isSigningSplice = stateIn({ funding: 'signing' });

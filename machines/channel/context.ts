@@ -40,7 +40,7 @@ export function negotiated(data: ChannelData): NegotiatedChannel {
   return data as NegotiatedChannel;
 }
 
-/** Returns the funding outpoint. Throws if the outpoint is still unknown, as it is before funding_created. */
+/** Returns the funding outpoint. Throws if the outpoint is not known yet, for example before funding_created. */
 export function fundingOf(channel: NegotiatedChannel): Funding {
   if (channel.funding === undefined)
     throw new ChannelViolation('funding_unknown', 'expected the funding outpoint to be known');

@@ -15,7 +15,7 @@ import type { Splice, SpliceData } from './splice/splice-data.ts';
 export interface SideParameters {
   readonly dustLimitSatoshis: Sat;
   readonly maxHtlcValueInFlightMsat: Msat;
-  /** The reserve that this side requires the other side to keep. */
+  /** The channel reserve that this side requires the other side to keep. */
   readonly channelReserveSatoshis: Sat;
   readonly htlcMinimumMsat: Msat;
   /** The CSV delay, in blocks, that this side imposes on the other side's `to_local` outputs. */
@@ -50,7 +50,10 @@ export interface ReplacedCommitment {
   readonly feeratePerKw: number;
 }
 
-/** A fulfill or fail of a received HTLC, deferred because quiescence forbids updates. */
+/**
+ * A deferred fulfillment or failure of a received HTLC. The update must wait because the channel is quiescent or is
+ * becoming quiescent.
+ */
 export interface HeldRemoval {
   readonly id: bigint;
   readonly removal: HtlcRemoval;
@@ -92,8 +95,8 @@ export interface ConfirmedCommitment {
   readonly owner: Side;
   readonly commitmentNumber: number;
   /**
-   * The per-commitment point of this commitment. Undefined if the peer owns the commitment and we cannot rebuild that
-   * transaction.
+   * The per-commitment point of this commitment. Undefined if this is the peer's commitment and we cannot rebuild it
+   * from our stored state.
    */
   readonly perCommitmentPoint: Uint8Array | undefined;
   /** The secret with which the peer revoked the commitment. Undefined if the commitment is not revoked. */
@@ -112,7 +115,7 @@ export interface AnnouncementSignatures {
   readonly bitcoinSignature: Uint8Array;
 }
 
-/** Our contribution to the funding transaction of a dual-funded channel, and our share of its fee. */
+/** Our contribution to the funding transaction of a dual-funded channel, and our share of that transaction's fee. */
 export interface DualFunding {
   readonly localContributionSat: Sat;
   readonly localFeeSat: Sat;
@@ -215,8 +218,8 @@ export interface ChannelData extends SpliceData {
   /** The feerate of our latest update_fee, if the peer rejected that update. */
   readonly refusedFeeratePerKw?: number;
   /**
-   * Lists each commitment of the peer that we signed in two versions, at different feerates. The peer can broadcast
-   * either version until it revokes that commitment number.
+   * The peer's commitments for which we signed two versions, at different feerates. The peer can broadcast either
+   * version of such a commitment until it revokes that commitment number.
    */
   readonly replacedCommitments?: readonly ReplacedCommitment[];
   /** HTLC removals that are deferred until quiescence ends. Absent if there are none. */
@@ -256,8 +259,8 @@ export interface ChannelData extends SpliceData {
   /** The progress of a close that uses `option_simple_close`. Absent if no such close has begun. */
   readonly simpleClose?: SimpleClose | undefined;
   /**
-   * The splices that we found on chain after data loss, and had no record of. The first splice spends `funding`, and
-   * each later splice spends an output of the previous splice. Absent if there are none.
+   * The unknown splices that we discovered on chain after data loss. The first splice spends `funding`, and each later
+   * splice spends an output of the previous splice. Absent if there are none.
    */
   readonly foundSplices?: readonly FoundSplice[] | undefined;
   readonly fundingSpend: FundingSpend | undefined;
@@ -298,10 +301,7 @@ export interface SimpleClose {
   readonly signed?: readonly SignedClose[] | undefined;
   /** The peer's earlier shutdown scripts. A transaction that we signed may pay to one of them. */
   readonly formerScripts?: readonly Uint8Array[] | undefined;
-  /**
-   * Set once we have resent closing_sig in response to a duplicate closing_complete. The flag applies only to the
-   * current connection.
-   */
+  /** Set once we have resent closing_sig in response to a duplicate closing_complete on the current connection. */
   readonly hasRepeated?: true | undefined;
 }
 

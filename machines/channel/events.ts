@@ -107,7 +107,7 @@ export type ExternalChannelEvent =
 /** The user requests a mutual close, or a new feerate for a close that is being negotiated. */
 export interface CloseCommand {
   readonly type: 'close';
-  /** If undefined, the script chosen at the channel's creation is used. */
+  /** Our shutdown script. If undefined, we use the script that was chosen when the channel was created. */
   readonly scriptpubkey: Uint8Array | undefined;
   readonly feeratePerKw: number;
   /** True if the user chose the feerate, and false if it is an estimate. */
@@ -170,8 +170,8 @@ export interface FundingSpent {
   /** The depth is 1 when the transaction confirms, and 0 after a reorg removed it. */
   readonly depth: number;
   /**
-   * HTLCs that have already been removed from the channel. We need them if `transaction` is one of the peer's revoked
-   * commitments, because that commitment may have outputs for these HTLCs.
+   * HTLCs that have already been removed from the channel. If `transaction` is one of the peer's revoked commitments,
+   * it may still have outputs for these HTLCs, and we need this list to claim those outputs.
    */
   readonly pastHtlcs?: readonly OutputHtlc[];
 }
@@ -183,8 +183,8 @@ export interface SpliceFound extends FoundSplice {
 }
 
 /**
- * Reports that this output of a `FoundSplice` was spent without our funding key. The output therefore cannot be the
- * channel's new funding output.
+ * Rules out one output of a `FoundSplice` as the channel's new funding output. The output was spent without our funding
+ * key, so it cannot belong to the channel.
  */
 export interface OutputRuledOut extends Funding {
   readonly type: 'outputRuledOut';
@@ -201,8 +201,8 @@ export interface BlockConnected {
   readonly transactions: readonly Uint8Array[];
   /**
    * Set if the node missed this block while offline, and is now catching up before it connects to peers. During
-   * catch-up, an HTLC deadline does not trigger a force close. Our stored state may be stale, in which case we would
-   * broadcast a revoked commitment. We first give the peer a chance to prove that we lost data
+   * catch-up, an HTLC deadline does not trigger a force close: if our stored state were stale, we would broadcast a
+   * revoked commitment. Waiting gives the peer a chance to reconnect and prove that we lost data
    * (BOLT 2, "Message Retransmission").
    */
   readonly wasMissed?: true;

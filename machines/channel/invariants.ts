@@ -2,8 +2,8 @@
  * Checks a channel's invariants after each event in a running node. The invariants are listed in `channel.machine.ts`.
  * No peer can make a check fail, so a failure means a bug in Runnel.
  *
- * The checks ignore any violation that existed before the event. As a result, we can still close a channel whose stored
- * state is already wrong.
+ * The checks ignore any violation that existed before the event. Otherwise a channel whose stored state is already
+ * wrong would fail the checks on every event, and we could not close it.
  */
 import { toMsat, type Msat } from '../../protocols/units.ts';
 import type { HtlcTable } from '../htlc/htlc-table.ts';
@@ -12,8 +12,8 @@ import type { ChannelEffect } from './effects.ts';
 import { hasForceClosed } from './lifecycle.ts';
 
 /**
- * The channel's state before the event, for comparison with the state afterwards. The event mutates the HTLC table in
- * place, so we keep a copy of the table's `settledMsat`.
+ * The channel's state before an event. The invariant checks compare it with the state after the event. Events mutate
+ * the HTLC table in place, so we copy the table's `settledMsat` instead of keeping a reference to the table.
  */
 export interface StateBefore {
   readonly data: ChannelData;
@@ -45,15 +45,15 @@ export function brokenInvariant(
 }
 
 /**
- * Returns the capacity minus the sum of both balances. The result should always be 0, even with pending HTLCs, because
- * their amounts are not deducted from these balances.
+ * Returns the capacity minus the sum of both balances. The result should always be 0. This holds even while HTLCs are
+ * pending, because the stored balances still include the amounts of those HTLCs.
  */
 export const unownedMsat = ({ fundingSatoshis, toLocalMsat, toRemoteMsat }: ChannelData): Msat =>
   toMsat(fundingSatoshis) - toLocalMsat - toRemoteMsat;
 
 /**
- * Returns whether the stored balances are meaningful. They are meaningless before the peer's first signature, and in a
- * channel that was rebuilt from a backup.
+ * Returns whether the stored balances are meaningful. They are meaningless if the peer has not yet signed our first
+ * commitment, or if the channel was rebuilt from a backup.
  */
 const hasBalances = ({ localSignatures, isRecovered }: ChannelData): boolean =>
   localSignatures !== undefined && !isRecovered;

@@ -21,8 +21,9 @@ export const lifecycleOf = ({ lifecycle }: Pick<ChannelStateValue, 'lifecycle'>)
   (typeof lifecycle === 'string' ? lifecycle : Object.keys(lifecycle)[0]) as Lifecycle;
 
 /**
- * Maps each lifecycle state to the groups that it belongs to. Each group is documented at its predicate below, such as
- * `isPendingOpen`. The table is keyed by state so that the compiler requires an entry for any new state.
+ * Maps each lifecycle state to the groups that it belongs to. Each group has a documented predicate below: for example,
+ * `isPendingOpen` tests for the group `pendingOpen`. The table is keyed by state so that the compiler requires an entry
+ * for any new state.
  */
 const GROUPS = {
   opening: ['pendingOpen', 'beforeClose'],
@@ -71,9 +72,9 @@ export const hasClosingTransaction = group('closingTransaction');
 export const hasCommitments = group('commitments');
 
 /**
- * Returns whether we can rely on the funding output, which is true in two cases:
- * - The output is confirmed and spendable.
- * - The channel is zero-conf, and its unconfirmed funding transaction has not gone missing.
+ * Returns whether we can rely on the funding output. We can in either of these cases:
+ * - The output is confirmed, and is not an immature coinbase output.
+ * - The channel is zero-conf, and its unconfirmed funding transaction has not been reported missing from the mempool.
  */
 export const isFunded = ({ data: { confirmation }, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean =>
   confirmation === undefined ? value.announcement === 'trusted' : !isImmature(confirmation);
@@ -94,12 +95,12 @@ export const closingStateOf = ({ lifecycle }: ChannelStateValue): ClosingState =
 /**
  * Returns whether we are trying to get our own commitment confirmed. We do so in these cases:
  * - We force closed the channel.
- * - A reorg removed the peer's commitment. That commitment might not confirm again before its HTLCs expire.
+ * - A reorg removed the peer's commitment. We cannot rely on that commitment to confirm again before its HTLCs expire.
  * - A reorg removed a revoked zero-fee commitment. That commitment pays no fee, so it will never confirm again by
  *   itself.
  *
- * The result is false while the funding transaction is unconfirmed. The funding transaction might not even exist, in
- * which case fee-bumping our commitment would be pointless.
+ * The result is false while the funding transaction is unconfirmed. An unconfirmed funding transaction might not even
+ * exist, and then fee-bumping our commitment would be pointless.
  */
 export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' | 'value'>): boolean {
   const ending = closingStateOf(value);
@@ -115,15 +116,18 @@ export function awaitsCommitment({ data, value }: Pick<ChannelSnapshot, 'data' |
 /** If a channel fails with one of these codes, we do not broadcast our commitment. */
 const PASSIVE_FAILURES: ReadonlySet<string> = new Set(['funding_spent', 'fallen_behind', 'data_lost']);
 
-/** Returns whether we broadcast our commitment when the channel failed. A different commitment may have confirmed. */
+/**
+ * Returns whether the channel has failed and we have broadcast our commitment. The result stays true even if a
+ * different commitment confirms.
+ */
 export const hasForceClosed = ({ failure, localSignatures }: ChannelData): boolean =>
   failure !== undefined && localSignatures !== undefined && !PASSIVE_FAILURES.has(failure.code);
 
 /**
- * Returns whether the confirmed commitment is one of our own revoked commitments. We must infer this, because the
- * statechart assumes that every revoked commitment is the peer's. If the commitment is actually ours, the statechart
- * finds no output to claim, except perhaps an anchor. We therefore return true if the commitment is revoked and has no
- * claimable outputs apart from anchors.
+ * Returns whether the confirmed commitment is one of our own revoked commitments. The statechart does not record this
+ * case, because it treats every revoked commitment as the peer's. However, if the commitment is actually ours, the
+ * statechart finds no output to claim, except perhaps an anchor. We therefore conclude that a revoked commitment is
+ * ours if it has no claimable outputs apart from anchors.
  */
 export const isOwnRevoked = ({ ending, outputs }: ChannelData): boolean =>
   ending?.perCommitmentSecret !== undefined && outputs.every(({ kind }) => kind === 'anchor' || kind === 'no_output');

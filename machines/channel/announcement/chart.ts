@@ -32,8 +32,8 @@ const spliced = { guard: stateIn({ funding: 'locked' }), target: 'shallow' } as 
 const meetsSplice = or([and(['isQuiescing', 'knowsSplicing']), 'hasLockedSplice', spliced.guard]);
 
 /**
- * Stores announcement_signatures that arrive before we are ready to announce. The peer may see the required
- * confirmations before we do (BOLT 7, "The announcement_signatures Message").
+ * Stores the peer's announcement_signatures if the message arrives before we are ready to announce. This can happen
+ * because the peer may see the required confirmations before we do (BOLT 7, "The announcement_signatures Message").
  */
 const earlySignatures = { announcement_signatures: [otherFunding, { actions: 'keepAnnouncement' }] } as const;
 

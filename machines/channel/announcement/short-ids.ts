@@ -1,7 +1,9 @@
 /**
- * A channel has up to three short channel ids: the real id, our alias and the peer's alias. The real id locates the
- * funding output in the chain. When a node forwards an HTLC, it recognizes its own alias as the outgoing channel in the
- * onion (BOLT 2, "The channel_ready Message"). The functions in this file choose the right id for each purpose.
+ * Chooses the right short channel id for each purpose. A channel has up to three such ids
+ * (BOLT 2, "The channel_ready Message"):
+ * - The real id locates the funding output in the chain.
+ * - Our alias identifies the channel when an onion asks us to forward an HTLC to the peer.
+ * - The peer's alias identifies the channel when an onion asks the peer to forward an HTLC to us.
  */
 import type { ChannelData } from '../data.ts';
 import { hasVariation } from '../opening/channel-type.ts';

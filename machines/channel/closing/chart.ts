@@ -14,8 +14,9 @@ export const repeatedShutdown = { shutdown: [refuse, { actions: 'receiveShutdown
  * Accepts a premature closing_signed if the only pending update is the peer's update_fee.
  *
  * Core Lightning 26.06 sends closing_signed as soon as we have acknowledged its last update_fee with revoke_and_ack.
- * Core Lightning should first wait for our commitment_signed (BOLT 2, "Legacy Closing Negotiation: closing_signed"),
- * but instead rejects our commitment_signed when it arrives.
+ * This is too early: the specification requires it to wait for our commitment_signed
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). When our commitment_signed does arrive, Core Lightning
+ * rejects it.
  *
  * We can safely negotiate the close anyway. Our commitment_signed would only change the commitment's feerate, and the
  * mutual close makes the commitment obsolete.

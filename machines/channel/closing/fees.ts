@@ -58,9 +58,9 @@ export function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The most that we, as the opener, will pay on top of our preferred closing fee in order to reach an agreement. Paying
- * this extra amount is still cheaper than any force close. We need a cap because the accepter pays no fee, and so may
- * pick the top of our `fee_range`, as LDK does.
+ * The maximum that we, as the opener, pay on top of our preferred closing fee in order to reach an agreement. Paying
+ * this extra amount is still cheaper than any force close. We need a cap because the accepter does not pay the fee, and
+ * therefore loses nothing by picking the highest fee in our `fee_range`. LDK does exactly that.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
@@ -81,9 +81,11 @@ export function acceptableFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Returns the range of possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's
- * balance is dust, we lower the maximum fee so that the opener's output is not trimmed too. The opener's output must be
- * strictly above the dust limit, since LDK omits an output that is exactly at the limit.
+ * Returns the range of possible closing fees, from the minimum relay fee up to the opener's balance.
+ *
+ * If the accepter's balance is dust, the opener's output is the transaction's only output. In that case we lower the
+ * maximum fee to keep this output strictly above the dust limit. Reaching the limit is not enough, since LDK omits an
+ * output that is exactly at the limit.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { openerSat, accepterSat } = balancesOf(channel);
@@ -154,8 +156,9 @@ export function answerClosing(channel: NegotiatedChannel, message: MessageOf<'cl
  * Returns how far our next proposal moves towards the peer's fee. The new fee must lie strictly between our last
  * proposal and the peer's last proposal (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  *
- * We move by only 5% of `distance`, to give the peer enough rounds to approach our fee. For example, lnd moves by 10%
- * per round, and accepts our fee once the two fees are within 30% of each other.
+ * We move by only 5% of `distance`. Small steps prolong the negotiation, which gives the peer more rounds in which to
+ * approach our fee. For example, lnd moves by 10% per round, and accepts our fee once the two fees are within 30% of
+ * each other.
  */
 function stepTo(distance: Sat): Sat {
   const step = distance / 20n;

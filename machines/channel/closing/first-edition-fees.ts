@@ -10,8 +10,9 @@ import type { ClosingAnswer, ClosingRules } from './fees.ts';
 import { closingAtLimit, remoteScript } from './transaction.ts';
 
 /**
- * The mutual close fee rules from edition 1, the first version of our channel rules (see `ChannelPolicy.edition`). We
- * keep these rules only for replaying older journals, because a replay must reproduce the signed messages exactly.
+ * The rules for the fee of a mutual close, as they were in edition 1 of our channel rules (see
+ * `ChannelPolicy.edition`). We keep them only for replaying older journals, because a replay must reproduce the signed
+ * messages exactly.
  */
 export const firstClosingRules: ClosingRules = {
   idealFee: idealClosingFee,
@@ -26,9 +27,9 @@ function idealClosingFee(channel: NegotiatedChannel): Sat {
 }
 
 /**
- * The most that we, as the opener, will pay on top of our preferred closing fee in order to reach an agreement. Paying
- * this extra amount is still cheaper than any force close. We need a cap because the accepter pays no fee, and so may
- * pick the top of our `fee_range`, as LDK does.
+ * The maximum that we, as the opener, pay on top of our preferred closing fee in order to reach an agreement. Paying
+ * this extra amount is still cheaper than any force close. We need a cap because the accepter does not pay the fee, and
+ * therefore loses nothing by picking the highest fee in our `fee_range`. LDK does exactly that.
  */
 const MAX_EXTRA_FEE_SAT = 1_000n;
 
@@ -47,8 +48,8 @@ function acceptableFees(channel: NegotiatedChannel): FeeRange {
 
 /**
  * Returns the range of possible closing fees, from the minimum relay fee up to the opener's balance. If the accepter's
- * balance is dust, we lower the maximum fee so that the opener's output is not trimmed too. The closing transaction
- * would otherwise have no outputs.
+ * balance is dust, the opener's output is the transaction's only output. In that case we lower the maximum fee, so that
+ * this output is not trimmed as well.
  */
 function possibleFees(channel: NegotiatedChannel): FeeRange {
   const { isOpener, toLocalMsat, toRemoteMsat, local, remote } = channel;
@@ -60,8 +61,8 @@ function possibleFees(channel: NegotiatedChannel): FeeRange {
 }
 
 /**
- * Decides how to respond to the peer's closing fee, following the receiver's requirements in order (BOLT 2, "Legacy
- * Closing Negotiation: closing_signed").
+ * Decides how to respond to the peer's closing fee. The checks are in the same order as the specification's
+ * requirements for the receiving node (BOLT 2, "Legacy Closing Negotiation: closing_signed").
  */
 function answerClosing(channel: NegotiatedChannel, message: MessageOf<'closing_signed'>): ClosingAnswer {
   const { feeSatoshis, feeRange: theirs } = message;

@@ -18,9 +18,9 @@ import { remoteScript, withRemoteScript } from './transaction.ts';
 export const MAX_FORMER_SCRIPTS = 20;
 
 /**
- * Checks the peer's shutdown script. It must have an allowed form, and match the upfront shutdown script if there is
- * one. Only `option_simple_close` allows an `OP_RETURN`, or a change of script during the close (BOLT 2, "Closing
- * Initiation: shutdown").
+ * Checks the peer's shutdown script (BOLT 2, "Closing Initiation: shutdown"). The script must have an allowed form, and
+ * must match the peer's upfront shutdown script if there is one. Unless `option_simple_close` was negotiated, the peer
+ * may neither use an `OP_RETURN` script nor change its script during the close.
  */
 export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8Array): Verdict {
   const committed = channel.remote.upfrontShutdownScript;
@@ -43,9 +43,9 @@ export function remoteScriptViolation(channel: NegotiatedChannel, script: Uint8A
 /**
  * Returns the shutdown script that the peer must keep using, or undefined if the peer may switch to `script`.
  *
- * Once a simple close has begun, we allow a switch even if the current connection lacks `option_simple_close`. The
- * reason is that the peer may already have switched on an earlier connection, in a closing_complete that never reached
- * us.
+ * Once a close under `option_simple_close` has begun, we allow a new script even if that feature was not negotiated on
+ * the current connection. The peer may already have changed its script on an earlier connection, in a closing_complete
+ * that never reached us.
  */
 function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array | undefined {
   const { simpleClose, agreedClosing, remoteShutdownScript } = channel;
@@ -59,9 +59,10 @@ function boundScript(channel: NegotiatedChannel, script: Uint8Array): Uint8Array
 /** Checks the signature first, then the fee (BOLT 2, "Legacy Closing Negotiation: closing_signed"). */
 function closingViolation({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Verdict {
   const channel = negotiated(data);
-  // We refuse a legacy close to an OP_RETURN script. The peer may have chosen such a script on an earlier connection
-  // that had `option_simple_close`. A legacy closing transaction would burn the peer's balance in that output, so
-  // bitcoind would refuse to broadcast it (`maxburnamount`).
+  // We refuse a legacy close (`closing_signed`) if the peer's shutdown script is an OP_RETURN. The peer may have chosen
+  // that script on an earlier connection, when `option_simple_close` was negotiated. A legacy closing transaction would
+  // burn the peer's balance in the OP_RETURN output, and bitcoind would refuse to broadcast the transaction
+  // (`maxburnamount`).
   if (isOpReturnScript(remoteScript(channel)))
     return new ChannelViolation('shutdown_script', 'expected closing_complete, since the script is an OP_RETURN');
   const rules = closingRules(environment.policy);

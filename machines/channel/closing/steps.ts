@@ -25,9 +25,10 @@ function receiveShutdown({ data }: ChannelContext, message: MessageOf<'shutdown'
 }
 
 /**
- * If we are the opener, proposes our preferred fee and our `fee_range`
- * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We do not repeat a rejected proposal. Some peers disconnect
- * every time they reject a proposal, which would disrupt our other channels with the same peer.
+ * Starts the closing fee negotiation if we are the opener, by proposing our preferred fee and our `fee_range`
+ * (BOLT 2, "Legacy Closing Negotiation: closing_signed"). We send nothing if the peer has already rejected this
+ * feerate. Some peers disconnect every time they reject a proposal, so repeating the proposal would disrupt our other
+ * channels with that peer.
  */
 function openNegotiation({ data, environment }: ChannelContext): Step {
   const { feeratePerKw, refusedFeeratePerKw } = data.closing;
@@ -45,7 +46,7 @@ const noteRefusedFee = ({ data: { closing } }: ChannelContext): Step => ({
   data: { closing: { ...closing, refusedFeeratePerKw: closing.feeratePerKw } },
 });
 
-/** Sends our counterproposal, or a warning that no fee is acceptable to both sides. */
+/** Sends our counterproposal for the closing fee. If no fee is acceptable to both sides, sends a warning instead. */
 function counterFee({ data, environment }: ChannelContext, message: MessageOf<'closing_signed'>): Step {
   const noted = { ...data, closing: { ...data.closing, remoteFeeSatoshis: message.feeSatoshis } };
   const answer = closingRules(environment.policy).answer(negotiated(data), message);

@@ -27,9 +27,9 @@ export function withRemoteScript(data: ChannelData, script: Uint8Array): Partial
  * known, and no HTLC may be pending.
  *
  * According to the specification, each signer omits the outputs below its own dust limit
- * (BOLT 3, "Legacy Closing Transaction"). When we sign, we use the higher of the two dust limits instead. This is for
- * compatibility with lnd, Core Lightning and eclair: when they verify our signature, they trim their output by their
- * own dust limit rather than ours.
+ * (BOLT 3, "Legacy Closing Transaction"). When we sign, we use the higher of the two dust limits instead, for
+ * compatibility with lnd, Core Lightning and eclair. When such a peer rebuilds the transaction to verify our signature,
+ * it applies its own dust limit to its output, rather than our limit.
  */
 export function closingRequest(channel: NegotiatedChannel, feeSatoshis: Sat, signer: Side): ClosingRequest {
   const dustLimitSatoshis = closingDustLimit(channel);

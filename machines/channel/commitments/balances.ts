@@ -142,7 +142,7 @@ export interface AffordabilityOptions {
   readonly feeratePerKw?: number;
   /** The number of additional HTLC outputs to include in the fee. */
   readonly spareHtlcs?: number;
-  /** Returns true for a group of HTLCs if their outputs should not count towards the commitment fee. */
+  /** Returns whether to leave the outputs of the given HTLCs out of the commitment fee calculation. */
   readonly isFree?: (htlcs: Readonly<StateSums>) => boolean;
 }
 
@@ -211,9 +211,9 @@ export function isFull(channel: NegotiatedChannel, htlcs: HtlcRows, side: Side):
  * Returns the amount of the largest HTLC that `side` can afford, or 0 if it cannot afford any. `max_accepted_htlcs` is
  * ignored.
  *
- * The amount is `side`'s balance minus its reserve, capped by the in-flight limit. If `side` is the opener, it must
- * also keep a fee spike buffer (see `offerViolation`). While a splice is pending, we compute the amount for each
- * funding output and return the lowest.
+ * The amount is `side`'s balance minus its channel reserve, but no more than the in-flight limit allows. If `side` is
+ * the opener, we also deduct a fee spike buffer (see `offerViolation`). While a splice is pending, we compute the
+ * amount for each funding output and return the lowest.
  */
 export const affordableMsat = (channel: NegotiatedChannel, htlcs: HtlcRows, side: Side): Msat =>
   onEachFunding(channel)

@@ -46,13 +46,13 @@ export const remoteCommitment = channelSetup.createStateConfig({
 });
 
 /**
- * True if the `localCommitment` region should handle the peer's commitment_signed. While a splice is being signed or
- * aborted, the `funding` region normally handles the message instead.
+ * True if the statechart's `localCommitment` region should handle the peer's commitment_signed. While a splice is being
+ * signed or aborted, the `funding` region normally handles the message instead.
  *
- * As an exception, `localCommitment` must accept signatures during an abort in this scenario:
- * 1. The peer's channel_reestablish names a splice that we do not know, so we send tx_abort.
- * 2. Meanwhile, the peer learns that we locked a different splice, and drops the splice that it named.
- * 3. The peer is now free to sign ordinary updates, and does so before our tx_abort arrives.
+ * There is one scenario in which `localCommitment` must accept a commitment_signed during an abort:
+ * 1. The peer's channel_reestablish names splice A. We do not know splice A, so we send tx_abort.
+ * 2. Meanwhile, the peer learns that we have locked splice B, and drops splice A.
+ * 3. The peer is now free to sign ordinary updates, and sends commitment_signed before it receives our tx_abort.
  */
 const takesSignatures = and([
   'takesUpdates',

@@ -76,9 +76,9 @@ const derived = new WeakMap<Uint8Array, { owner: Basepoints; counterparty: Basep
 
 function keysAt(channel: ChannelData, point: Uint8Array, owner: Basepoints, counterparty: Basepoints): CommitmentKeys {
   const known = derived.get(point);
-  // To validate the cache entry, compare the basepoints inside `owner` and `counterparty` rather than the objects
-  // themselves. Each pending splice has its own copies of the two objects, so comparing by object identity would cause
-  // a cache miss.
+  // Check that the cached keys were derived from the same basepoints. We compare the HTLC basepoints, rather than the
+  // `owner` and `counterparty` objects that contain them. Each pending splice has its own copies of those two objects,
+  // so comparing the objects by identity would cause needless cache misses.
   if (
     known?.owner.htlcBasepoint === owner.htlcBasepoint &&
     known.counterparty.htlcBasepoint === counterparty.htlcBasepoint

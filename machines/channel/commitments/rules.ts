@@ -23,15 +23,18 @@ function commitmentViolation(
 ): Verdict {
   const attempt = attemptsOf(data).at(-1);
   const isFirst = attempt !== undefined && attempt.localSignatures === undefined;
-  // We reject commitment updates before channel_ready. The funding transaction may have several RBF attempts, and an
-  // update would be signed for only one of them. If a different attempt confirmed, we would have no valid commitment.
+  // We reject commitment updates before channel_ready. Until then, a dual-funded channel's funding transaction may have
+  // several RBF attempts, and the new commitment would be signed for only one of them. If a different attempt
+  // confirmed, we would have no valid commitment.
   if (isDualFundingPending(data) ? !isFirst : data.remoteNextPoint === undefined) {
     return new ChannelViolation('commitment_before_ready', 'expected channel_ready before the first commitment_signed');
   }
-  // Both sides have locked a splice, but we cannot switch to the new funding output until the peer answers our
-  // tx_abort. In the meantime we need signatures for every stored funding output, so we cannot accept a signature for
-  // the locked splice alone. We warn and disconnect instead. After disconnecting, we no longer wait for the peer's
-  // tx_abort and can complete the splice.
+  // Reject commitment_signed if both sides have locked a splice, but we have not switched to its funding output yet.
+  // The switch is delayed while we wait for the peer to answer our tx_abort. Until the switch, we need signatures for
+  // every stored funding output, whereas the peer signs only for the locked splice.
+  //
+  // The rejection sends a warning and disconnects. Disconnecting ends our wait for the peer's tx_abort, so we can then
+  // complete the splice.
   if (lockedSplice(data) !== undefined)
     return new ChannelViolation('splice_abort_unanswered', 'expected tx_abort before a signature on the locked splice');
   if (isFirst) {
@@ -42,18 +45,19 @@ function commitmentViolation(
   }
   if (data.commitmentBatch !== undefined && message.fundingTxid === undefined)
     return new ChannelViolation('batch_funding_txid', 'expected funding_txid in each message of a batch', 'error');
-  // Limit the number of HTLC signatures in a batched message, so that the peer cannot make us store oversized messages.
-  // Signature verification does not prevent that: we store each message before verifying it, and we never verify a
-  // message for an obsolete funding output.
+  // Limit the number of HTLC signatures in a batched commitment_signed, so that the peer cannot make us store oversized
+  // messages. We cannot rely on signature verification to reject such messages. We store each message of a batch before
+  // verifying it, and if a message is for an obsolete funding output, we never verify it at all.
   const { length } = message.htlcSignatures;
   if (data.commitmentBatch !== undefined && length > htlcs.size)
     return new ChannelViolation('batch_signatures', `expected at most ${htlcs.size} HTLC signatures, got ${length}`);
   if (isBatchIncomplete(data)) return undefined;
   return violationOnAnyFunding(data, (channel) => {
     const signed = signaturesFor(data, message, channel.funding);
-    // The peer has sent splice_locked, but a reorg has since undone the splice's confirmations. The peer now signs only
-    // for that splice, while we still need signatures for the other funding outputs. The peer is not at fault, so we
-    // send a warning instead of failing the channel. The peer will retransmit its commitment_signed after reconnecting.
+    // Signatures can be missing if the peer has sent splice_locked, and a reorg has since undone the splice's
+    // confirmations. The peer then signs only for that splice, while we still need signatures for the other funding
+    // outputs. The peer is not at fault, so we send a warning instead of failing the channel. The peer will retransmit
+    // its commitment_signed after reconnecting.
     if (signed === undefined && hasDeferredLock(data))
       return new ChannelViolation(
         'splice_removed',
@@ -135,8 +139,9 @@ const hasUpdatesToReceive = ({ data, htlcs }: ChannelContext): boolean =>
 const isDrained = ({ data, htlcs }: ChannelContext): boolean => htlcs.size === 0 && data.feeUpdates.length === 0;
 
 /**
- * Returns whether the only pending update is the peer's update_fee, and only the peer's revoke_and_ack is needed to
- * complete that update.
+ * Returns whether both of these conditions hold:
+ * - The only pending update is the peer's update_fee.
+ * - That update will be complete as soon as we receive the peer's revoke_and_ack.
  */
 const lacksOnlyFeerate = (context: ChannelContext): boolean =>
   !context.data.isOpener &&

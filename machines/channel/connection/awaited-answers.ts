@@ -25,8 +25,8 @@ export function awaitedAnswers(
   return {
     ...(mayUpdate && typeof remoteCommitment === 'object' && { revoke_and_ack: data.remoteRevocations }),
     ...(localCommitment !== 'current' && { commitment_signed: data.localCommitmentNumber }),
-    // We expect a reply to our shutdown only once no HTLCs are pending. Before version 0.18, lnd discards a shutdown if
-    // HTLCs are pending, and waits for us to send it again.
+    // While HTLCs are pending, we do not expect the peer to reply to our shutdown. The reason is that lnd before
+    // version 0.18 discards a shutdown if HTLCs are pending, and waits for us to send the message again.
     ...(((isShutdownSent && !hasHtlcs) || signing === 'resuming') && { shutdown: 0 }),
     ...(signing === 'ready' && data.isOpener && data.simpleClose?.pays !== true && { closing_complete: 0 }),
     ...(isProposed && { closing_sig: closesOf(data, 'local').length }),

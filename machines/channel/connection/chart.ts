@@ -3,9 +3,9 @@ import { refuse } from '../chart-parts.ts';
 import { channelSetup } from '../setup.ts';
 
 /**
- * These events end normal operation and move the connection to the `refusing` state. In that state we only repeat our
- * `error`, and ignore the peer's updates. Responding to an update could revoke our commitment, which may already be on
- * chain (BOLT 5).
+ * These events end normal operation and move the `connection` region to the `refusing` state. In that state we ignore
+ * the peer's updates, and only repeat our `error`. If we processed an update, we might revoke a commitment that we have
+ * already broadcast (BOLT 5).
  */
 const refusals = {
   fail: { target: 'refusing', actions: 'rollBackUnsigned' },
@@ -14,9 +14,9 @@ const refusals = {
 } as const;
 
 /**
- * Disconnects if a message from the peer is overdue. On reconnecting, the peer must retransmit the missing message
- * (BOLT 2, "Message Retransmission"). Stuck HTLCs can then resolve long before their deadlines would make us force
- * close.
+ * Disconnects if a message from the peer is overdue. After reconnecting, the peer must retransmit the missing message
+ * (BOLT 2, "Message Retransmission"). This lets stuck HTLCs resolve long before they reach their deadlines, at which
+ * point we would have to force close.
  */
 const overdue = {
   answerOverdue: { guard: not('isProposalOverdue'), actions: ['disconnect', 'dropConnection'] },
@@ -72,9 +72,9 @@ export const connection = channelSetup.createStateConfig({
         'channel_reestablish, which a peer may send if it has not seen the confirmation yet. ' +
         '(BOLT 2, "Message Retransmission")',
       on: {
-        // We send nothing unless the peer sends channel_reestablish first, because the peer may have seen the close
-        // confirm too. In that case, Core Lightning would answer our channel_reestablish with an error, and would
-        // disconnect if we sent any other message.
+        // We send nothing unless the peer sends channel_reestablish first. The closing transaction is confirmed, and
+        // the peer may already know that. Once Core Lightning has seen the confirmation, it answers channel_reestablish
+        // with an error, and disconnects on any other message for this channel.
         message: [{ guard: 'isReestablish', target: 'reestablishing', actions: ['sendReestablish', 'deliver'] }, {}],
         disconnected: 'offline',
         restored: { target: 'offline', actions: 'repeatNotices' },
@@ -113,8 +113,9 @@ export const connection = channelSetup.createStateConfig({
         '(BOLT 2, "Message Retransmission")',
       on: {
         connected: [
-          // Send nothing when the peer connects. The close is confirmed, so the peer does not need our error, and some
-          // nodes disconnect on any error. We send the error only if the peer later sends channel_reestablish.
+          // If the close is already confirmed, send nothing when the peer connects. The peer no longer needs our
+          // `error` message, and some nodes disconnect on any `error`. We send the `error` only if the peer later sends
+          // channel_reestablish.
           { guard: 'isClosing' },
           { guard: and(['isFirstEdition', 'hasChannelId']), actions: ['sendReestablish', 'repeatError'] },
           { guard: and(['hasChannelId', stateIn({ lifecycle: 'fallenBehind' })]), actions: 'askToClose' },

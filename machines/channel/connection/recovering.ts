@@ -8,11 +8,11 @@ import { isDualFundingPending } from '../splice/attempts.ts';
 import { onFirstFunding } from '../splice/funding-views.ts';
 
 /**
- * The static backup of a funded channel. The backup never changes and contains no secrets. With the backup and the
- * seed, we can find any of the peer's commitments on chain and sweep our funds from the `to_remote` output.
+ * The static backup of a funded channel. The backup contains no secrets, and payments do not change it. With the backup
+ * and the seed, we can find any of the peer's commitments on chain and sweep our funds from the `to_remote` output.
  *
- * If `seeksFunding` is set, the funding transaction is not final. The outpoint and amounts describe one RBF attempt,
- * but a different attempt may confirm.
+ * If `seeksFunding` is set, the funding transaction is not final. The backup's outpoint and amounts then describe one
+ * RBF attempt, but a different attempt may confirm.
  */
 export interface StaticChannel extends Pick<
   ChannelData,
@@ -38,8 +38,8 @@ export const isStatic = (data: ChannelData): boolean =>
   isDualFundingPending(data) ? signedOpenings(data).length > 0 : data.funding !== undefined;
 
 /**
- * Returns the channel's static backup, or undefined if the channel does not need a backup yet (see `isStatic`). Splices
- * do not change the backup.
+ * Returns the channel's static backup, or undefined if the channel does not need a backup yet (see `isStatic`). The
+ * backup describes the original funding output, so splices do not change the backup.
  */
 export function staticChannelOf(channel: ChannelData): StaticChannel | undefined {
   const data = onFirstFunding(channel);
@@ -51,9 +51,9 @@ export function staticChannelOf(channel: ChannelData): StaticChannel | undefined
     openedAtHeight: data.openedAtHeight,
     remoteNodeId: data.remoteNodeId,
     announce: data.announce,
-    // We back up only the commitment format (anchors or zero-fee), not the full channel type. The format is enough to
-    // restore the channel. This also lets us omit the `channelType` field for anchor channels, which matters because
-    // earlier versions of Runnel reject a backup that contains an unknown field.
+    // We back up only the commitment format (anchors or zero-fee), because restoring the channel does not need the rest
+    // of the channel type. As a result, the backup of an anchor channel has no `channelType` field. Earlier versions of
+    // Runnel do not know that field, and would reject a backup that contained it.
     ...variedType([], formatOf(data)),
     ...(data.dualFunding && { dualFunding: data.dualFunding }),
     ...((isDualFundingPending(data) || data.seeksFunding === true) && { seeksFunding: true }),
@@ -84,8 +84,8 @@ const recovered: ChannelFailure = {
 };
 
 /**
- * Returns the data of a channel that was rebuilt from a backup. The first event must be `recover`. The channel's
- * balances and commitments are unknown, so this node has nothing to broadcast.
+ * Rebuilds a channel's data from a static backup. The caller must send `recover` as the channel's first event. The
+ * backup contains no balances or commitments, so we cannot force close the rebuilt channel.
  */
 export function recoveredChannelData(
   { local, remote, funding, shortChannelId, localShutdownScript, ...channel }: StaticChannel,

@@ -105,8 +105,9 @@ const mayPrecedeReestablish = (type: Message['type'], policy: ChannelPolicy): bo
   (type === 'channel_ready' && !isFirstEdition(policy));
 
 /**
- * Returns whether the event is an `error` whose message is exactly `text`. We use this check to recognize the errors
- * after which lnd keeps the channel open. The result is always false until the channel has a signed commitment.
+ * Returns whether the event is an `error` whose message is exactly `text`. Callers use this function to recognize
+ * errors that lnd sends without closing the channel. The result is always false until the peer has signed our first
+ * commitment.
  */
 const keepsChannel = ({ data, environment }: ChannelContext, event: ChannelEvent, text: string): boolean =>
   event.type === 'error' &&

@@ -1,7 +1,7 @@
 /**
- * The checks for constructing a dual-funded channel's funding transaction. Dual funding uses the same construction code
- * as splicing, but with these checks in place of the balance checks for a splice. A failed check returns a `Fault`: the
- * text that we send in `tx_abort`.
+ * Validates a dual-funded channel's funding transaction while it is being constructed. Dual funding shares its
+ * construction code with splicing, but uses the checks in this file instead of a splice's balance checks. A failed
+ * check returns a `Fault`, which is the text that we send in `tx_abort`.
  */
 import { Transaction } from 'bitcoinjs-lib';
 import { openerCost } from '../../commitment/fees.ts';
@@ -20,14 +20,15 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
   const [first] = attemptsOf(data);
   const openerSat = data.isOpener ? amounts.local : amounts.remote;
   if (amounts.local < 0n || amounts.remote < 0n) return 'expected no negative contribution';
-  // We based our contribution on the opener's original contribution, so the opener must not lower its amount much in an
-  // RBF attempt. We allow a reduction of up to 10%, so that the opener can pay the higher fee out of its contribution.
+  // We sized our contribution according to the opener's original contribution. We therefore reject an RBF attempt in
+  // which the opener contributes much less. A reduction of up to 10% is allowed, so that the opener can pay the higher
+  // fee out of its contribution.
   if (!data.isOpener && amounts.local > 0n && first !== undefined && openerSat * 10n < first.remoteContributionSat * 9n)
     return `expected you to contribute about ${first.remoteContributionSat} sat as before, got ${openerSat}`;
   if (!data.isOpener && openerSat * 10n < minFundingSatoshis * 9n)
     return `expected you to contribute about ${minFundingSatoshis} sat or more, got ${openerSat}`;
-  // The opener's contribution must exceed its reserve plus the cost of the commitment. Otherwise the opener could not
-  // pay the additional commitment fee for an HTLC, and the channel would be unusable.
+  // The opener's contribution must exceed the sum of its channel reserve, the commitment fee and the anchors. Otherwise
+  // the opener could not pay the additional commitment fee for an HTLC, and the channel would be unusable.
   const minSat =
     reserveFor(amounts.local + amounts.remote, negotiated(data)) + openerCost(formatOf(data), data.feeratePerKw, 0);
   if (openerSat > minSat) return undefined;
@@ -40,8 +41,8 @@ export function amountsFault(data: ChannelData, amounts: Amounts, { minFundingSa
  */
 export function conflictFault(data: ChannelData, { inputs }: Construction): Fault {
   // Refuse further RBF attempts once an input of an earlier attempt has been double-spent on chain. A new attempt might
-  // reuse the spent input without our noticing, because we search only future blocks for double spends of the new
-  // attempt's inputs.
+  // reuse that spent input, and could then never confirm. We would not notice, because we check a new attempt's inputs
+  // for double spends only in future blocks.
   if (attemptsOf(data).some(({ rival }) => rival !== undefined))
     return 'a block has spent a coin of the funding otherwise: open a new channel';
   const isReplaced = ({ transaction }: { readonly transaction: Uint8Array }): boolean =>

@@ -25,9 +25,10 @@ export function fundedBy(data: ChannelData, attempt: Splice) {
   const { local, remote } = channel;
   const { funding, contribution, remoteContributionSat, localSignatures } = attempt;
   const fundingSatoshis = capacityAfter(data, attempt);
-  // The reserve is at least 1% of the capacity and at least "the dust limit" (BOLT 2, "The open_channel2 Message"). The
-  // specification does not say whose dust limit applies. We use the lower of the two dust limits for the peer's
-  // reserve, and the higher of the two for our own reserve.
+  // The channel reserve is at least 1% of the capacity and at least "the dust limit"
+  // (BOLT 2, "The open_channel2 Message"). The specification does not say whose dust limit applies. For the reserve
+  // that the peer must keep, we use the lower of the two dust limits. For the reserve that we must keep, we use the
+  // higher limit.
   const demandedSat = maxOf(fundingSatoshis / 100n, minOf(local.dustLimitSatoshis, remote.dustLimitSatoshis));
   return {
     funding,
@@ -43,7 +44,7 @@ export function fundedBy(data: ChannelData, attempt: Splice) {
 
 /**
  * Returns how many confirmations we require for a dual-funded channel. We apply our policy's minimum even if we are the
- * opener, because the peer can double-spend the inputs that it contributed.
+ * opener, because the peer can invalidate the funding transaction by double-spending its own inputs.
  */
 export const depthFor = ({ minimumDepth }: ChannelData, capacitySat: Sat, policy: ChannelPolicy): number =>
   Math.max(minimumDepth, minimumDepthFor(capacitySat, policy));

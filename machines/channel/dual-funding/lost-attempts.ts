@@ -31,12 +31,14 @@ export function mayFindFunding(data: ChannelData): boolean {
 }
 
 /**
- * Returns whether an output of `amountSat` is large enough to be the funding output.
- * - If we have already found a confirmed output, `amountSat` must exceed that output's amount.
+ * Returns whether an output of `amountSat` is large enough to be the funding output that we are searching for after
+ * data loss.
+ * - If we have already found a confirmed candidate, `amountSat` must exceed that candidate's amount.
  * - Otherwise `amountSat` must be at least half of our contribution, or half of the capacity if we contributed nothing.
  *
- * We require only half because the RBF attempt that we are searching for may be smaller than the attempt we have
- * stored. The missing attempt may have paid its fee out of our contribution, and may lack the peer's contribution.
+ * We require only half because the channel may have been funded by an RBF attempt that is missing from our stored
+ * state. That attempt may have a smaller funding output: it may have paid its fee out of our contribution, and may lack
+ * the peer's contribution.
  */
 export function isLargeEnough({ confirmation, dualFunding, fundingSatoshis }: ChannelData, amountSat: Sat): boolean {
   if (confirmation !== undefined) return amountSat > fundingSatoshis;
@@ -63,8 +65,9 @@ export function isLostAttempt(data: ChannelData, transaction: Transaction): bool
     const isSigned = signedOpenings(data).some(({ funding }) => equals(funding.txid, txid));
     return !isSigned && ownInputs.some((outpoint) => inputSpending({ outpoint }, transaction) !== undefined);
   }
-  // We contributed no inputs, so the peer can broadcast an attempt without finishing the signature exchange. An
-  // unsigned or aborted attempt can therefore confirm, and is no sign of data loss.
+  // We contributed no inputs, so the peer can broadcast a funding attempt without waiting for our tx_signatures. Even
+  // an attempt that we recorded as unsigned or aborted can therefore confirm. If that happens, it does not mean that we
+  // lost data.
   const known = [...attempts.map(({ funding }) => funding), ...(data.abortedSplices ?? [])];
   if (known.some((each) => equals(each.txid, txid))) return false;
   const spent = transaction.ins.map(({ hash, index }) => ({ txid: hash, outputIndex: index }));

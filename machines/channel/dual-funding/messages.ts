@@ -1,6 +1,7 @@
 /**
- * Channel establishment v2 has nearly the same requirements as v1 (BOLT 2, "The open_channel2 Message"). To reuse the
- * v1 checks, these functions convert v2 messages into v1 messages with no `push_msat` and with the fixed v2 reserve.
+ * Converts the messages of channel establishment v2 into their v1 equivalents, so that we can reuse the v1 checks. The
+ * two versions have nearly the same requirements (BOLT 2, "The open_channel2 Message"). A converted message pushes no
+ * funds, and carries the channel reserve that v2 prescribes.
  */
 import { maxOf, type Sat } from '../../../protocols/units.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';

@@ -1,8 +1,9 @@
 /**
  * Handles a deep reorg of a dual-funded channel. Even after the funding transaction is locked in, a reorg of
- * `minimum_depth` blocks can confirm a different RBF attempt. The channel cannot continue in that case, because only
- * the channel's first commitment was signed for that attempt. If our first commitment is still unrevoked, we force
- * close by broadcasting it. Otherwise only the peer can close the channel.
+ * `minimum_depth` blocks can confirm a different RBF attempt. Only the channel's first commitment was ever signed for
+ * that attempt, so the channel cannot continue:
+ * - If we have not revoked our first commitment yet, we force close by broadcasting it.
+ * - If we have revoked it, only the peer can close the channel.
  */
 import { equals } from 'uint8arrays/equals';
 import { toMsat, type Sat, type Txid } from '../../../protocols/units.ts';
@@ -40,8 +41,8 @@ function asOtherOpening(data: ChannelData): OtherOpening {
 }
 
 /**
- * Locks in the current funding transaction. A reorg could still replace that transaction with another signed RBF
- * attempt, so we keep just enough data about each of those attempts to force close.
+ * Locks in the current funding transaction. We also keep a small record of every other signed RBF attempt, so that we
+ * can force close if a reorg confirms one of those attempts instead.
  */
 export function settleOnFunding({ data, environment }: ChannelContext): Step {
   if (data.openingAttempts === undefined) return {};
@@ -64,11 +65,11 @@ export const otherOpeningNamed = (data: ChannelData, txid: Txid): OtherOpening |
   possibleOpenings(data).find(({ funding }) => equals(funding.txid, txid));
 
 /**
- * Switches the channel to the RBF attempt that has confirmed. The previous funding transaction moves to
- * `otherOpenings`, since another reorg may bring it back.
+ * Switches the channel to a different RBF attempt of its funding transaction, after a reorg has confirmed that attempt.
+ * The previous funding transaction moves to `otherOpenings`, since another reorg may bring it back.
  *
- * A side may have contributed different amounts to the two attempts. We add that difference to the side's current
- * balance instead of resetting the balance, so that past payments still count.
+ * Each side may have contributed a different amount to the new attempt than to the previous attempt. We add the
+ * difference to that side's current balance. Resetting the balance to the new contribution would undo past payments.
  */
 export function switchToOtherOpening({ data }: ChannelContext, { txid }: { readonly txid: Txid }): Step {
   const other = otherOpeningNamed(data, txid);
@@ -85,8 +86,9 @@ export function switchToOtherOpening({ data }: ChannelContext, { txid }: { reado
       dualFunding: { localContributionSat, localFeeSat },
       toLocalMsat: first.toLocalMsat + toMsat(localContributionSat - left.localContributionSat),
       toRemoteMsat: first.toRemoteMsat + toMsat(remoteContributionSat - left.remoteContributionSat),
-      // Keep the peer's signatures for this attempt only if they are for our current commitment number. All attempts
-      // use the same per-commitment secrets, so revoking a commitment number revokes that commitment for every attempt.
+      // Keep the peer's commitment signatures for this RBF attempt only if they are for our current commitment number.
+      // An older commitment is unsafe to broadcast: all attempts share the same per-commitment secrets, so when we
+      // revoked the older commitment number, we revoked it for this attempt too.
       localSignatures: other.localCommitmentNumber === data.localCommitmentNumber ? other.localSignatures : undefined,
       splices: undefined,
       otherOpenings: possibleOpenings(data).map((each) => (each === other ? left : each)),

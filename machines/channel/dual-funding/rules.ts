@@ -28,10 +28,12 @@ const isFundingDeep = ({ confirmation, minimumDepth }: ChannelData): boolean =>
   (confirmation?.depth ?? 0) >= Math.max(1, minimumDepth);
 
 /**
- * Rejects the peer's channel_ready if we have already sent our own, but a reorg has since left the funding transaction
- * with too few confirmations. Accepting the message would lock in this funding transaction while another RBF attempt
- * can still confirm. Rejecting is safe, because the peer retransmits channel_ready on each reconnection
- * (BOLT 2, "Message Retransmission").
+ * Rejects the peer's channel_ready for a pending dual-funded channel if both of these conditions hold:
+ * - We have already sent our own channel_ready.
+ * - A reorg has since left the funding transaction with too few confirmations.
+ *
+ * Accepting the message would lock in this funding transaction while another RBF attempt can still confirm. Rejecting
+ * is safe, because the peer retransmits channel_ready on each reconnection (BOLT 2, "Message Retransmission").
  */
 const readyViolation = ({ data }: ChannelContext): Verdict =>
   isDualFundingPending(data) && data.localReady && !isFundingDeep(data)

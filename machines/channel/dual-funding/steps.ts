@@ -16,9 +16,9 @@ import { asAcceptChannel, asOpenChannel } from './messages.ts';
 import { FUNDING_REPLACED, settleOnFunding, switchToOtherOpening } from './other-openings.ts';
 
 /**
- * The `minimum_depth` that we advertise in accept_channel2. We keep the value low because Core Lightning fails the
- * channel if our `minimum_depth` exceeds its own (`handle_funding_depth` in openingd/dualopend.c). We still wait for
- * all the confirmations that our policy requires before we send channel_ready.
+ * The `minimum_depth` that we advertise in accept_channel2. We keep the value low because a Core Lightning peer fails
+ * the channel if we ask for more confirmations than it does (`handle_funding_depth` in openingd/dualopend.c).
+ * Regardless of this value, we send channel_ready only after all the confirmations that our policy requires.
  */
 const NAMED_DEPTH = 1;
 

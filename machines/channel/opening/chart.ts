@@ -24,8 +24,9 @@ export const lateAlias = { giveAlias: { guard: and([online, 'hasNoAlias']), acti
 
 /**
  * Abandons the channel if the confirmed funding output has the wrong amount or script
- * (BOLT 2, "The funding_created Message"). We do not broadcast our commitment, because it cannot spend that output.
- * Money is at stake only if the channel is zero-conf.
+ * (BOLT 2, "The funding_created Message"). We do not broadcast our commitment, because it cannot spend that output. We
+ * can lose money here only in a zero-conf channel, since other channels carry no payments before the funding
+ * transaction confirms.
  */
 export const wrongFunding = {
   guard: 'paysSomethingElse',
@@ -37,8 +38,8 @@ const abandon = { target: '#channel.lifecycle.abandoned', actions: 'abandon' } a
 const abandonWithError = { target: '#channel.lifecycle.abandoned', actions: ['sendError', 'abandon'] } as const;
 
 /**
- * Allows an interactive-tx message only during transaction construction. The `funding` region does the actual handling
- * of the message.
+ * Allows an interactive-tx message only while the funding transaction is being constructed. This transition has no
+ * actions, because the statechart's `funding` region processes the message.
  */
 const constructing = { guard: stateIn({ funding: { negotiating: 'constructing' } }) } as const;
 
@@ -116,11 +117,12 @@ export const opening = channelSetup.createStateConfig({
         '(BOLT 2, "The funding_signed Message")',
       on: {
         funding_signed: [refuse, { target: '#channel.lifecycle.confirming', actions: 'broadcastFunding' }],
-        // In a batch open, our node delays processing each funding_signed until all peers in the batch have signed. A
-        // zero-conf peer's channel_ready can therefore reach the channel before that peer's funding_signed.
+        // Accept a zero-conf peer's channel_ready even though we have not processed its funding_signed yet. This order
+        // is possible when we open several channels in one transaction, because our node holds back each funding_signed
+        // until all the peers have signed.
         //
-        // We accept the first channel_ready and ignore any duplicates. Each duplicate would otherwise add an entry to
-        // the journal, which is still kept in memory at this stage.
+        // We ignore any duplicate channel_ready. Otherwise each duplicate would add a journal entry and use up memory,
+        // since the journal is not written to disk at this stage.
         channel_ready: [{ guard: 'knowsSecondPoint' }, { guard: 'peerWaitsForNoBlock', actions: 'receiveReady' }],
       },
     },
@@ -148,9 +150,9 @@ export const confirming = channelSetup.createStateConfig({
     ...lateAlias,
     ...closingEstimate,
     shutdown: [refuse, { target: 'shuttingDown.replying', actions: 'receiveShutdown' }],
-    // We do not start to close a dual-funded channel before its funding transaction is locked in. After sending
-    // shutdown we would never send channel_ready, and until we send channel_ready the peer can keep making RBF
-    // attempts.
+    // We do not start to close a dual-funded channel before its funding transaction is locked in. The peer may make new
+    // RBF attempts until we send channel_ready. If we sent shutdown now, we would never send channel_ready, so the peer
+    // could keep replacing the funding transaction.
     close: {
       guard: not('isDualFundingPending'),
       target: 'shuttingDown.requested',

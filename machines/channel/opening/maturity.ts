@@ -1,6 +1,6 @@
 import type { ChannelData, Confirmation } from '../data.ts';
 
-/** The consensus rule that a coinbase output needs 100 confirmations before it can be spent. */
+/** The number of confirmations that a coinbase output needs before it can be spent. This is a consensus rule. */
 export const COINBASE_MATURITY = 100;
 
 type Place = Pick<Confirmation, 'depth' | 'transactionIndex'>;

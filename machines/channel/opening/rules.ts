@@ -28,9 +28,9 @@ const MIN_DUST_LIMIT_SATOSHIS = 354n;
  * Message").
  */
 function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message: OpenChannel): Verdict {
-  // BOLT 2 forbids a reserve below the dust limit, so that every commitment has at least one output. Like LDK, eclair
-  // and Core Lightning, we make an exception: the opener may grant us a zero reserve, as an LSP does for its client.
-  // The opener must still keep a reserve itself, so every commitment still has an output.
+  // BOLT 2 forbids a channel reserve below the dust limit. That rule ensures that every commitment has at least one
+  // output. Like LDK, eclair and Core Lightning, we make an exception: the opener may grant us a zero reserve, as an
+  // LSP does for its client. The opener must keep a reserve itself, so every commitment still has an output.
   const asksNoReserve = message.channelReserveSatoshis === 0n;
   return firstViolation(
     () =>
@@ -61,7 +61,7 @@ function openChannelViolation(data: ChannelData, policy: ChannelPolicy, message:
   );
 }
 
-/** Checks that the opener's initial balance meets the reserve that we require. */
+/** Checks that the opener's initial balance meets the channel reserve that we require. */
 function openersReserveViolation(
   data: ChannelData,
   policy: ChannelPolicy,
@@ -112,8 +112,8 @@ function featureViolation(data: ChannelData): Verdict {
 type Terms = Pick<OpenChannel, 'fundingSatoshis' | 'pushMsat' | 'feeratePerKw' | 'channelReserveSatoshis'>;
 
 /**
- * Checks the funding and push amounts. `whose` is the name for our node in the error message, such as "this node" or
- * "the accepter".
+ * Checks the funding and push amounts. The `whose` parameter is how the error message refers to our node, for example
+ * "this node" or "the accepter".
  */
 function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Terms, whose: string): Verdict {
   const setting = fundingSatoshis < policy.minFundingSatoshis ? 'min_funding_sat' : 'max_funding_sat';
@@ -139,7 +139,7 @@ function fundsViolation(policy: ChannelPolicy, { fundingSatoshis, pushMsat }: Te
 
 /**
  * Checks the balances of the first commitment. The opener must be able to pay the commitment fee, and at least one
- * side's balance must exceed the reserve.
+ * side's balance must exceed the channel reserve.
  */
 function beginningViolation(
   data: ChannelData,
@@ -231,8 +231,8 @@ const firstFeerateViolation = (data: ChannelData, policy: ChannelPolicy, feerate
       );
 
 /**
- * The feerate must be neither too small for timely processing nor unreasonably large (BOLT 2, "The open_channel
- * Message").
+ * Checks that the feerate is neither too small for timely processing nor unreasonably large
+ * (BOLT 2, "The open_channel Message").
  */
 export function feerateViolation(
   policy: ChannelPolicy,
@@ -326,8 +326,8 @@ function sideViolation(
 }
 
 /**
- * Returns the largest reserve that a peer may require of us. The cap is 20% of the capacity or the highest allowed dust
- * limit, whichever is greater. Without a cap, a peer could lock up our whole balance.
+ * Returns the largest channel reserve that a peer may require of us. The cap is 20% of the capacity or the highest
+ * allowed dust limit, whichever is greater. Without a cap, a peer could lock up our whole balance.
  */
 function maxReserve(fundingSatoshis: Sat, policy: ChannelPolicy): Sat {
   const fifth = fundingSatoshis / 5n;
