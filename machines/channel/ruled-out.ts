@@ -20,9 +20,9 @@ interface Combined {
 const [AND, OR, NOT] = [and([]), or([]), not(() => true)].map((guard) => (guard as Combined).check);
 
 /**
- * The guards that give the same result before and after the next event. Only these guards can rule out an eventless
- * (`always`) transition in advance. XState evaluates such a transition after the next event, and by then the result of
- * any other guard may have changed.
+ * The names of the guards whose result the next event cannot change. Only these guards let us predict that an eventless
+ * (`always`) transition will not fire. XState evaluates such a transition after the next event, and by then the result
+ * of any other guard may have changed.
  */
 const LASTING: ReadonlySet<string> = new Set(['isZeroConf', 'isAnnounced', 'checksSplices', 'closesSimply']);
 
@@ -94,7 +94,7 @@ function holds(snapshot: AnyMachineSnapshot, eventType: string, guard: unknown):
   const { check, guards = [] } = guard as Combined;
   const answers = guards.map((operand) => holds(snapshot, eventType, operand));
   if (check === NOT) return answers[0] === undefined ? undefined : !answers[0];
-  // Named guards and `not` were handled above. Apart from `and` and `or`, the only remaining kind is `stateIn`.
+  // If the guard is neither `and` nor `or`, it is a `stateIn` guard. All other kinds were handled above.
   if (check !== AND && check !== OR) return eventType === '' ? undefined : ask(snapshot, eventType, guard);
   const decisive = check === OR;
   if (answers.includes(decisive)) return decisive;

@@ -76,7 +76,7 @@ export const stateBefore = (state: HtlcState, step: CommitmentStep): HtlcState =
 
 const movedBy: Partial<Record<CommitmentStep, readonly HtlcState[]>> = {};
 
-/** Returns the states that have a transition for `step`. */
+/** Returns the HTLC states that have a transition on the event `step`. */
 export const statesMovedBy = (step: CommitmentStep): readonly HtlcState[] =>
   (movedBy[step] ??= htlcStates.filter((state) => factsOf(state).after[step] !== undefined));
 

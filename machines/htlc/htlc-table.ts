@@ -125,7 +125,7 @@ export class HtlcTable implements HtlcRows {
     return tally;
   }
 
-  /** Returns the HTLCs in `state`, sorted by id, so that their order is the same after a restart. */
+  /** Returns the HTLCs that are in `state`. We sort them by id so that the order is the same after a restart. */
   inState(state: HtlcState): HtlcRow[] {
     return [...(this.#byState.get(state) ?? [])].flatMap((slot) => slot.row ?? []).sort(byId);
   }
@@ -165,9 +165,9 @@ export class HtlcTable implements HtlcRows {
   }
 
   /**
-   * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"). Drops every offered or received
-   * HTLC whose addition was not signed yet, and returns the dropped HTLCs. These always have the highest ids, so the
-   * caller can reuse the ids without leaving a gap.
+   * Rolls back unsigned updates after a disconnect (BOLT 2, "Message Retransmission"). Drops and returns every offered
+   * or received HTLC whose addition was not signed yet. The dropped HTLCs always have the highest ids, so the caller
+   * can reuse their ids without leaving a gap.
    */
   disconnect(): HtlcRow[] {
     const undone = (['RCVD_ADD_HTLC', 'SENT_ADD_HTLC'] as const).flatMap((state) => this.inState(state));

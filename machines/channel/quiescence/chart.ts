@@ -6,10 +6,11 @@ const disconnect = ['disconnectOnQuiescence', 'dropConnection'] as const;
 const resumed = { resumed: { target: '#channel.quiescence.active', actions: 'sendHeldRemovals' } } as const;
 
 /**
- * The statechart region that tracks quiescence. It has no transition for a duplicate stfu or an unsolicited stfu reply.
- * Those messages fall through to the root state, which rejects them as unexpected.
+ * The statechart region that tracks quiescence. The region has no transition for a duplicate stfu or an unsolicited
+ * stfu reply. Those messages fall through to the root state, which rejects them as unexpected.
  *
- * While this region is in the `active` state, it is left out of the stored channel state (see `storedValue`).
+ * During normal operation, the region is in the state named `active` and is omitted from the stored channel state (see
+ * `storedValue`).
  */
 export const quiescence = channelSetup.createStateConfig({
   description: 'May both sides send updates, or is the channel quiescent? (BOLT 2, "Channel Quiescence")',
@@ -40,8 +41,8 @@ export const quiescence = channelSetup.createStateConfig({
         removeHtlc: { actions: 'holdRemoval' },
         quiescenceTimedOut: { guard: online, actions: disconnect },
         // End quiescence on a unilateral close, so that the exit action `releaseRemovals` runs before on-chain
-        // resolution starts. If we deferred fulfilling an HTLC during quiescence, that action stores the preimage with
-        // the HTLC. We need the preimage there to claim the HTLC on chain.
+        // resolution starts. That action applies the fulfills that we deferred during quiescence, and stores each
+        // preimage with its HTLC. On-chain resolution needs the stored preimages to claim the HTLCs.
         fundingSpent: { guard: 'isUnilateralClose', target: 'active' },
       },
       states: {

@@ -38,8 +38,9 @@ function pendingUpdates({ data, htlcs }: ChannelContext, sender: keyof typeof pe
 }
 
 /**
- * Limits how long `awaitsGap` delays our stfu. While we wait, we defer our fulfills and fails, and we stop waiting once
- * this many are deferred. The value is Core Lightning's default limit on concurrent HTLCs on mainnet.
+ * Limits how long we delay our stfu while the peer has pending updates (see `awaitsGap`). Our own HTLC fulfills and
+ * fails are deferred during the delay. We stop waiting once this many of them have accumulated. The value equals Core
+ * Lightning's default limit on concurrent HTLCs on mainnet.
  */
 const MAX_HELD_FOR_GAP = 30;
 

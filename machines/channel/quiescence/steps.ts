@@ -8,9 +8,9 @@ const sendStfu = ({ data }: ChannelContext, initiator: 0 | 1): Step => ({
 });
 
 /**
- * Defers the removal of a received HTLC until quiescence ends. The HTLC's state must not change yet, because we may
- * still have to sign the peer's last updates. If the state changed now, our commitment_signed would cover a removal
- * that we never sent.
+ * Defers the removal of a received HTLC until quiescence ends. We leave the HTLC's state unchanged for now, because we
+ * may still have to send a commitment_signed for the peer's last updates. If we changed the state, that
+ * commitment_signed would also cover a removal that we have not sent.
  */
 function holdRemoval({ data, htlcs }: ChannelContext, { id, removal }: HeldRemoval): Step {
   const held = data.heldRemovals ?? [];

@@ -13,14 +13,16 @@ export const failed = channelSetup.createStateConfig({
   on: {
     fail: {},
     fallBehind: {},
-    // Our watchtower knows a later channel state, so our commitment may be revoked. We stop rebroadcasting and
-    // fee-bumping the commitment, in case it has not reached a miner yet.
+    // Our watchtower knows a later channel state, so the commitment that we broadcast may be revoked. We stop
+    // rebroadcasting and fee-bumping that commitment. If it has not reached a miner yet, we may still avoid the
+    // penalty.
     outdated: { target: '#channel.lifecycle.fallenBehind', actions: 'noteOutdated' },
     restored: { actions: ['rebroadcastFunding', 'broadcastCommitment'] },
     fundingChanged: { actions: 'broadcastCommitment' },
-    // Abandon a failed, unconfirmed inbound channel when we need room for a new pending channel. Until then we keep the
-    // failed channel to protect the opener, who may have sent `error` because of data loss. If the funding transaction
-    // later confirms, such an opener can recover its funds only through our commitment.
+    // If a failed inbound channel is still unconfirmed, we abandon it when we need room for a new pending channel. We
+    // keep the failed channel until then for the opener's sake. The opener may have sent `error` because it lost its
+    // data. If the funding transaction later confirms, that opener can recover its funds only if we broadcast our
+    // commitment.
     placeNeeded: { guard: 'isWorthless', target: '#channel.lifecycle.abandoned', actions: 'abandon' },
   },
 });
@@ -42,7 +44,7 @@ const resolution = {
   blockDisconnected: { guard: 'concernsOutputs', actions: 'stepOutputs' },
 } as const;
 
-/** The funding output is spent, or both sides have signed the mutual close that will spend it. */
+/** In this state, either the funding output has been spent, or both sides have signed a mutual close. */
 export const closing = channelSetup.createStateConfig({
   description:
     'The transaction that closes the channel is known. Each of its outputs is watched until it is irrevocably ' +
@@ -95,9 +97,9 @@ export const closing = channelSetup.createStateConfig({
             target: 'simple',
             actions: ['noteSpend', 'broadcastSpend'],
           },
-          // A reorg removed the closing transaction, for which the peer never sent us closing_sig. Without that
-          // message, we did not store the transaction as a signed close. To close the channel, we now need either a new
-          // signature from the peer or a force close.
+          // A reorg removed the closing transaction. The peer had broadcast that transaction without sending us
+          // closing_sig, so the transaction is not among our stored signed closes. To close the channel, we now need
+          // either a new signature from the peer or a force close.
           {
             guard: 'undoesUnsignedClose',
             target: '#channel.lifecycle.signingClose',

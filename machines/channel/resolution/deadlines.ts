@@ -12,8 +12,9 @@ import type { ChannelData, ChannelFailure } from '../data.ts';
  */
 export const GRACE_BLOCKS = 2;
 /**
- * A fulfilled incoming HTLC must be removed this many blocks before it expires, or else we force close. The value is 2R
- * + G + S, using the BOLT 2 parameters above.
+ * A fulfilled incoming HTLC must be removed this many blocks before it expires, or else we force close.
+ *
+ * BOLT 2 recommends 2R + G + S blocks. The comment on `GRACE_BLOCKS` defines R, G and S.
  */
 export const FULFILMENT_BLOCKS = 18;
 

@@ -41,8 +41,8 @@ export function candidateFundingOutputs({ foundSplices }: ChannelData): (Funding
 }
 
 /**
- * The funding output of a splice that we have no record of because of data loss. We recognize such an output when it is
- * spent, because the witness contains our funding key.
+ * The funding output of a splice that is unknown to us because of data loss. We can recognize such an output once it is
+ * spent, because the spending witness contains our funding key.
  */
 export interface FoundFunding {
   readonly funding: Funding;
@@ -84,9 +84,9 @@ export const SPLICED_UNSEEN: ChannelFailure = {
 };
 
 /**
- * Records a splice that we found on chain but have no record of. If the splice is the first sign of data loss, we also
- * disconnect from the peer. The reason is that we must ask the peer to force close, and can do so only at the start of
- * a new connection.
+ * Records an unknown splice that we found on chain. If the splice is the first sign of data loss, we also disconnect.
+ * After data loss we must ask the peer to force close, and we can make that request only at the start of a new
+ * connection.
  */
 export function noteFoundSplice({ data }: ChannelContext, event: SpliceFound): Step {
   const { transaction, blockHeight, outputIndexes } = event;
@@ -123,9 +123,9 @@ export function ruleOutOutput({ data }: ChannelContext, { txid, outputIndex }: O
 }
 
 /**
- * Returns whether the event proves that a suspected splice was actually a closing transaction. The event rules out one
- * of the transaction's outputs as the new funding output. If no candidate output remains, the transaction cannot be a
- * splice.
+ * Returns whether a suspected splice has turned out to be a closing transaction. The event reports that output
+ * `outputIndex` of the transaction is not our new funding output. If that output was the last candidate, the
+ * transaction cannot be a splice.
  */
 export function rulesOutSplice({ foundSplices }: ChannelData, { txid, outputIndex }: OutputRuledOut): boolean {
   const last = foundSplices?.at(-1);

@@ -2,7 +2,8 @@ import { maxOf, toSatFloor } from '../../../protocols/units.ts';
 import type { ChannelContext } from '../context.ts';
 
 /**
- * Indicates whether the loss of an HTLC is certain. The value is `confirmed` once a commitment has confirmed on chain.
+ * Says how certain it is that we cannot claim a received HTLC. The loss is `unconfirmed` until a commitment transaction
+ * confirms, and `confirmed` afterwards.
  */
 export type HtlcLoss = 'confirmed' | 'unconfirmed';
 
@@ -19,7 +20,7 @@ export function lossOf({ data, htlcs }: Pick<ChannelContext, 'data' | 'htlcs'>, 
     return row?.kind === 'no_output' && data.ending.perCommitmentSecret === undefined ? 'confirmed' : undefined;
   }
   const amountMsat = htlcs.get('received', id)?.details.amountMsat ?? 0n;
-  // Either side's commitment may confirm, so use the higher dust limit.
+  // We cannot know whose commitment will confirm, so we use the higher of the two dust limits.
   const isDust = toSatFloor(amountMsat) < maxOf(data.local.dustLimitSatoshis, data.remote?.dustLimitSatoshis ?? 0n);
   // After data loss, even a non-dust HTLC is lost. Claiming the HTLC requires rebuilding the peer's commitment, and we
   // no longer have the data for that.

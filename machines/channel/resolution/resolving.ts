@@ -73,8 +73,8 @@ export function tellPreimage(context: ChannelContext, id: bigint, paymentPreimag
 }
 
 /**
- * Records the preimage of an offered HTLC, as seen in an unconfirmed transaction. We cannot wait for a confirmation,
- * since the peer could keep that transaction unconfirmed until the upstream HTLC has expired
+ * Records the preimage of an offered HTLC when an unconfirmed transaction reveals the preimage. We cannot wait for a
+ * confirmation, since the peer could keep that transaction unconfirmed until the upstream HTLC has expired
  * (BOLT 5, "HTLC Output Handling").
  */
 export function learnPreimage(context: ChannelContext, paymentPreimage: Uint8Array): Step {

@@ -37,7 +37,7 @@ export type SpendKind = 'mutual' | 'local' | 'remoteCurrent' | 'remoteNext' | 'r
 interface Spend {
   readonly kind: SpendKind;
   readonly transaction: Transaction;
-  /** Set only for `local`, `remoteCurrent` and `remoteNext`. */
+  /** The commitment transaction as we rebuilt it. Set only if `kind` is `local`, `remoteCurrent` or `remoteNext`. */
   readonly built?: BuiltCommitment;
   /** Set whenever the spending transaction is a commitment. */
   readonly commitmentNumber?: number;
@@ -144,8 +144,8 @@ function spendOf({ data, htlcs, environment }: ChannelContext, bytes: Uint8Array
 type KnownCommitment = readonly [SpendKind, number, () => CommitmentRequest];
 
 /**
- * Returns both sides' unrevoked commitments with their numbers. Any other commitment on chain means a breach or data
- * loss.
+ * Returns both sides' unrevoked commitments with their commitment numbers. If any other commitment appears on chain,
+ * either the peer has breached or we have lost data.
  */
 function knownCommitments(
   channel: NegotiatedChannel,
@@ -172,9 +172,9 @@ function knownCommitments(
 }
 
 /**
- * If we signed the given commitment twice, returns the first version. We sign twice when the peer rejects our
- * update_fee: the second version goes back to the old feerate. The peer can broadcast either version until it revokes
- * that commitment number (BOLT 2, "Message Retransmission").
+ * If we signed two versions of the peer's commitment, returns the first version. This happens when the peer rejects our
+ * update_fee, and we sign the commitment again at the old feerate. The peer can broadcast either version until it
+ * revokes that commitment number (BOLT 2, "Message Retransmission").
  */
 function asSignedFirst(
   { replacedCommitments = [] }: ChannelData,
@@ -232,7 +232,10 @@ export function outputsToFollow(data: ChannelData, transaction: Transaction): nu
   );
 }
 
-/** Returns whether a transaction is a mutual close, meaning that every output pays to either side's closing script. */
+/**
+ * Returns whether a transaction is a mutual close. In a mutual close, each output pays to our closing script or to the
+ * peer's.
+ */
 export function isMutualClose(
   { isRecovered, localShutdownScript, remoteShutdownScript, simpleClose }: ChannelData,
   { outs }: Transaction,

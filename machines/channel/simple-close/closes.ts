@@ -42,8 +42,8 @@ export const replaces = (next: BuiltClosing, old: BuiltClosing): boolean =>
   isRelayed(next) && (!isRelayed(old) || next.feeSatoshis >= old.feeSatoshis + relayFeeOf(next));
 
 /**
- * Returns whether mempools would reject the closing transaction `close` at `height`. If the peer is the closer and pays
- * the fee, we must sign the transaction anyway.
+ * Returns whether mempools would reject the closing transaction `close` at `height`. Such a transaction can exist
+ * because we must sign the peer's `closing_complete` even if its fee is too low or its locktime is in the future.
  */
 export const isStuck = (data: ChannelData, close: SignedClose, height: number): boolean =>
   close.terms.locktime > height || !isRelayed(simpleClosing(data, close));

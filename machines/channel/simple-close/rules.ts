@@ -117,8 +117,8 @@ export const isSignedByPeer = (channel: NegotiatedChannel, close: SignedClose): 
 /**
  * Returns the terms of the `closing_complete` that we should send now, or undefined if none is due.
  *
- * BOLT 2 suggests that both sides send `closing_complete`. The two transactions would then compete, and chance would
- * decide who pays the fee. So we send the message only in two cases:
+ * BOLT 2 suggests that both sides send `closing_complete`. However, the two transactions would compete, and chance
+ * would decide who pays the fee. To avoid that race, we send the message only in two cases:
  * - We have decided to pay the fee (`simpleClose.pays`), for example because we requested the close.
  * - We are the opener, and the peer cannot afford the fee.
  */
@@ -143,9 +143,9 @@ function asksTooOften(data: ChannelData, message: MessageOf<'closing_complete'>)
 }
 
 /**
- * Returns whether we are paying for the close but still lack the peer's signature on any closing transaction. This can
- * be true even after a close confirms, because the peer can broadcast our proposal without sending closing_sig. Returns
- * false for a failed channel, since a failed channel signs no more closing transactions.
+ * Returns whether we are paying for the close but still lack the peer's signature on any closing transaction. We may
+ * lack the signature even after the close confirms, because the peer can broadcast our proposed transaction without
+ * sending closing_sig. Returns false for a failed channel, since a failed channel signs no more closing transactions.
  */
 export const lacksClosingSig = ({ simpleClose, agreedClosing, failure }: ChannelData): boolean =>
   simpleClose?.pays === true &&

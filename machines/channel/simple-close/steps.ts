@@ -13,8 +13,8 @@ const changed = ({ simpleClose }: ChannelData, changes: SimpleClose): Pick<Chann
 });
 
 /**
- * Records that we will propose and pay for a closing transaction. Without `option_simple_close` this does nothing,
- * since the opener always pays.
+ * Records that we will propose a closing transaction and pay its fee. Does nothing if the channel lacks
+ * `option_simple_close`, because the opener always pays the closing fee of such a channel.
  */
 const volunteer = ({ data }: ChannelContext): Step =>
   hasNegotiated(data, 'option_simple_close') ? { data: changed(data, { pays: true }) } : {};
@@ -49,8 +49,9 @@ function signClose({ data: before }: ChannelContext, message: MessageOf<'closing
 }
 
 /**
- * Broadcasts our closing transaction, which the peer has now signed. Also clears `refusedFeeratePerKw`: we may have
- * taken an earlier `warning` as a rejection of our fee, but the signature shows that the peer accepts the fee.
+ * Broadcasts our closing transaction, which the peer has now signed. Also clears `refusedFeeratePerKw`, because the
+ * signature shows that the peer accepts our fee. That field may be set if we mistook an earlier `warning` for a
+ * rejection of the fee.
  */
 function completeClose({ data }: ChannelContext, message: MessageOf<'closing_sig'>): Step {
   const close = checkedClose(data, message);

@@ -24,8 +24,8 @@ function ownReason(context: ChannelContext, event: ChannelEvent): string {
 }
 
 /**
- * Returns the failure reason for a splice or dual-funding attempt, for example that the peer aborted or disconnected.
- * If we send tx_abort first, `ownReason` applies instead.
+ * Returns the reason why a splice or dual-funding attempt failed, such as an abort by the peer or a lost connection. If
+ * we are the first side to send tx_abort, the reason comes from `ownReason` instead.
  */
 function otherReason(context: ChannelContext, event: ChannelEvent): string {
   const { data } = context;
@@ -40,8 +40,8 @@ function otherReason(context: ChannelContext, event: ChannelEvent): string {
 }
 
 /**
- * Returns a tx_ack_rbf to send just before our tx_abort, if we are declining the opener's RBF attempt. This is a
- * workaround for Core Lightning: as the opener, it fails the channel if we answer tx_init_rbf directly with tx_abort
+ * If we are declining the opener's RBF attempt, returns a tx_ack_rbf to send just before our tx_abort. This is a
+ * workaround: a Core Lightning opener fails the channel if we answer tx_init_rbf directly with tx_abort
  * (`handle_tx_abort` in openingd/dualopend.c).
  */
 function acknowledgement(context: ChannelContext, event: ChannelEvent): ChannelEffect[] {

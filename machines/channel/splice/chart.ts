@@ -6,7 +6,8 @@ const at = (state: string): string => `#channel.funding.${state}`;
 
 /**
  * The state that we return to after a splice or dual-funding attempt is signed or aborted. If no signed transaction is
- * waiting to confirm, the statechart moves straight on from `pending` to `single`.
+ * waiting to confirm, the statechart immediately continues to `single`, the state of a channel with just one funding
+ * transaction.
  */
 const back = at('pending');
 const isPendingClose = stateIn({ connection: 'refusing' });
@@ -14,17 +15,18 @@ const isDisconnected = and([not(online), not(reestablishing)]);
 /**
  * This guard passes once both sides have locked the splice and we have finished processing channel_reestablish.
  *
- * The second condition matters because the peer can report its lock in channel_reestablish. Acting on the lock
- * immediately would end quiescence while the channel still counts as offline. The HTLC removals that we deferred during
- * quiescence would not be sent, but our next commitment_signed would cover them.
+ * The second condition matters because the peer can report its lock in channel_reestablish. If we acted on that lock
+ * immediately, quiescence would end while the peer still counts as offline. We would then apply our deferred HTLC
+ * removals without sending them, and our next commitment_signed would cover removals that the peer never received.
  */
 const isLockedInTime = and(['isLockedByBoth', not(and([reestablishing, 'checksSplices']))]);
 const isResponder = and(['isNormal', stateIn({ quiescence: { paused: 'responder' } })]);
 const isInitiator = stateIn({ quiescence: { paused: 'initiator' } });
 
 /**
- * This guard passes while a dual-funded channel is being opened. The channel cannot have updates yet. Unlike a splice,
- * the funding transaction can therefore be negotiated or fee-bumped without quiescence.
+ * This guard passes while a dual-funded channel is being opened. During that time the funding transaction can be
+ * negotiated or fee-bumped without quiescence, because the channel has no updates yet. A splice, by contrast, requires
+ * quiescence.
  */
 const isOpening = and([
   'isDualFundingPending',
@@ -39,8 +41,8 @@ const isAtWork = or(['takesUpdates', 'hasAttempt']);
 const refuseProposal = { guard: and([isResponder, 'breaksRule']), actions: answerViolation } as const;
 
 /**
- * Ignores a late signature for a dual-funding attempt. This happens if we ask the peer to retransmit a signature, and
- * then complete or abort the attempt before the signature arrives.
+ * Ignores a late commitment_signed or tx_signatures for a dual-funding attempt. Such a message can arrive if we asked
+ * the peer to retransmit it, but have since completed or aborted the attempt.
  */
 const lateSignature = { guard: 'isDualFundingPending' } as const;
 const decline = { target: at('aborting'), actions: 'sendAbort' } as const;
@@ -98,9 +100,11 @@ const atRest = {
 } as const;
 
 /**
- * Locks a splice once it has enough confirmations. If the peer is connected, we send splice_locked. If the peer is
- * offline, our next channel_reestablish reports the lock. While we wait for the peer's channel_reestablish, we postpone
- * locking, because it is too late to report the lock in our own channel_reestablish (BOLT 2, "Message Retransmission").
+ * Locks a splice once it has enough confirmations. How we tell the peer depends on the connection:
+ * - If the peer is online, we send splice_locked.
+ * - If the peer is offline, our next channel_reestablish reports the lock.
+ * - If we have already sent channel_reestablish and are waiting for the peer's, neither way is available. We postpone
+ *   the lock until the peer's message arrives (BOLT 2, "Message Retransmission").
  */
 const lockWhenDeep = [
   { guard: and(['isSpliceDeep', online]), actions: 'sendLock' },
@@ -135,11 +139,11 @@ const unsigned = {
   always: [{ guard: and(['isOpeningDecided', online]), ...abortUnsigned }, dropIfTooLate],
   on: {
     tx_abort: { target: back, actions: ['echoAbort', 'dropUnsigned', 'endQuiescence'] },
-    // If the peer is offline, we drop the unsigned transaction now. We send tx_abort later, when the peer names the
+    // If the peer is offline, we drop the unsigned transaction now. We send tx_abort later, when the peer refers to the
     // transaction in channel_reestablish.
     //
-    // At this stage, a running node raises `abortSplice` only for dual funding. For a splice, the event occurs here
-    // only when we replay an older journal.
+    // Once signing has begun, a running node raises `abortSplice` only for dual funding. For a splice, the event occurs
+    // here only when we replay an older journal.
     abortSplice: [
       { guard: online, ...abortUnsigned },
       { target: back, actions: 'dropUnsigned' },
@@ -154,8 +158,8 @@ const backToFormerFunding = {
 } as const;
 
 /**
- * The statechart region for splices and dual funding. While the region is in the `single` state, it is left out of the
- * stored channel state (see `storedValue`).
+ * The statechart region for splices and dual funding. Its idle state is `single`, in which the channel has just one
+ * funding transaction. While idle, the region is omitted from the stored channel state (see `storedValue`).
  */
 export const funding = channelSetup.createStateConfig({
   description:
@@ -338,7 +342,8 @@ export const funding = channelSetup.createStateConfig({
             'attempt that it may have signed, so this node keeps it too. It signs only if it can reserve the ' +
             'UTXOs again. ' +
             '(BOLT 2, "The tx_abort Message")',
-          // Only splices reach this state, because `spliceCoinsFreed` is never raised for a dual-funded open.
+          // A dual-funded open never reaches this state. The event that leads here, `spliceCoinsFreed`, is raised only
+          // for splices.
           always: dropIfTooLate,
           on: {
             tx_abort: unsigned.on.tx_abort,

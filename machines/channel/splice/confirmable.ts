@@ -14,7 +14,10 @@ import { COINBASE_MATURITY } from '../opening/maturity.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import type { SpliceCheck } from './splice-data.ts';
 
-/** The maximum weight of the peer's part of a splice. It equals 7,500 vB, enough for a splice-in with 100 inputs. */
+/**
+ * The maximum weight that the peer may add to a splice transaction. The limit equals 7,500 vB, enough for a splice-in
+ * with 100 inputs.
+ */
 export const MAX_PEER_SPLICE_WEIGHT = 30_000;
 /**
  * The number of blocks by which the peer's locktime may exceed our block height. No implementation sets a locktime
@@ -38,8 +41,8 @@ const NO_RELATIVE_LOCK = 0x8000_0000;
 const RELATIVE_LOCK_MASK = 0x0040_ffff;
 
 /**
- * Returns whether to apply the checks in this file, along with some other splice rules. The result is false only when
- * we replay an old journal, written under editions 1 to 3 of Runnel's channel rules.
+ * Returns whether the checks in this file are enabled. Some splice rules in other files also depend on the result. The
+ * result is false only when we replay an old journal, written under editions 1 to 3 of Runnel's channel rules.
  */
 export const checksSplices = (policy: ChannelPolicy): boolean => !isBeforeEdition(4, policy);
 
@@ -128,8 +131,9 @@ export function dueCheck({ spliceConstruction }: ChannelData): SpliceCheck | und
 }
 
 /**
- * Returns whether an approval covers the feerate, locktime and input that are currently awaiting approval (see
- * `dueCheck`). A mismatch is possible if the approval was meant for an earlier splice that has since been aborted.
+ * Returns whether the given feerate, locktime and peer input are the values that the channel is waiting for the node to
+ * approve (see `dueCheck`). The values can differ if an approval arrives late, for a splice that has since been
+ * aborted.
  */
 export function isDue(data: ChannelData, { feeratePerKw, locktime, coin }: SpliceCheck): boolean {
   const due = dueCheck(data);

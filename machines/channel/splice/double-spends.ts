@@ -1,8 +1,8 @@
 /**
  * Tracks double spends of a pending splice's inputs. A confirmed double spend is called a `rival`.
  *
- * We keep signing commitments for a double-spent splice. The peer may not have noticed the double spend, and would fail
- * the channel if our signature were missing.
+ * We keep signing commitments for a splice even after it has been double-spent. If the peer has not noticed the double
+ * spend, the peer still expects those signatures and would fail the channel without them.
  */
 import type { ChannelContext, Step } from '../context.ts';
 import type { ChannelData } from '../data.ts';

@@ -1,8 +1,7 @@
 /**
  * While a splice is pending, a channel has several funding outputs, any of which may become final. A *view* is a copy
- * of the channel's data, adjusted as if one of those outputs were the only funding output (see `onSplice`). We use
- * views to validate updates, sign commitments and classify spends. That code therefore needs no special cases for
- * splices.
+ * of the channel's data, adjusted as if one of those outputs were the only funding output (see `onSplice`). Views let
+ * us validate updates, sign commitments and classify spends without special cases for splices.
  */
 import { equals } from 'uint8arrays/equals';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -82,9 +81,10 @@ export function onSplice(data: ChannelData, splice: Splice): NegotiatedChannel {
     shortChannelId: shortChannelIdOf(splice) ?? data.shortChannelId,
     toLocalMsat: data.toLocalMsat + toMsat(contribution.amountSat),
     toRemoteMsat: data.toRemoteMsat + toMsat(remoteContributionSat),
-    // eclair and LDK recompute both reserves from the new capacity, while Core Lightning keeps the original reserves.
-    // To work with all of them, we compare the original and the recomputed reserve. We require only the lower amount
-    // from the peer, and keep the higher amount ourselves.
+    // After a splice, eclair and LDK recompute both channel reserves from the new capacity, while Core Lightning keeps
+    // the original reserves. We stay compatible with both approaches:
+    // - The peer's reserve is the lower of the original and the recomputed amount.
+    // - Our own reserve is the higher of the two amounts.
     local: { ...channel.local, channelReserveSatoshis: minOf(first.localReserveSatoshis, reserveSat) },
     remote: {
       ...channel.remote,
@@ -120,8 +120,8 @@ function asFormer(channel: NegotiatedChannel, { contribution, remoteContribution
 
 /**
  * Returns the channel as it would be without its last splice, or undefined if the channel was never spliced. If the
- * last splice was locked, the result has no `localSignatures`, because the peer stopped signing commitments for the old
- * funding output.
+ * last splice was locked, the result has no `localSignatures`: after a splice is locked, the peer no longer signs our
+ * commitments for the old funding output.
  */
 export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefined {
   const { formerFundings = [], unlockedSplice } = data;
@@ -150,8 +150,8 @@ export function beforeLastSplice(data: ChannelData): NegotiatedChannel | undefin
 }
 
 /**
- * Returns the channel as it would be without any of its splices. This recovers the original funding output, which we
- * need because the channel id and the static backup are derived from it.
+ * Returns the channel as it would be without any of its splices. The result has the original funding output, from which
+ * the channel id and the static backup are derived.
  */
 export function onFirstFunding(data: ChannelData): ChannelData {
   const before = beforeLastSplice(data);
@@ -159,9 +159,9 @@ export function onFirstFunding(data: ChannelData): ChannelData {
 }
 
 /**
- * Returns the channel's data once for each funding output that needs commitment signatures, adjusted to that output.
- * The current funding output comes first, followed by the pending splices. Once both sides have locked a splice, the
- * result contains only the entry for that splice.
+ * Returns one copy of the channel's data for each funding output that needs commitment signatures. Each copy describes
+ * the channel as if that output were the only funding output. The current funding output comes first, followed by the
+ * pending splices. Once both sides have locked a splice, only the copy for that splice is returned.
  */
 export function onEachFunding(channel: NegotiatedChannel): readonly NegotiatedChannel[] {
   if (channel.splices === undefined) return [channel];

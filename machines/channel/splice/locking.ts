@@ -135,7 +135,7 @@ const hasLatestCommitment = ({ ending, failure, localCommitmentNumber }: Channel
   ending?.perCommitmentPoint !== undefined &&
   (ending.owner === 'remote' || ending.commitmentNumber === localCommitmentNumber);
 
-/** Returns whether a confirmed transaction spends the new funding output of a splice before the splice is locked. */
+/** Returns whether `event` reports a confirmed spend of a pending splice's new funding output. */
 const spendsSplice = (data: ChannelData, event: FundingSpent): boolean => spends(event, confirmedSplice(data)?.funding);
 
 /**
@@ -149,8 +149,8 @@ const spends = ({ transaction, depth }: FundingSpent | SpliceFound, outpoint: Fu
   depth > 0 && outpoint !== undefined && inputSpending({ outpoint }, Transaction.fromBuffer(transaction)) !== undefined;
 
 /**
- * Returns whether the `shortChannelId` in the peer's announcement_signatures refers to a funding output other than the
- * current one. It may refer to a former funding output, or to a splice that is not locked yet.
+ * Returns whether the peer's announcement_signatures refers to a funding output other than the current one. The
+ * message's `shortChannelId` may belong to a former funding output, or to a splice that is not locked yet.
  */
 const announcesOtherFunding = (data: ChannelData, shortChannelId: bigint): boolean =>
   shortChannelId !== data.shortChannelId &&

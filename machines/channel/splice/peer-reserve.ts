@@ -29,8 +29,8 @@ function spareMsat(channel: NegotiatedChannel, htlcs: HtlcRows, policy: ChannelP
 }
 
 /**
- * Returns whether we must fail a received HTLC because it takes the peer below its reserve. If several HTLCs arrive
- * together, we accept them in the order of their ids.
+ * Returns whether we must fail a received HTLC because it takes the peer's balance below the channel reserve. If the
+ * peer can afford only some of its HTLCs, the HTLCs with lower ids take priority.
  */
 export function breaksPeerReserve(
   channel: NegotiatedChannel,
@@ -49,8 +49,8 @@ export function breaksPeerReserve(
 }
 
 /**
- * Returns a copy of the channel with the highest reserve that the peer might be keeping. After a splice, some
- * implementations keep the original reserve, while others recompute the reserve from the new capacity.
+ * Returns a copy of the channel in which the peer's channel reserve is the higher of two amounts: the original reserve,
+ * and the reserve for the capacity after the splice. Implementations differ in which of the two reserves they keep.
  */
 function withKeptReserve(each: NegotiatedChannel): NegotiatedChannel {
   const openingSat = each.formerFundings?.[0]?.localReserveSatoshis;

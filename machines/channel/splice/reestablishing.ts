@@ -46,7 +46,7 @@ export function fundingRecords(data: ChannelData): Pick<Reestablish, 'nextFundin
   };
 }
 
-/** If both sides send `next_funding`, the txids must match. */
+/** Checks that the peer's `next_funding` has the same txid as ours, if both sides sent that record. */
 export function nextFundingViolation(data: ChannelData, { nextFunding }: Reestablish): Verdict {
   const ours = unfinishedSplice(data);
   if (ours === undefined || nextFunding === undefined) return undefined;
@@ -97,11 +97,13 @@ function resumeSplice(context: ChannelContext, message: Reestablish): Step {
     return { ...lock, effects: [abortMessage(data, 'this node does not know the transaction of next_funding')] };
   if (nextFunding === undefined || splice === undefined) return lock;
   const asksForCommitment = (nextFunding.retransmitFlags & RETRANSMIT) !== 0;
-  // Ignore a request to retransmit commitment_signed once a dual-funding transaction has confirmed. The peer will stop
-  // signing when it sees the confirmation, and may send channel_ready before our retransmission could arrive.
+  // Once a dual-funding transaction has confirmed, we ignore requests to retransmit commitment_signed. The peer will
+  // abandon the signature exchange when it sees the confirmation, and may send channel_ready before our retransmission
+  // arrives.
   //
-  // However, we do respond if we already have the peer's tx_signatures. Core Lightning requests commitment_signed even
-  // in that case, and does not accept channel_ready until we retransmit our tx_signatures.
+  // There is one exception: if we already have the peer's tx_signatures, we respond by retransmitting our own
+  // tx_signatures. Core Lightning requests commitment_signed even at that stage, and does not accept channel_ready
+  // until it receives our tx_signatures again.
   if (asksForCommitment && isOpeningDecided(data) && splice.remoteSignatures === undefined) return lock;
   const lacksCommitment = asksForCommitment && splice === unfinishedSplice(data);
   return {

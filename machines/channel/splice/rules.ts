@@ -1,7 +1,7 @@
 /**
  * Validates splices and RBF attempts (BOLT 2, "Channel Splicing"). A failed check has one of two results:
- * - A *violation* makes us disconnect the peer.
- * - A *fault* cancels only the current attempt. The fault is a text, which we send as the reason in `tx_abort`.
+ * - A *violation* makes us disconnect from the peer.
+ * - A *fault* cancels only the current attempt. A fault is a string, which we send as the reason in `tx_abort`.
  */
 import { equals } from 'uint8arrays/equals';
 import { maxOf, toMsat, toSatFloor, type Msat, type Sat, type Txid } from '../../../protocols/units.ts';

@@ -91,15 +91,15 @@ export interface Splice {
   readonly contribution: Contribution;
   readonly remoteContributionSat: Sat;
   readonly remoteFundingPubkey: Uint8Array;
-  /** This node sends tx_signatures before the peer does. */
+  /** True if we send tx_signatures before the peer does. */
   readonly signsFirst: boolean;
   /** The peer's signatures for our latest commitment on this funding output. */
   readonly localSignatures: CommitmentSignatures | undefined;
   readonly remoteSignatures: SpliceSignatures | undefined;
   readonly confirmation: Confirmation | undefined;
   /**
-   * `isLockedLocally` is set if our latest splice_locked refers to this splice. `isLockedRemotely` is the same for the
-   * peer's latest splice_locked.
+   * `isLockedLocally` is set if our latest splice_locked refers to this splice. `isLockedRemotely` is set if the peer's
+   * latest splice_locked refers to this splice.
    */
   readonly isLockedLocally?: true | undefined;
   readonly isLockedRemotely?: true | undefined;
@@ -116,8 +116,9 @@ export interface Splice {
 }
 
 /**
- * A splice attempt that was aborted after we had signed the peer's commitment for it. We remember the attempt because
- * the peer still has our signature (see `repetitionFault`).
+ * A splice attempt that was aborted after we had sent commitment_signed. The peer still has our signature, and could
+ * misuse it if a later splice had the same txid. We remember the attempt so that `repetitionFault` can detect such a
+ * splice.
  */
 export interface AbortedSplice {
   readonly txid: Txid;
@@ -178,8 +179,8 @@ export interface SpliceData {
   readonly spliceRequest?: SpliceRequest | undefined;
   readonly spliceConstruction?: SpliceConstruction | undefined;
   /**
-   * The pending splice and its RBF attempts, oldest first. Any of them may confirm, and only the last can lack
-   * signatures.
+   * The pending splice and its RBF attempts, oldest first. Any one of these transactions may confirm. Only the last
+   * entry can still be missing signatures.
    */
   readonly splices?: readonly Splice[] | undefined;
   /**
@@ -191,8 +192,8 @@ export interface SpliceData {
   readonly formerFundings?: readonly FormerFunding[] | undefined;
   readonly unlockedSplice?: UnlockedSplice | undefined;
   /**
-   * Set once we have echoed a tx_abort although there was nothing to abort. We then ignore further such messages.
-   * Cleared when the peer reconnects, or when a new splice or RBF attempt starts.
+   * Set once we have echoed a tx_abort although there was nothing to abort. While the flag is set, we ignore any
+   * further stray tx_abort. The flag is cleared when the peer reconnects, or when a new splice or RBF attempt starts.
    */
   readonly hasEchoedAbort?: true | undefined;
   readonly commitmentBatch?: CommitmentBatch | undefined;

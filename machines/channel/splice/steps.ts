@@ -88,8 +88,9 @@ function noteProposal({ data }: ChannelContext, message: Proposal): Step {
 /** Accepts the peer's proposal (BOLT 2, "The splice_ack Message" and "The tx_ack_rbf Message"). */
 export function acceptance({ data, environment: { policy } }: ChannelContext, amountSat: Sat): ChannelEffect {
   // We omit `require_confirmed_inputs` for dual funding, since the flag would break RBF with Core Lightning. Core
-  // Lightning treats a UTXO as unconfirmed once a mempool transaction spends it, so the flag would rule out the inputs
-  // of the previous attempt. We still check each input ourselves.
+  // Lightning treats a UTXO as unconfirmed once a mempool transaction spends it. With the flag set, Core Lightning
+  // could therefore not reuse its inputs in an RBF attempt. Even without the flag, we check that each of the peer's
+  // inputs is confirmed.
   const demand = checksSplices(policy) && !isDualFundingPending(data) && { requireConfirmedInputs: EMPTY };
   const common = { channelId: channelIdOf(data), ...demand };
   const { fundingPubkey } = data.local;
@@ -125,7 +126,10 @@ function answerChecked(context: ChannelContext): Step {
 const beginConstruction = ({ data }: ChannelContext, message: Acceptance): Step =>
   begin(agreedOn(data, requestOf(data), termsIn(message)));
 
-/** The terms from the peer's message. A new splice may change the funding key, but an RBF attempt may not. */
+/**
+ * The splice terms from the peer's message. `fundingPubkey` is optional, because a new splice can change the funding
+ * key but an RBF attempt cannot.
+ */
 type PeerTerms = Pick<ConstructionTerms, 'isInitiator' | 'remoteContributionSat'> & {
   readonly fundingPubkey?: Uint8Array;
 };
@@ -136,7 +140,9 @@ const termsIn = (message: Proposal | Acceptance): PeerTerms => ({
   ...('fundingPubkey' in message && { fundingPubkey: message.fundingPubkey }),
 });
 
-/** Returns the initial state of a transaction construction, before any message is sent. */
+/**
+ * Returns the initial state of the interactive transaction construction, before any inputs or outputs are exchanged.
+ */
 export function agreedOn(data: ChannelData, own: SpliceRequest, peer: PeerTerms): SpliceConstruction {
   const { local, remote } = negotiated(data);
   const { contribution, previousTransactions, feeratePerKw, locktime } = own;
@@ -249,8 +255,10 @@ function dropped(data: ChannelData, change: Partial<ChannelData>, reason: string
 
 /**
  * Drops the latest splice or dual-funding transaction. The transaction cannot confirm, because we have not sent
- * tx_signatures. We still record the txid in `abortedSplices`, because the peer could misuse our commitment signature
- * if we later signed the same transaction (see `repetitionFault`).
+ * tx_signatures.
+ *
+ * We still record the txid in `abortedSplices`, because the peer already has our commitment_signed. The peer could
+ * misuse that signature if a later attempt had the same txid (see `repetitionFault`).
  */
 export function dropUnsigned(data: ChannelData, reason: string): Step {
   const attempts = withAttempts(data, attemptsOf(data).slice(0, -1));

@@ -16,7 +16,10 @@ import { formatOf } from '../opening/channel-type.ts';
 import { isBeforeEdition, type ChannelPolicy } from '../policy.ts';
 import { must, type Verdict } from '../violation.ts';
 
-/** lnd, eclair and Runnel cap the commitment feerate at 10 sat/vB, unless their mempool's minimum feerate is higher. */
+/**
+ * A commitment feerate of 10 sat/vB. lnd, eclair and Runnel propose a higher commitment feerate only if their mempool's
+ * minimum feerate requires it.
+ */
 export const USUAL_FEERATE_PER_KW = 2_500;
 /**
  * We expect an honest opener's commitment feerate to be at most this multiple of our fee estimate. We cannot rely on
@@ -38,7 +41,7 @@ const TOLERATED_MULTIPLE = 5;
  * `TOLERATED_MULTIPLE` to leave a margin, since the peer's fee estimate may differ from ours.
  */
 const PROPOSED_MULTIPLE = 4;
-/** Each side may offer 483 HTLCs (BOLT 2, "The open_channel Message"). */
+/** The maximum number of HTLCs in a commitment. Each side may offer 483 (BOLT 2, "The open_channel Message"). */
 const MAX_HTLCS = 966;
 
 type Estimated = Pick<ChannelData, 'feeEstimatePerKw'>;
@@ -77,16 +80,16 @@ export const highestFeerate = (data: Estimated, policy: ChannelPolicy): number =
  */
 export const boundsFees = (policy: ChannelPolicy): boolean => !isBeforeEdition(3, policy);
 
-/** Returns the maximum of the current feerate and all pending fee updates. */
+/** Returns the highest feerate among the current commitment feerate and the feerates of all pending fee updates. */
 export const highestPendingFeerate = ({ feeratePerKw, feeUpdates }: ChannelData): number =>
   feeUpdates.reduce((highest, update) => Math.max(highest, update.feeratePerKw), feeratePerKw);
 
 /**
  * Returns the fee estimate that the channel should use, given the node's new estimate `feeratePerKw`.
  *
- * When fees fall, we do not lower the channel's estimate below the commitment feerate, because the opener may be slow
- * to send update_fee. A lower estimate would tighten our limit on the commitment fee plus dust. With the commitment
- * feerate still high, that limit could make us reject the opener's HTLCs.
+ * When fees fall, we do not lower the channel's estimate below the commitment feerate. The estimate determines our
+ * limit on fee exposure (commitment fee plus dust), and the opener may be slow to lower the commitment feerate. If our
+ * limit dropped first, we might reject the opener's HTLCs.
  */
 export const nextEstimate = (data: ChannelData, feeratePerKw: number): number =>
   Math.max(feeratePerKw, MIN_ESTIMATE_PER_KW, Math.min(estimateOf(data), highestPendingFeerate(data)));

@@ -127,8 +127,8 @@ function offerViolationOn(
  * these HTLCs yet.
  *
  * When we check whether the peer can afford an update, we leave these HTLCs out of the commitment fee. Otherwise we
- * could reject an update just because it crossed with our HTLCs. The peer would then retransmit the same update after
- * every reconnection. BOLT 2, "Updating Fees: update_fee", describes this race.
+ * might reject an update that the peer sent before our HTLCs reached it. The peer would then retransmit the rejected
+ * update after every reconnection. BOLT 2, "Updating Fees: update_fee", describes this race.
  */
 const isNewToPeer = ({ direction, state }: StateSums): boolean =>
   direction === 'offered' && stageOf(state, 'local') === 'before';
@@ -198,8 +198,8 @@ function addViolation(
  * Validates the peer's removal of an HTLC:
  * - The HTLC must be irrevocably committed.
  * - A fulfill must carry the correct preimage.
- * - Once the peer has sent the preimage, it may not fail the HTLC, even after a reconnection. We may already have
- *   passed the preimage upstream.
+ * - The peer must not fail an HTLC after sending its preimage, because we may already have passed the preimage
+ *   upstream. This rule applies even after a reconnection.
  * - In update_fail_malformed_htlc, the failure code must have the BADONION bit.
  *
  * See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
@@ -263,8 +263,8 @@ function feeUpdateViolation(
 }
 
 /**
- * Checks a new feerate against our limits. Only an increase adds risk, so only an increase is checked against the
- * limits derived from our fee estimate.
+ * Checks a new commitment feerate against our limits. Some of the limits depend on our fee estimate. We apply those
+ * limits only if the feerate increases, because a decrease adds no risk.
  */
 function newFeerateViolation(
   channel: NegotiatedChannel,

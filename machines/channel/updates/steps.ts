@@ -229,7 +229,7 @@ function feeMessage(data: ChannelData, feeratePerKw: number): ChannelEffect {
 /**
  * Converts the peer's removal message into the form that we store with the HTLC.
  *
- * For a failure we also store the attribution data, because we cannot relay the failure until it is irrevocable. A
+ * A failure is relayed upstream only once it is irrevocable, so we must store its attribution data until then. A
  * fulfill is relayed immediately, so its attribution data need not be stored. We check for `option_attribution_data`
  * only so that replaying an older journal still produces the same state.
  */
