@@ -22,8 +22,8 @@ export interface OutputSpend {
 }
 
 /**
- * A breach of a watchtower client's channel: a revoked commitment has confirmed, and its txid decrypts at least one of
- * the client's blobs.
+ * A breach of a watchtower client's channel. A revoked commitment has confirmed, and the key derived from its txid
+ * decrypts at least one of the client's blobs.
  */
 export interface ClientBreachData {
   readonly txid: Txid;
@@ -32,7 +32,7 @@ export interface ClientBreachData {
   readonly outputIndex: number;
   readonly amountSat: Sat;
   readonly deadline: number;
-  /** Sorted by feerate, lowest first. */
+  /** The justice transactions that the client signed for this commitment, lowest feerate first. */
   readonly justices: readonly Justice[];
   readonly offered?: Justice;
   readonly spends: readonly OutputSpend[];
@@ -82,11 +82,12 @@ export const spendOfCheaters = (
 ): OutputSpend | undefined => spends.find((spend) => spend.outputIndex === outputIndex);
 
 /**
- * Chooses the justice transaction to broadcast: the cheapest one that pays at least the target feerate. If none pays
- * enough, returns the most expensive one. A transaction is skipped if one of its inputs is already spent.
+ * Chooses the justice transaction to broadcast. We take the cheapest transaction that pays at least the target feerate,
+ * or the most expensive transaction if none pays enough. A transaction is skipped if one of its inputs is already
+ * spent.
  *
- * The target is `feeratePerKw`, but never less than the feerate of the transaction that we last broadcast. A lower
- * feerate would not be enough to replace that transaction in the mempool.
+ * The target is the higher of `feeratePerKw` and the feerate of our last broadcast. A cheaper transaction could not
+ * replace the one that is already in the mempool.
  */
 function justiceFor({ justices, offered, spends }: ClientBreachData, feeratePerKw: number): Justice | undefined {
   const valid = justices.filter(
@@ -190,7 +191,7 @@ export const clientBreachMachine = setup({
 
 export type ClientBreachState = StateValueFrom<typeof clientBreachMachine>;
 
-/** Applies one event to a breach. */
+/** Applies one event to the statechart that tracks a breach of a watchtower client's channel. */
 export const stepClientBreach = (
   state: ClientBreachState,
   data: ClientBreachData,

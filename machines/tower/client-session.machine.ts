@@ -8,14 +8,15 @@ import { ANSWER_MS } from './tower-link.machine.ts';
 const GATHER_MS = 100;
 /** How long we keep an idle connection open. The value is below 15 s, the idle timeout of lnd's watchtower. */
 const LINGER_MS = 10_000;
-/** The protocol has no ping, so we query an idle session at this interval to detect an offline watchtower. */
+/**
+ * How often we query the watchtower while a session is idle. The protocol has no ping, so we use these queries to
+ * detect an offline watchtower.
+ */
 const HEARTBEAT_MS = 60_000;
 /** The initial and maximum retry delays. The delay doubles after each failure. */
 const FIRST_RETRY_MS = 500;
 const LONGEST_RETRY_MS = 30_000;
-/**
- * We abandon a session after this many consecutive connections on which the watchtower accepted none of our updates.
- */
+/** We abandon a session if the watchtower accepts none of our state updates for this many connections in a row. */
 const MAX_FAILURES = 5;
 
 /** The statechart's effects, which are performed in order. `setTimer` replaces any running timer. */
@@ -36,8 +37,8 @@ export type ClientSessionEvent =
   /** We have stored a revoked state that the watchtower does not have yet. */
   | { readonly type: 'changed' }
   /**
-   * The watchtower knows the session, and reports the update count that we expect. `isOver` is true if the session is
-   * full, or if it contains only states of closed channels.
+   * The watchtower knows the session, and agrees with us on the number of state updates in it. `isOver` is true if the
+   * session is full, or if all channels backed up in the session have closed.
    */
   | { readonly type: 'agreed'; readonly backlog: Backlog; readonly isOver: boolean; readonly hasAdvanced: boolean }
   /**
@@ -57,8 +58,8 @@ export type ClientSessionEvent =
 interface ClientSessionInput {
   readonly emit: (effect: ClientSessionEffect) => void;
   /**
-   * If true, we keep a session with the watchtower even when we have nothing to send at that session's feerate.
-   * Querying the idle session lets us verify that the watchtower still serves us.
+   * If true, we keep a session open even when we have no revoked states to upload at the session's feerate. We query
+   * the idle session to verify that the watchtower still accepts us as a client.
    */
   readonly isStanding: boolean;
 }
@@ -66,7 +67,7 @@ interface ClientSessionInput {
 interface ClientSessionContext extends ClientSessionInput {
   readonly retryMs: number;
   readonly failures: number;
-  /** Why the last attempt failed. Cleared by the next successful request. */
+  /** Why the last request to the watchtower failed. Cleared by the next successful request. */
   readonly problem: string | undefined;
   readonly isRefused: boolean;
   /** The number of successful requests to the watchtower. */

@@ -1,6 +1,6 @@
 /**
- * A spliced channel has several funding outputs that a revoked commitment could spend. Watchtowers must cover all of
- * them.
+ * A spliced channel has several funding outputs, and a revoked commitment could spend any of them. Watchtowers must
+ * therefore watch all of these outputs.
  */
 import { scidToParts } from '../../protocols/gossip/short-channel-id.ts';
 import type { ChannelData, Funding, NegotiatedChannel } from '../channel/data.ts';
@@ -25,17 +25,20 @@ export function fundingOutputsToCover(data: ChannelData, height: number): Fundin
     const spentAt = next === undefined ? confirmation?.blockHeight : scidToParts(next).blockHeight;
     return spentAt === undefined || height - spentAt + 1 < FORMER_FUNDING_BLOCKS;
   });
-  // `unlockedSplice` is set if a closing channel switched to a confirmed splice without waiting for `splice_locked`. In
-  // that case, `unlockedSplice.splices` already includes the current funding output, so we must not add it again.
+  // A closing channel switches to a confirmed splice without waiting for `splice_locked`, and saves its list of splices
+  // in `unlockedSplice`. In that case the current funding output belongs to one of the saved splices, so we must not
+  // add the output a second time.
   const attempts = (unlockedSplice?.splices ?? splicesOf(data)).filter(hasSigned);
   const present = unlockedSplice === undefined ? [funding] : [];
   return [...present, ...[...attempts, ...formers].map((each) => each.funding)];
 }
 
 /**
- * Returns one view of the channel for each funding output that the peer's next revocation affects. A revocation can
- * affect several funding outputs: during a splice, the old and the new funding output each have a commitment with the
- * same number.
+ * Returns one copy of the channel's data for each funding output that the peer's next revocation affects. Each copy
+ * describes the channel as if that output were the only funding output.
+ *
+ * During a splice, the old and the new funding output each have a commitment with the same number. A single revocation
+ * revokes both commitments.
  */
 export function onFundingsToRevoke(channel: NegotiatedChannel): NegotiatedChannel[] {
   return [channel, ...splicesOf(channel).map((splice) => onSplice(channel, splice)), ...onFormerFundings(channel)];

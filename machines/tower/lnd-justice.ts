@@ -128,7 +128,7 @@ export function justiceToSign(
  */
 export function completeJustice(policy: JusticePolicy, kit: JusticeKit, breach: Transaction): Transaction {
   const spends = [toLocalSpend(kit), ...(kit.toRemote ? [toRemoteSpend(policy.blobType, kit.toRemote)] : [])];
-  // All inputs have the same txid, so BIP 69 orders them by output index.
+  // All inputs spend the same commitment, so sorting them by output index gives the BIP 69 order.
   const inputs = spends.map((spend) => locate(spend, breach)).sort((a, b) => a.outputIndex - b.outputIndex);
   const transaction = unsignedJustice(policy, breach.getHash(), inputs, kit.payoutScript);
   const sighashes = inputSighashes(transaction);

@@ -26,7 +26,10 @@ export class BlockFilterError extends RunnelError {
   }
 }
 
-/** Returns whether the block may pay to or spend from any of these scripts. Throws `BlockFilterError`. */
+/**
+ * Returns whether the block's filter matches any of `scripts`. A match means that the block probably creates or spends
+ * an output with that script. Throws `BlockFilterError`.
+ */
 export function filterMatches(filter: Uint8Array, blockHash: string, scripts: readonly Uint8Array[]): boolean {
   return countMatches(filter, blockHash, scripts) > 0;
 }

@@ -40,7 +40,7 @@ export function readHeader(source: Uint8Array): Header {
 /** The sign bit of a compact target (`nBits`). It sits between the one-byte exponent and the 23-bit mantissa. */
 const SIGN_BIT = 0x80_0000;
 
-/** Decodes the compact proof-of-work target. Returns 0 if it is negative or overflows 256 bits. */
+/** Decodes the compact proof-of-work target. Returns 0 if the target is negative or overflows 256 bits. */
 export function targetOf(bits: number): bigint {
   const target = BigInt(bits & (SIGN_BIT - 1)) << BigInt(8 * ((bits >>> 24) - 3));
   return (bits & SIGN_BIT) !== 0 || target >> 256n !== 0n ? 0n : target;
@@ -48,7 +48,8 @@ export function targetOf(bits: number): bigint {
 
 /** Encodes a proof-of-work target in compact form (`nBits`). The conversion rounds the target down. */
 export function bitsOf(target: bigint): number {
-  // The length in bytes, rounded up so that the top bit of the mantissa stays clear. That bit is the sign bit.
+  // The exponent is the target's length in bytes. We round the length up so that the mantissa's top bit stays zero,
+  // because the compact form treats that bit as a sign.
   const length = Math.floor(target.toString(2).length / 8) + 1;
   return length * 2 ** 24 + Number(target >> BigInt(8 * (length - 3)));
 }

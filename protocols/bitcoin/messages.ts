@@ -81,11 +81,11 @@ export const MESSAGES = {
   sendaddrv2: nothing,
   getaddr: nothing,
   addr: struct({ addresses: list(struct({ time: uint32, ...endpoint }), 1_000) }),
-  /** BIP 155 */
+  /** Announces node addresses in the format of BIP 155. */
   addrv2: struct({
     addresses: list(struct({ time: uint32, services: compactSize, network: uint8, address: blob(512), port }), 1_000),
   }),
-  /** BIP 31 */
+  /** A `pong` echoes the nonce of the `ping` (BIP 31). */
   ping: nonce,
   pong: nonce,
   /** Asks the peer not to announce transactions below this feerate (BIP 133). */

@@ -18,7 +18,8 @@ export function sipHash(key: Uint8Array, data: Uint8Array, out: Int32Array): voi
   let cHigh = k0High ^ 0x6c796765;
   let dLow = k1Low ^ 0x79746573;
   let dHigh = k1High ^ 0x74656462;
-  // The last word includes the data length. One extra iteration, without input, finalizes the hash.
+  // SipHash processes `data` in 64-bit words, and puts the data length into the top byte of the last word. After the
+  // last word, the loop runs once more without input to finalize the hash.
   const lastWord = data.length >> 3;
   for (let word = 0; word <= lastWord + 1; word++) {
     const low = wordAt(data, 8 * word);

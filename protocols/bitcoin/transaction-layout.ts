@@ -6,14 +6,14 @@
 import { BitcoinWireError } from './fields.ts';
 
 /**
- * A segwit transaction starts with its version, followed by a marker byte and a flag byte. It ends with its witnesses,
- * followed by its lock time (BIP 144).
+ * The sizes of a transaction's fixed fields. A segwit transaction starts with the version, a marker byte and a flag
+ * byte, and ends with the witnesses and the lock time (BIP 144). `MARKER_BYTES` covers both the marker and the flag.
  */
 export const [VERSION_BYTES, MARKER_BYTES, LOCK_TIME_BYTES] = [4, 2, 4];
 const [OUTPOINT_BYTES, SEQUENCE_BYTES, AMOUNT_BYTES] = [36, 4, 8];
 
 export interface TransactionLayout {
-  /** A view of the whole transaction. */
+  /** The serialized transaction. This array is a view into the scanned bytes, not a copy. */
   readonly bytes: Uint8Array;
   /** The offset of the witnesses in `bytes`. Undefined if the transaction has no segwit marker. */
   readonly witnessesAt: number | undefined;

@@ -11,8 +11,8 @@ export function sha256(data: Uint8Array): Uint8Array {
 }
 
 /**
- * A reusable buffer for hashing strings without allocation. We use the buffer only if the string would fit even at 3
- * bytes per character, which is the worst case for UTF-8.
+ * A reusable buffer for hashing strings without allocation. We use the buffer only for strings that are certain to fit.
+ * The size check assumes the UTF-8 worst case of 3 bytes per UTF-16 code unit.
  */
 const textRoom = NodeBuffer?.alloc(32_768);
 

@@ -39,8 +39,9 @@ const bigsizeBytes: Codec<Uint8Array> = {
 const hop = struct<BlindedHop>({ blindedNodeId: curvePoint, encryptedData: bigsizeBytes });
 
 /**
- * In an invoice, the first hop carries the introduction node's real id instead of its blinded id. A payer does not need
- * that blinded id, so the decoder puts the real id into both `firstNode` and the first hop's `blindedNodeId`.
+ * Reads and writes a blinded path in a BOLT 11 invoice. In this format, the first hop carries the introduction node's
+ * real id instead of its blinded id. The decoder puts the real id into both `firstNode` and the first hop's
+ * `blindedNodeId`. The substitution is harmless, because a payer never needs the introduction node's blinded id.
  */
 const path: Codec<BlindedPath> = {
   read(reader) {

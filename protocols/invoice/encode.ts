@@ -50,7 +50,7 @@ function fieldWords(invoice: InvoiceFields): number[] {
   );
 }
 
-/** Writes the type, the length in ten bits and the data (BOLT 11, "Tagged Fields"). */
+/** Encodes a tagged field: its type, its 10-bit length, and its data (BOLT 11, "Tagged Fields"). */
 function tagged(letter: string, words: readonly number[]): number[] {
   return [TAG_LETTERS.indexOf(letter), words.length >> 5, words.length & 31].concat(words);
 }

@@ -141,8 +141,9 @@ export function requireOneDescription(found: Pick<InvoiceFields, 'description' |
 }
 
 /**
- * Throws unless the invoice has a payment secret or blinded paths. Also throws if it has both blinded paths and route
- * hints, because the hints would reveal the payee (bLIP 39).
+ * Throws in either of these cases:
+ * - The invoice has neither a payment secret nor blinded paths.
+ * - The invoice has both blinded paths and route hints. The hints would reveal the payee (bLIP 39).
  */
 export function requireWayToPay(found: Pick<InvoiceFields, 'paymentSecret' | 'routeHints' | 'blindedPaths'>): void {
   const { routeHints: hints = [], blindedPaths = [] } = found;

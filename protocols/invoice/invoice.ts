@@ -27,7 +27,7 @@ export interface InvoiceFields {
   readonly paymentHash: Uint8Array;
   /** Only an invoice with blinded paths may omit the payment secret, since each path contains its own secret. */
   readonly paymentSecret?: Uint8Array;
-  /** The SHA-256 of a description that is sent out of band. An invoice has either this hash or `description`. */
+  /** The purpose of the payment. An invoice has either `description` or `descriptionHash`, but not both. */
   readonly description?: string;
   /** The SHA-256 of a description that is sent out of band. It replaces `description`. */
   readonly descriptionHash?: Uint8Array;
@@ -39,9 +39,12 @@ export interface InvoiceFields {
    */
   readonly routeHints?: readonly (readonly RouteHint[])[];
   /**
-   * The blinded paths to the payee. If there are any, the payer must use them, and the invoice is not signed with the
-   * payee's node key. Blinded paths cannot be combined with route hints. When an invoice without paths is decoded, this
-   * field is absent rather than empty.
+   * The blinded paths to the payee. If an invoice has blinded paths:
+   * - The payer must use them.
+   * - The invoice is not signed with the payee's node key.
+   * - The invoice cannot have route hints.
+   *
+   * In a decoded invoice without blinded paths, this field is absent rather than empty.
    */
   readonly blindedPaths?: readonly PayablePath[];
   /** A BOLT 9 feature bitfield, encoded as in wire messages. */

@@ -16,8 +16,8 @@ export interface InvoiceTerms {
 }
 
 /**
- * Reads an invoice's terms without verifying its signature. The node verifies the signature before it pays. Skipping
- * the check here keeps elliptic curve code out of browser bundles. Throws `InvoiceError`.
+ * Reads an invoice's network, amount, payment hash and expiry. Throws `InvoiceError`. To keep elliptic curve code out
+ * of browser bundles, this function does not verify the signature. The node verifies the signature before paying.
  */
 export function readInvoiceTerms(text: string): InvoiceTerms {
   const { amount, timestamp, fields } = splitInvoice(text);

@@ -47,7 +47,10 @@ export function signedHash(prefix: string, words: Words): Uint8Array {
   return sha256(packWords(words, signed, before.length));
 }
 
-/** Packs the words' bits into `bytes`, starting at `offset`. Leftover bits go into one more byte, if there is room. */
+/**
+ * Packs 5-bit `words` into `bytes`, starting at `offset`. If the last bits do not fill a whole byte, they are written
+ * only if `bytes` has room for another byte.
+ */
 function packWords(words: Words, bytes: Uint8Array, offset: number): Uint8Array {
   let held = 0;
   let bits = 0;

@@ -109,8 +109,10 @@ function coveredBytes(packet: Uint8Array): (data: Uint8Array, column: number) =>
 
 /**
  * Removes the first hop's hold time and HMACs from attribution data, and moves the remaining hops' data forward. This
- * reverses the shift that `attribute` applies. That shift discarded some bytes, and we put zeros in their place. On a
- * route of up to 20 hops the zeros do no harm, because the HMACs that we verify do not cover those bytes.
+ * reverses the shift that `attribute` applies.
+ *
+ * We cannot restore the bytes that `attribute` discarded, so we fill them with zeros. The zeros are harmless on a route
+ * of up to 20 hops, because none of the HMACs that we verify covers those bytes.
  */
 function withoutFirstHop(data: Uint8Array): Uint8Array<ArrayBuffer> {
   const rest = new Uint8Array(ATTRIBUTION_LENGTH);

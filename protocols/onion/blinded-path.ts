@@ -4,7 +4,10 @@ import { array, decode, struct, u16Bytes, type Codec } from '../wire/codec.ts';
 import { WireError } from '../wire/errors.ts';
 import { asMsat, curvePoint, limitMsat, shortChannelId, u16, u32, u8 } from '../wire/types.ts';
 
-/** Identifies a node in 9 bytes, as one end of an announced channel. Direction 0 is `node_id_1` of the announcement. */
+/**
+ * Identifies a node as one end of an announced channel, which takes only 9 bytes on the wire. Direction 0 refers to
+ * `node_id_1` of the `channel_announcement`, and direction 1 to `node_id_2`.
+ */
 export interface ChannelEnd {
   readonly shortChannelId: bigint;
   readonly direction: 0 | 1;

@@ -54,8 +54,12 @@ export function blindPath(hops: readonly ClearHop[], sessionKey: Uint8Array): Bl
 }
 
 /**
- * Returns the operations that we need as a hop of a blinded path: the ECDH for peeling the onion, decrypting our
- * recipient data, and deriving the next path key. Throws `CryptoError` if `pathKey` is not a valid point.
+ * Returns the operations that we need as a hop of a blinded path:
+ * - computing the ECDH secret for peeling the onion
+ * - decrypting our recipient data
+ * - deriving the next path key
+ *
+ * Throws `CryptoError` if `pathKey` is not a valid point.
  */
 export function unblind(pathKey: Uint8Array, ecdh: Ecdh): Unblinding {
   const sharedSecret = ecdh(pathKey);

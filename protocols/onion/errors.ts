@@ -19,8 +19,8 @@ export class OnionError extends RunnelError {
 }
 
 /**
- * Thrown when a peeled payload is invalid. We respond with `failure`, in an error packet encrypted with the hop's
- * shared secret.
+ * Thrown when we have peeled an onion, but our payload is invalid. We report `failure` to the sender in an error
+ * packet, encrypted with the onion's shared secret.
  */
 export class OnionPayloadError extends RunnelError {
   declare readonly code: 'invalid_onion_payload';

@@ -12,9 +12,11 @@ export const NODE = 0x2000;
 export const UPDATE = 0x1000;
 
 /**
- * All failure messages, in the order of BOLT 4, "Failure Messages". `channelUpdate` holds the raw `channel_update`. It
- * is empty if the failing node omitted the update, which is now the expected behavior. The payer may use the update
- * only for the payment that failed, and must never share the update with other nodes.
+ * All failure messages, in the order of BOLT 4, "Failure Messages".
+ *
+ * A `channelUpdate` field holds a raw `channel_update`. The field is empty if the failing node omitted the update, as
+ * nodes are now expected to do. The payer may use the update only for the payment that failed, and must never share the
+ * update with other nodes.
  */
 const failures = {
   temporary_node_failure: failure(NODE | 2, {}),
@@ -120,9 +122,9 @@ export function decodeFailure(bytes: Uint8Array): FailureMessage {
 }
 
 /**
- * Returns the failure that a node reports to the origin when its downstream peer answered with
- * `update_fail_malformed_htlc`. Throws `WireError` if the code lacks BADONION, which is a protocol violation by the
- * peer. See BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
+ * Converts the downstream peer's `update_fail_malformed_htlc` into the failure that we report to the payer. Throws
+ * `WireError` if the peer violated the protocol by omitting the BADONION flag from `code`. See
+ * BOLT 2, "Removing an HTLC: update_fulfill_htlc, update_fail_htlc, and update_fail_malformed_htlc".
  */
 export function failureFromMalformed(code: number, sha256OfOnion: Uint8Array): FailureMessage {
   if ((code & BADONION) === 0) {

@@ -90,9 +90,11 @@ function peel({ pathKey, onionMessagePacket: packet }: OnionMessage, ecdh: Ecdh)
   const to = data.nextNodeId ?? data.shortChannelId;
   if (next === undefined) {
     // We are the onion's last hop. If our encrypted data still names a next hop, the sender has truncated a blinded
-    // path, and we must ignore the message. Without this check, the message would appear to be addressed directly to
-    // us, because a forwarding hop's data has no path id. Our response would then reveal that we are part of the
-    // blinded path (BOLT 4, "Route Blinding").
+    // path, and we must ignore the message.
+    //
+    // Our data as a forwarding hop has no path id, so without this check we would mistake the message for one sent
+    // directly to our node id. By replying, we would reveal that we are part of the blinded path
+    // (BOLT 4, "Route Blinding").
     if (to !== undefined) return undefined;
     const [content, another] = records.filter(({ type }) => type >= FIRST_CONTENT_TYPE);
     return another === undefined ? { kind: 'arrival', pathId: data.pathId, replyPath, content } : undefined;

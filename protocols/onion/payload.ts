@@ -43,8 +43,8 @@ export interface BlindedForwardPayload {
 }
 
 /**
- * The payload of the final node of a blinded path. In addition to a forwarding node's fields, the payload has this
- * HTLC's amount and expiry, and the sum of all MPP parts.
+ * The payload of the final node of a blinded path. It adds three fields to a forwarding node's payload: the HTLC's
+ * amount, the HTLC's expiry, and the total amount of all MPP parts.
  */
 export interface BlindedFinalPayload extends BlindedForwardPayload {
   readonly amtToForwardMsat: Msat;
@@ -211,10 +211,11 @@ function decodePayload(bytes: Uint8Array) {
 }
 
 /**
- * Decodes a payload. In a keysend payment, custom records of unknown even types are ignored. BOLT 1 would reject such
- * records, but wallets use them for messages (34349334) and account names (112111100). lnd accepts every custom type
- * (`getMinRequiredViolation`), and Core Lightning's keysend plugin drops the records (Core Lightning pull request
- * 5645).
+ * Decodes a payload. In a keysend payment, we tolerate custom records of unknown even types.
+ *
+ * BOLT 1 says to reject such records, but wallets use them for messages (type 34349334) and account names (type
+ * 112111100). lnd accepts every custom type (`getMinRequiredViolation`). Core Lightning's keysend plugin drops the
+ * records (Core Lightning pull request 5645).
  *
  * Ignoring the records is safe: a keysend payer hands us the preimage, and so cannot attach conditions to the payment.
  * We still reject the records if the payload also has a payment secret, because the HTLC may then be paying an invoice.
@@ -229,7 +230,10 @@ function decodeMaybeKeysend(bytes: Uint8Array): ReturnType<typeof decodePayload>
   }
 }
 
-/** Decodes the payload without its custom records. Returns undefined if it is still invalid. */
+/**
+ * Removes the custom records from a payload, and decodes the rest. Returns undefined if the payload is invalid even
+ * without those records.
+ */
 function withoutCustomRecords(bytes: Uint8Array): ReturnType<typeof decodePayload> | undefined {
   try {
     const others = decode(rawTlvStream, bytes).filter(({ type }) => !isCustomType(type));

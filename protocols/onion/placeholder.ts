@@ -8,7 +8,10 @@ import { sha256 } from '../crypto/hash.ts';
 
 const DIGEST_BYTES = 32;
 const MARK = 0xd1;
-/** Values shorter than this are not replaced by a placeholder. */
+/**
+ * The journal replaces bulky values, such as onions, with a placeholder that holds the value's hash. A value shorter
+ * than this many bytes is kept unchanged.
+ */
 const SHORTEST_BYTES = 96;
 
 export function isPlaceholder(bytes: Uint8Array): boolean {
@@ -21,8 +24,8 @@ export const digestOf = (bytes: Uint8Array): Uint8Array =>
   isPlaceholder(bytes) ? new Uint8Array(bytes.subarray(0, DIGEST_BYTES)) : sha256(bytes);
 
 /**
- * Overwrites `bytes` with a placeholder that holds their digest, and returns the same array. A value shorter than
- * `SHORTEST_BYTES` is left unchanged.
+ * Overwrites `bytes` in place with a placeholder that holds the hash of the original value. Returns the same array. A
+ * value shorter than `SHORTEST_BYTES` is left unchanged.
  */
 export function toPlaceholder(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHORTEST_BYTES) return bytes;

@@ -28,11 +28,14 @@ export interface RecipientData {
   readonly padding?: Uint8Array;
   readonly shortChannelId?: bigint;
   readonly nextNodeId?: Uint8Array;
-  /** A secret by which the recipient recognizes its own path and the purpose of that path. */
+  /**
+   * A secret that the recipient puts into a blinded path when creating it. The secret later tells the recipient that
+   * the path is its own, and what the path was created for.
+   */
   readonly pathId?: Uint8Array;
   /**
-   * The path key to give to the next hop in place of the derived key. Set when the next hop starts another blinded
-   * path.
+   * Overrides the path key that we would otherwise derive for the next hop. Set when the next hop is the start of
+   * another blinded path.
    */
   readonly nextPathKeyOverride?: Uint8Array;
   readonly paymentRelay?: PaymentRelay;

@@ -23,7 +23,7 @@ const HMAC_LENGTH = 32;
 export const PACKET_OVERHEAD = HEADER_LENGTH + HMAC_LENGTH;
 const FINAL_HMAC = new Uint8Array(HMAC_LENGTH);
 
-/** One hop of a route: the node's public key, and its payload from `encodePayload`, without the length prefix. */
+/** One hop of a route. `payload` is the output of `encodePayload`, and has no length prefix. */
 export interface OnionHop {
   readonly nodeId: Uint8Array;
   readonly payload: Uint8Array;
@@ -118,9 +118,9 @@ export function peelOnion(
   unwrapped.set(payloads);
   xorStream(deriveKey('rho', sharedSecret), unwrapped);
   const frame = readFrame(unwrapped.subarray(0, payloadsLength));
-  // `frame` is undefined if our payload has an invalid length prefix. The HMAC was valid, which proves that the sender
-  // wrote that prefix and knows the shared secret. We can therefore respond with a normal error packet. Instead of
-  // throwing, we return an empty payload, which makes the caller reject the HTLC with such a packet.
+  // `frame` is undefined if our payload has an invalid length prefix. The valid HMAC proves that the sender wrote that
+  // prefix and knows the shared secret, so we can respond with a normal error packet. To do so, we return an empty
+  // payload instead of throwing. The caller cannot decode the empty payload, and fails the HTLC with an error packet.
   if (frame === undefined) return { payload: new Uint8Array(), sharedSecret };
   if (equalBytes(frame.nextHmac, FINAL_HMAC)) return { payload: frame.payload, sharedSecret };
 
@@ -131,8 +131,8 @@ export function peelOnion(
 }
 
 /**
- * Returns the shared secret. We rely on the ECDH to reject an invalid ephemeral key, because validating the key
- * beforehand would mean decompressing it twice.
+ * Returns the shared secret for an onion. We rely on `ecdh` to reject an invalid ephemeral key, because a separate
+ * check would decompress the key a second time.
  */
 function secretOf(packet: Uint8Array, ecdh: () => Uint8Array): Uint8Array {
   try {

@@ -100,8 +100,9 @@ export const bolt2Messages = {
     {
       ...openingRecords,
       /**
-       * This record is used only by taproot channels, which we do not support. Its type is even, so treating it as
-       * unknown would force us to disconnect. By parsing the record, we can reject just the channel.
+       * This record is used only by taproot channels, which we do not support. We parse the record anyway, because an
+       * unknown record with an even type would force us to disconnect. This way we can reject the channel and stay
+       * connected.
        */
       nextLocalNonce: record(4, bytes(66)),
     },

@@ -48,15 +48,18 @@ export class UnknownMessageError extends WireError {
     this.typeNumber = typeNumber;
   }
 
-  /** True if the message type is odd. If the type is even, we must close the connection. */
+  /**
+   * True if the unknown message type is odd, in which case we ignore the message. An unknown even type requires us to
+   * close the connection.
+   */
   get ignorable(): boolean {
     return this.typeNumber % 2 === 1;
   }
 }
 
 /**
- * Prefixes the message of a `WireError` with the name of the wire message or field in which the error occurred, such as
- * `update_add_htlc` or `paymentHash`.
+ * If `error` is a `WireError`, prefixes its text with `place`. `place` names the wire message or field in which the
+ * error occurred, such as `update_add_htlc` or `paymentHash`.
  */
 export function inContext(error: unknown, place: string, details: Readonly<Record<string, unknown>> = {}): unknown {
   if (!(error instanceof WireError)) return error;

@@ -41,8 +41,8 @@ export const FEATURES = {
   keysend: { bit: 54 },
   option_simple_close: { bit: 60, dependsOn: 'option_shutdown_anysegwit' },
   option_splice: { bit: 62 },
-  // We do not list `option_onion_messages` as a dependency of this feature, because eclair advertises this feature
-  // without `option_onion_messages`.
+  // eclair advertises this feature without `option_onion_messages`. For compatibility, we do not treat
+  // `option_onion_messages` as a dependency.
   option_onion_messages_only_channels: { bit: 66, isRestriction: true },
   option_simple_taproot: { bit: 80 },
   bolt11_blinded_paths: { bit: 262 },

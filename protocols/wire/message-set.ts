@@ -8,7 +8,10 @@ const MAX_MESSAGE_LENGTH = 65535;
 
 type Flatten<T> = { [K in keyof T]: T[K] };
 
-/** A decoded message. Its `type` field holds the message name, and its other fields come from its `MessageTable`. */
+/**
+ * A decoded message. The `type` field holds the message name. The other fields are defined by the message's
+ * `MessageTable`.
+ */
 export type MessageIn<Tables, N extends keyof Tables = keyof Tables> = N extends keyof Tables
   ? Flatten<{ readonly type: N } & PayloadOf<Tables[N]>>
   : never;

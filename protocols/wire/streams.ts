@@ -52,25 +52,25 @@ export const streamMessages = {
     refundKey: curvePoint,
     payeeSalt: bytes(16),
     /**
-     * The cumulative amount that the payer has paid so far. A payee that has lost data can recover the channel from
-     * this amount and the payer's `signature`.
+     * The cumulative amount that the payer has paid so far. If the payee has lost data, it can recover the stream
+     * channel from this amount and the payer's `signature`.
      */
     totalMsat: msat,
     signature,
   }),
-  /** The payer signs the new cumulative total that the payee may claim. */
+  /** A payment in a stream channel. The payer signs `totalMsat`, the new cumulative amount that the payee may claim. */
   stream_payment: message(47907, { outpoint, totalMsat: msat, signature }, { text: record(1, text) }),
-  /** The payer asks the payee to close the channel, with `totalMsat` as the final amount paid. */
+  /** The payer asks the payee to close the stream channel. `totalMsat` is the final amount paid. */
   close_stream: message(47909, { outpoint, totalMsat: msat, signature }),
   /**
-   * The payee's response to `offer_stream`, `stream_payment` or `close_stream`. It contains the highest total that the
-   * payee has stored, and the payer's signature for that total. A payer that has lost data can check its own signature,
-   * and so need not take the payee's word for the total.
+   * The payee's response to `offer_stream`, `stream_payment` or `close_stream`. `totalMsat` is the cumulative amount
+   * paid according to the payee's records, and `signature` is the payer's signature for that amount. If the payer has
+   * lost data, it can verify this signature instead of trusting the payee.
    */
   stream_total: message(47911, { outpoint, status: u8, totalMsat: msat, signature }),
   /**
-   * The payee rejects the channel with this `outpoint`. An all-zero `outpoint` means that the payee rejects
-   * `ask_stream_terms` instead.
+   * The payee rejects the stream channel that `outpoint` identifies. If `outpoint` is all zeros, the payee is rejecting
+   * an `ask_stream_terms` request.
    */
   stream_refused: message(47913, { outpoint, data: u16Bytes }),
 };

@@ -1,8 +1,8 @@
 import { WireError } from './errors.ts';
 
 /**
- * The size in bytes of the largest typed array that V8 stores inline. A larger array takes ten times as long to
- * allocate.
+ * The initial buffer size in bytes. V8 stores typed arrays of up to this size inline. A larger array takes ten times as
+ * long to allocate.
  */
 const INITIAL_CAPACITY = 64;
 /** `LIMITS[size]` is the smallest unsigned integer that does not fit in `size` bytes. */

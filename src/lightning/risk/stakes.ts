@@ -8,14 +8,14 @@ import { htlcKey } from '../payments/switch/htlc-key.ts';
 import { dustLimitMsat } from './dust.ts';
 import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
 
-/** A peer that could steal an amount, and the category of the risk. */
+/** A threat to our funds. `peer` is the node that could steal the funds, and `part` is the category of the risk. */
 export interface Threat {
   readonly peer: NodeId;
   readonly part: RiskPart;
   /**
-   * The index of the channel that holds the amount. Set only while the channel's funding transaction is not safely
-   * confirmed, and only if the node's owner has accepted that risk. An example is an approved zero-conf channel. See
-   * `isChosenFunding`.
+   * The index of the channel that holds the amount at risk. Set only if both of these hold (see `isChosenFunding`):
+   * - The channel's funding transaction is not safely confirmed.
+   * - The node's owner has accepted that risk, for example by approving a zero-conf channel.
    */
   readonly chosenIndex?: number | undefined;
 }
@@ -63,17 +63,18 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
     if (htlcs.size === 0 && !isUndoable) continue;
     // `toLocalMsat` still includes the HTLCs that we offered. Fulfilled and forwarded HTLCs are subtracted below.
     let balanceMsat = data.toLocalMsat;
-    // Our own payments have no upstream deadline to miss, so normally we count their HTLCs only if the HTLCs are dust.
-    // If the channel is resolving on chain, however, we count non-dust HTLCs too. In such a channel, an HTLC that looks
-    // like our own payment may really belong to a forward that we have already failed upstream.
+    // For our own payments, normally only dust HTLCs are at risk, because there is no upstream deadline to miss.
+    //
+    // If the channel is resolving on chain, we count non-dust HTLCs too. Such a channel may still hold the outgoing
+    // HTLC of a forward that we have already failed upstream. Here, that HTLC looks like one of our own payments.
     const countsAll = isResolvingOnChain(channel.lifecycle);
     for (const { id, amountMsat, isPaid } of offeredHtlcs(channel, isUndoable)) {
       if (isPaid || forwarded.has(htlcKey({ channelIndex: index, id }))) balanceMsat -= amountMsat;
       else if (!isUndoable && (countsAll || amountMsat < dustLimitMsat(data)))
         stakes.push({ amountMsat, threats: [threatIn(channel, partOfHtlc(data, amountMsat, conditions), conditions)] });
     }
-    // Skip a negative balance. It can occur if we have spent the funds of a splice-in, and a reorg then undoes the
-    // splice.
+    // Skip the balance if it is negative. Our balance can become negative if we spend the funds of a splice-in, and a
+    // reorg then undoes the splice.
     if (isUndoable && balanceMsat >= 0n)
       stakes.push({ amountMsat: balanceMsat, threats: [threatIn(channel, 'fundings', conditions)] });
   }

@@ -34,8 +34,8 @@ export interface Conditions {
    */
   readonly isUnbacked: (channelIndex: number) => boolean;
   /**
-   * Returns whether a channel's possibly stale state still awaits verification by the peer (see
-   * `UnverifiedChannels.isWaiting`). If omitted, all channels count as verified.
+   * Returns true if a channel's stored state may be stale and the peer has not verified that state yet (see
+   * `UnverifiedChannels.isWaiting`). If this callback is omitted, all channels count as verified.
    */
   readonly isUnverified?: ((channelIndex: number) => boolean) | undefined;
   /**
@@ -44,8 +44,8 @@ export interface Conditions {
    */
   readonly canRelay?: ((data: ChannelData) => boolean) | undefined;
   /**
-   * Treats one channel as splicing or as not splicing, regardless of its real state. Used to compute the risk that a
-   * splice would add.
+   * Overrides whether the channel `channelIndex` counts as having a pending splice. We use the override to compute how
+   * much risk a splice would add.
    */
   readonly assumed?: { readonly channelIndex: number; readonly isSplicing: boolean };
 }
@@ -72,7 +72,7 @@ export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): bool
 /**
  * Returns true if the channel's funding transaction is unsafe (see `isFundingUnsafe`) and the node's owner has accepted
  * that risk. The owner accepts the risk by opening or selling the channel, or by allowing zero-conf channels from the
- * peer. The risk of a just-in-time channel never counts as accepted, since any LSP can open such a channel.
+ * peer. The risk of a just-in-time channel never counts as accepted, since any LSP can open such a channel to us.
  */
 export const isChosenFunding = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && data.isJit !== true;
@@ -94,10 +94,10 @@ export function partOfHtlc(data: ChannelData, amountMsat: Msat, conditions: Cond
 }
 
 /**
- * Returns an upper bound on how much a channel counts towards the risk limits, excluding unbacked HTLCs. The bound is
- * cheap to compute, but may be too high for two reasons:
+ * Returns an upper bound on the channel's amount at risk, for comparison with the risk limits. Unbacked HTLCs, which we
+ * could not enforce on chain, are excluded. The bound is cheap to compute, but may be too high for two reasons:
  * - It includes HTLCs that we reject.
- * - A forward counts in both its incoming and its outgoing channel.
+ * - A forwarded payment is counted twice: in the incoming channel and in the outgoing channel.
  */
 export function limitedBoundMsat({ data, htlcs }: LiveChannel, conditions: Conditions): Msat {
   let boundMsat = isBalanceAtRisk(data, conditions) ? maxOf(data.toLocalMsat, 0n) : 0n;
