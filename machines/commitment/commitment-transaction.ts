@@ -102,7 +102,8 @@ const EMPTY = new Uint8Array();
  * `commitmentNumber` 0.
  *
  * If the opener cannot pay the full fee, the opener's entire balance goes to the fee. This function does not check that
- * the opener can pay the fee and still keep its reserve. The channel's BOLT 2 rules check that.
+ * the opener can pay the fee and still meet its channel reserve. The channel's state machine enforces that BOLT 2
+ * requirement.
  *
  * Throws `CommitmentError` with one of these codes:
  * - `unbalanced_commitment`: a balance is negative, or the balances and HTLCs do not add up to the capacity.
@@ -255,8 +256,8 @@ function sharedAnchor(leftSat: Sat) {
 type Scripts = Readonly<Record<'scriptPubkey' | 'witnessScript', Uint8Array>>;
 
 /**
- * Wraps `scriptOf` in a cache keyed by public key. The cache is for scripts that stay the same in all commitments of a
- * channel.
+ * Wraps `scriptOf` in a cache keyed by public key. We use this wrapper for scripts that stay the same in all
+ * commitments of a channel.
  */
 function scriptsByKey(scriptOf: (pubkey: Uint8Array) => Uint8Array): (pubkey: Uint8Array) => Scripts {
   const known = new WeakMap<Uint8Array, Scripts>();
@@ -273,9 +274,11 @@ const toRemoteScripts = scriptsByKey(toRemoteAnchorsScript);
 const anchorScripts = scriptsByKey(anchorScript);
 
 /**
- * Orders outputs by amount, then by script, then by HTLC expiry (BOLT 3, "Transaction Output Ordering"). Two HTLCs with
- * different expiries can have identical outputs, but their HTLC transactions differ, so their order matters. If the
- * expiries are equal too, we sort by HTLC id, although either order would produce the same transactions.
+ * Orders outputs by amount, then by script, then by HTLC expiry (BOLT 3, "Transaction Output Ordering").
+ *
+ * The expiry is needed because two HTLCs with different expiries can have identical outputs. Their second-stage
+ * transactions still differ, so both nodes must agree on which output belongs to which HTLC. If the expiries are equal
+ * too, we sort by HTLC id, although either order would produce the same transactions.
  */
 function compareOutputs(a: UnplacedOutput, b: UnplacedOutput): number {
   if (a.amountSat !== b.amountSat) return a.amountSat < b.amountSat ? -1 : 1;

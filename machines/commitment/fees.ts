@@ -5,8 +5,9 @@ import type { CommitmentFormat, CommitmentHtlc } from './spec.ts';
 /** The amount of each side's anchor, which is the P2WSH dust limit. The opener pays for both anchors. */
 export const ANCHOR_SAT = 330n;
 /**
- * The maximum amount of the shared anchor, which equals the dust limit for a pay-to-anchor output. The anchor gets
- * whatever is left of the funding amount after all other outputs. Anything above this maximum goes to the fee.
+ * The maximum amount of the shared anchor. This maximum equals the dust limit for a pay-to-anchor output. The anchor
+ * receives whatever is left of the funding amount after all other outputs, up to this maximum. Any excess becomes the
+ * transaction's fee.
  */
 export const MAX_SHARED_ANCHOR_SAT = 240n;
 
@@ -36,7 +37,8 @@ export function commitmentFee(format: CommitmentFormat, feeratePerKw: number, un
 }
 
 /**
- * Returns what the opener pays for a commitment transaction, in satoshis: the base fee and each side's anchor.
+ * Returns what the opener pays for a commitment transaction, in satoshis: the base fee, plus both anchor outputs if the
+ * format has one anchor per side.
  */
 export function openerCost(format: CommitmentFormat, feeratePerKw: number, untrimmedHtlcs: number): Sat {
   const anchors = FORMATS[format].anchors === 'each' ? 2n * ANCHOR_SAT : 0n;
@@ -56,8 +58,8 @@ export function htlcTransactionFee(
 }
 
 /**
- * Returns the smallest HTLC amount, in satoshis, that is not trimmed. The amount must cover the HTLC transaction's fee
- * plus the dust limit of the commitment's owner (BOLT 3, "Trimmed Outputs").
+ * Returns the smallest HTLC amount, in satoshis, that is not trimmed. That amount is the commitment owner's dust limit
+ * plus the fee of the second-stage HTLC transaction (BOLT 3, "Trimmed Outputs").
  */
 export function trimThreshold(
   format: CommitmentFormat,
@@ -68,7 +70,9 @@ export function trimThreshold(
   return dustLimitSatoshis + htlcTransactionFee(format, feeratePerKw, direction);
 }
 
-/** Returns whether an HTLC is trimmed, given the commitment's feerate and its owner's dust limit. */
+/**
+ * Returns whether an HTLC is trimmed, given the feerate and the dust limit of the commitment that contains the HTLC.
+ */
 export function isTrimmed(
   format: CommitmentFormat,
   feeratePerKw: number,

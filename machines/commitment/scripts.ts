@@ -57,7 +57,10 @@ export function toRemoteAnchorsScript(remotePubkey: Uint8Array): Uint8Array {
   return script.compile([remotePubkey, opcodes.OP_CHECKSIGVERIFY, opcodes.OP_1, opcodes.OP_CHECKSEQUENCEVERIFY]);
 }
 
-/** Returns the witness script of an anchor. Its owner can spend it immediately, and anyone else after 16 blocks. */
+/**
+ * Returns the witness script of an anchor. The anchor's owner can spend it immediately, and anyone can spend it after
+ * 16 blocks.
+ */
 export function anchorScript(fundingPubkey: Uint8Array): Uint8Array {
   return script.compile([
     fundingPubkey,

@@ -38,8 +38,8 @@ export function perCommitmentSecret(seed: Uint8Array, commitmentNumber: number):
 const RUN_BITS = 8;
 
 /**
- * Returns a caching version of `perCommitmentSecret` for one seed. When called with consecutive commitment numbers, it
- * needs four hashes per secret on average, instead of about forty.
+ * Returns a caching version of `perCommitmentSecret` for one seed. For consecutive commitment numbers, the returned
+ * function needs four hashes per secret on average, instead of about forty.
  */
 export function secretsOf(seed: Uint8Array): (commitmentNumber: number) => Uint8Array {
   let base: StoredSecret | undefined;
@@ -103,8 +103,8 @@ export function insertSecret(store: SecretStore, index: number, secret: Uint8Arr
 }
 
 /**
- * Builds the store that would result from inserting the secrets of the first `count` commitments. `secretOf` is called
- * only for the few secrets that remain in the final store.
+ * Builds the `SecretStore` that would result from inserting the secrets of the first `count` commitments. A store keeps
+ * only a few secrets and derives the rest, so `secretOf` is called only for those few.
  */
 export function secretStoreOf(count: number, secretOf: (commitmentNumber: number) => Uint8Array): SecretStore {
   const lowest = MAX_COMMITMENT_NUMBER + 1 - count;

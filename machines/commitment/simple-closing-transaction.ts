@@ -93,8 +93,8 @@ export const relayFeeOf = ({ outputs }: BuiltClosing): Sat =>
   closingRelayFee(outputs.map(({ scriptPubkey }) => scriptPubkey));
 
 /**
- * Returns whether Bitcoin nodes would relay the transaction. The closee must sign the transaction even if it would not
- * be relayed.
+ * Returns whether Bitcoin nodes would relay the closing transaction. Note that the closee must sign even a transaction
+ * that would not be relayed.
  */
 export const isRelayed = (built: BuiltClosing): boolean =>
   built.feeSatoshis >= relayFeeOf(built) && !built.outputs.some(isDust);

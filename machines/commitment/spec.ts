@@ -20,8 +20,8 @@ export interface CommitmentHtlc {
 
 /**
  * The feerate, balances and HTLCs of a commitment transaction. "Local" means the commitment's owner. The balances
- * exclude the HTLC amounts, so balances and HTLCs add up to the channel's capacity. The opener's balance still includes
- * the fee and anchors, which `buildCommitment` deducts later.
+ * exclude the HTLC amounts, so balances and HTLCs add up to the channel's capacity. The fee and anchors have not been
+ * deducted from the opener's balance yet; `buildCommitment` deducts them.
  */
 export interface CommitmentSpec {
   readonly feeratePerKw: number;

@@ -3,8 +3,8 @@ import type { HtlcRow } from './htlc-table.ts';
 import type { HtlcDetails, HtlcState } from './htlc.machine.ts';
 
 /**
- * The totals of all HTLCs in one state. We group by state because the state determines which commitments contain an
- * HTLC.
+ * The totals of all HTLCs that are in the same state. We group by state because an HTLC's state determines which
+ * commitments contain that HTLC.
  */
 export interface StateSums {
   readonly state: HtlcState;

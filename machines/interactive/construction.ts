@@ -40,7 +40,7 @@ export interface ConstructionTerms {
   readonly feeratePerKw: number;
   readonly locktime: number;
   readonly dustLimitSatoshis: Sat;
-  /** For a splice, the channel's current funding output, which the transaction spends. Undefined for dual funding. */
+  /** The current funding output, which a splice transaction spends. Undefined when opening a dual-funded channel. */
   readonly sharedInput: SpentOutput | undefined;
   readonly sharedOutput: Output;
   /** The amount that the peer adds to the shared output. Negative if the peer withdraws funds. */

@@ -49,7 +49,7 @@ export function isWitnessProgram(script: Uint8Array): boolean {
   return isVersion && length >= 2 && length <= 40 && script.length === length + 2;
 }
 
-/** Returns whether Bitcoin Core relays a payment to the script. */
+/** Returns whether `script` is standard, meaning that Bitcoin Core relays transactions that pay to it. */
 function isStandard(script: Uint8Array): boolean {
   const isFramed = (head: readonly number[], tail: readonly number[]): boolean =>
     equals(script, Uint8Array.of(...head, ...script.subarray(head.length, head.length + 20), ...tail)) &&

@@ -27,8 +27,8 @@ export function decodeWitness(bytes: Uint8Array): Uint8Array[] | undefined {
 }
 
 /**
- * Returns whether each signature in a witness covers the whole transaction. A 64-byte Schnorr signature always does
- * (SIGHASH_DEFAULT).
+ * Returns whether every signature in a witness commits to the whole transaction. A 64-byte Schnorr signature always
+ * passes this check, because it implies SIGHASH_DEFAULT.
  */
 export function signsAll(items: readonly Uint8Array[]): boolean {
   const isSignature = (item: Uint8Array): boolean =>

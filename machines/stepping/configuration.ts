@@ -11,7 +11,8 @@ import {
 export type Transition = AnyTransitionDefinition;
 
 /**
- * The result of taking a set of transitions: the target configuration, and the names of the actions to run, in order.
+ * The result of taking a set of statechart transitions. `to` is the resulting configuration (the set of active states),
+ * and `actions` names the actions to run, in order.
  */
 export interface Microstep {
   readonly to: Configuration;
@@ -29,15 +30,18 @@ export interface Candidates {
   readonly own: readonly Transition[];
 }
 
-/** A trie of cached microsteps. The key of a microstep is the sequence of transitions that it takes. */
+/**
+ * A node in the trie that caches microsteps. To look up a microstep, follow `after` once for each of the microstep's
+ * transitions, in order.
+ */
 interface Known {
   microstep?: Microstep;
   readonly after: Map<Transition, Known>;
 }
 
 /**
- * A set of states that are active together. This class caches the results that XState derives from the chart's
- * structure alone. Such results are the same for all actors, so they need to be computed only once.
+ * A set of states that are active together. This class caches those XState computations that depend only on the
+ * statechart's structure. Their results are the same for all actors, so each result needs to be computed only once.
  */
 export class Configuration {
   /** A snapshot with these states and an empty context. */

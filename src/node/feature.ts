@@ -27,8 +27,8 @@ export interface Own<Contract extends FeatureContract, Adapters = unknown> {
 export interface Running<Table extends Methods = Methods> {
   readonly api: Answers<Table>;
   /**
-   * The slots that the feature implements. A slot is an interface that the node's core calls to let a feature make a
-   * decision about money.
+   * The extension points ("slots") that the feature implements. The node's core calls a slot to let the feature make a
+   * decision that involves money.
    */
   readonly slots?: Partial<Slots>;
   /** Hooks that let the feature save its state in the database transaction of each turn. */
@@ -66,7 +66,10 @@ export interface AnyFeature extends Pick<Feature<FeatureContract, unknown, unkno
   create(node: Node, own: never): Omit<Running, 'api'> & { readonly api: object };
 }
 
-/** Declares a feature. Any extra members that `create` returns are available to tests under `node.features.<name>`. */
+/**
+ * Declares a feature module. Tests can access the object returned by `create` as `node.features.<name>`, including any
+ * members beyond those of `Running`.
+ */
 export const feature = <Contract extends FeatureContract, Adapters, Made extends Running<Contract['methods']>>(
   declared: Feature<Contract, Adapters, Made>,
 ): Feature<Contract, Adapters, Made> => declared;

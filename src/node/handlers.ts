@@ -1,6 +1,6 @@
 /**
- * Wires up a node's components. Each function here implements the callbacks of one component. The callbacks let that
- * component call other components, including those that are created later.
+ * Wires up a node's components. Each function in this file builds the callbacks for one component. Through these
+ * callbacks, a component can call any other component, regardless of the order in which the two were created.
  */
 import type { ChannelStateValue } from '../../machines/channel/channel.ts';
 import { lifecycleOf } from '../../machines/channel/lifecycle.ts';
@@ -66,8 +66,8 @@ export function channelWorld(parts: NodeParts): ChannelEffectHandlers {
     },
     requestDisconnect(channel, reason) {
       parts.disconnectBackoff.request(channel, reason);
-      // The channel may be disconnecting because it rejected the peer's feerate, and our own fee estimate may be out of
-      // date. Refresh the estimate before the peer reconnects.
+      // Refresh our fee estimate before the peer reconnects. The channel may have asked to disconnect because it
+      // rejected the peer's feerate, and that rejection may have been caused by an outdated estimate.
       parts.feeEstimate.refresh();
     },
     broadcastFunding: (transaction) => funding.broadcastFunding(transaction),
@@ -301,10 +301,12 @@ export function peerHandlers(parts: NodeParts): PeerHandlers {
     send: (nodeId, messages) => peers.send(nodeId, messages),
     disconnectBackoff: parts.disconnectBackoff,
     allowance: new SpliceRateLimit(clock),
-    // Handles gossip that arrives as a direct peer message. BOLT 8 peers send all their gossip this way. The
-    // `channel_update` of a private channel also arrives this way, whichever transport the peer uses. We need such
-    // updates for our route hints (BOLT 7), but the gossip store rejects them, so they are saved separately in
-    // `updates`.
+    // Handles gossip that arrives as a direct peer message. That is the case for:
+    // - all gossip from BOLT 8 peers
+    // - the `channel_update` of a private channel, whichever transport the peer uses
+    //
+    // We need the updates of private channels for our route hints (BOLT 7). The gossip store rejects those updates, so
+    // we save them separately in `updates`.
     onGossip(nodeId, bytes) {
       if (gossip.onDirectGossip(bytes, nodeId)) updates.noteTheirs(nodeId, bytes);
     },

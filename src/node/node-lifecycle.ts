@@ -34,7 +34,7 @@ export class NodeLifecycle {
     await takeUpFees(this.#parts);
     funding.releaseAllBut((index) => channels.get(index) !== undefined);
     // Load the payments before the channels get their `restored` event. That event makes each channel repeat its HTLC
-    // notifications, and a payment can handle those only if it knows its own last request to the channel.
+    // notifications. To handle such a notification, a payment must know what it last asked the channel to do.
     await payments.start();
     for (const feature of Object.values(this.#parts.features)) await feature.loaded?.();
   }
@@ -47,8 +47,8 @@ export class NodeLifecycle {
     await this.#parts.unverifiedChannels.start();
     await backups.start(recovery ?? {});
     signal.throwIfAborted();
-    // Contact our watchtowers first, since they may reveal that our database is stale. We need to know that before a
-    // block or a peer can trigger a force close.
+    // Contact our watchtowers first, since they may reveal that our database is stale. We must find out before a block
+    // or a peer can trigger a force close, or we might broadcast a revoked commitment.
     await this.#parts.towers.start();
     signal.throwIfAborted();
     waking.start();
@@ -59,8 +59,8 @@ export class NodeLifecycle {
     this.#parts.peerStorage.restorer.start();
     for (const feature of Object.values(this.#parts.features)) feature.beforePeers?.();
     await network.start(networkHandlers(this.#parts));
-    // A shutdown may have begun while we awaited `network.start`. In that case the network has started anyway, so stop
-    // it here.
+    // The node may have begun to shut down while we awaited `network.start`. The network is now running despite the
+    // shutdown, so we must stop the network here.
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
     for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
@@ -69,8 +69,8 @@ export class NodeLifecycle {
     peerStreams.start();
     for (const feature of Object.values(this.#parts.features)) feature.afterPeers?.();
     for (const channel of channels.all()) balanceFees.policyChanged(channel);
-    // Resume our `node_announcement` only after the `restored` events above are committed. Until then, the announcer
-    // does not know our channels.
+    // Resume announcing our node (`node_announcement`) only after the `restored` events above are committed. Until
+    // then, the announcer does not know our channels.
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);

@@ -13,18 +13,24 @@ import { Tasks } from '../../common/runtime/tasks.ts';
 import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 
-/** The interval at which we poll to see if a database check is due. The first poll happens this long after startup. */
+/**
+ * How often we poll to see whether a database check is due. This is also the delay between startup and the first poll.
+ */
 const WAIT_MS = 60_000;
 const REST_MS = 24 * 60 * 60_000;
 const SLICE_MS = 2;
-/** The check runs in short time slices. Each slice is followed by a pause `PAUSE_FACTOR` times as long as the slice. */
+/**
+ * The database check runs in short time slices, and pauses after each slice. A pause lasts this many times as long as
+ * the preceding slice.
+ */
 const PAUSE_FACTOR = 50;
 const ROWS_AT_ONCE = 32;
 const SAVE_INTERVAL_MS = 10_000;
 
 /**
- * During a pass over the database, `table` and `after` are the table and key of the last checked row. Between passes,
- * `endedAtMs` is the time when the last pass ended.
+ * The progress of the background check. During a pass over the database, `table` names the table being checked, and
+ * `after` is the key of the last row that was checked. Between passes, `endedAtMs` is the time when the last pass
+ * ended.
  */
 interface Progress {
   readonly table?: string;
@@ -32,7 +38,10 @@ interface Progress {
   readonly endedAtMs?: number;
 }
 
-/** Starts the check, and returns a function that stops it. Each `onDamage` call lists all damage found so far. */
+/**
+ * Starts checking the database in the background, and returns a function that stops the check. Every message passed to
+ * `onDamage` describes all the damage found so far.
+ */
 export function checkInBackground(
   database: Database,
   onDamage: (message: string) => void,
@@ -72,7 +81,8 @@ export function checkInBackground(
 }
 
 /**
- * Checks the tables, resuming at `from`. Yields its progress every few rows. No transaction stays open across a yield.
+ * Checks the tables for damage, resuming at the position `from`. This generator yields its current position every few
+ * rows, and keeps no transaction open while it is suspended.
  */
 export function* checkTables(database: Database, from: Progress, found: (what: string) => void): Generator<Progress> {
   const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
@@ -114,11 +124,12 @@ function readerOf(database: Database, table: string, withIndexes: boolean): Read
   ];
   return (after) => {
     const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
-    // Each key column gets an alias that ends in `_sat`, even though it is not an amount. This suffix makes `Database`
-    // return integers as signed bigints.
+    // We give each key column an alias that ends in `_sat`, because that suffix makes `Database` return integers as
+    // signed bigints. The keys are not really amounts.
     //
-    // The `follows` condition appears both in the WHERE clause and in `is_sound`. We check it twice because a damaged
-    // B-tree may return rows out of order.
+    // The `follows` condition requires a row's key to be greater than `after`. The WHERE clause already contains this
+    // condition, but a damaged B-tree may return rows out of order, so `is_sound` checks the condition again for each
+    // row.
     const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
         ${[follows, ...conditions].join(' AND ')} AS is_sound
       FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;

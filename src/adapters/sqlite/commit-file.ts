@@ -12,15 +12,16 @@ import { identityOf, stampOf } from './file-stamp.ts';
 export interface NotedCommit {
   readonly databaseId: string;
   /**
-   * The number of the last commit. The special value 0 means that `databaseId` may not have been written to the
-   * database yet.
+   * The sequence number of the last database commit. The special value 0 means that the database might not contain
+   * `databaseId` yet.
    */
   readonly number: number;
 }
 
 /**
- * Returns the path of the file that stores the last commit number. The file's name deliberately does not match
- * `runnel.db*`, so that the file stays behind when an operator moves or copies the database files.
+ * Returns the path of the file that stores the number of the last database commit. The file's name deliberately does
+ * not match `runnel.db*`, so the file stays in place when an operator moves or copies the database files. If the
+ * database is replaced by an older copy, this file then reveals the mismatch.
  */
 export const commitPathOf = (databasePath: string): string => join(dirname(databasePath), 'last-commit');
 
@@ -79,8 +80,8 @@ export class CommitFile {
   close(): void {
     try {
       fsyncSync(this.#file);
-      // Truncate the file to remove the copy-detection stamp at its end (see file-stamp.ts). Older versions of Runnel
-      // would consider a file with a stamp to be damaged.
+      // Truncate the file to remove its trailing stamp, which we use to detect whether the file was copied (see
+      // file-stamp.ts). Older versions of Runnel do not expect a stamp, and would treat the file as damaged.
       ftruncateSync(this.#file, lineOf({ databaseId: this.#databaseId, number: 0 }).length);
     } finally {
       closeSync(this.#file);

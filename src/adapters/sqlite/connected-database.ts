@@ -7,9 +7,9 @@ import { CachedStatement } from './statement.ts';
 const MAX_CACHED_STATEMENTS = 500;
 
 /**
- * The SQL statements that begin and end a transaction. `UNMARKED` is the normal set. `MARKED` is used after a call to
- * `mark`, which keeps an outer transaction open so that `rewind` can undo later writes. SQLite transactions cannot be
- * nested, so `MARKED` uses savepoints.
+ * The SQL statements that begin and end a transaction. We normally use the `UNMARKED` statements. After a call to
+ * `mark`, an outer transaction stays open so that `rewind` can undo later writes. SQLite transactions cannot be nested,
+ * so we then switch to the `MARKED` statements, which use savepoints.
  */
 const UNMARKED = { write: 'BEGIN IMMEDIATE', commit: 'COMMIT', rollback: 'ROLLBACK' };
 const MARKED = { write: 'SAVEPOINT t', commit: 'RELEASE t', rollback: 'ROLLBACK TO t; RELEASE t' };
@@ -117,9 +117,9 @@ export class ConnectedDatabase implements RewindableDatabase {
     this.#state = 'closed';
     this.#forgetStatements();
     try {
-      // Checkpoint the WAL explicitly. SQLite would do so on closing the file, but the driver keeps the file open until
-      // the last statement is garbage-collected. If the checkpoint fails, SQLite recovers the WAL when the database is
-      // next opened.
+      // Checkpoint the WAL explicitly. SQLite checkpoints automatically when the file is closed, but the driver keeps
+      // the file open until the last prepared statement is garbage-collected. If our checkpoint fails, SQLite recovers
+      // the WAL when the database is next opened.
       if (!this.#readonly) this.#native.exec('PRAGMA wal_checkpoint(TRUNCATE)');
     } catch {
       // The disk is full or read-only. We can ignore the error, since the committed data is safe in the WAL.

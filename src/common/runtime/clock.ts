@@ -22,7 +22,10 @@ export const systemClock: Clock = {
   },
 };
 
-/** The system's clock, with timers that keep the process alive. Use it when the caller awaits the timer. */
+/**
+ * The system's clock, with timers that keep the process alive. Use this clock when you await a timer, so that the
+ * process does not exit before the timer fires.
+ */
 export const foregroundClock: Clock = {
   now: () => Date.now(),
   setTimer(delayMs, callback) {

@@ -1,10 +1,11 @@
 /**
- * Invariants of a turn. They follow from the structure of this file and of the `Gate`, so they need no run-time checks.
+ * The dispatcher processes events in batches, called turns. The following invariants hold for every turn. The structure
+ * of this file and of the `Gate` guarantees them, so they need no run-time checks.
  *
  * 1. A turn's changes are written atomically, in one database transaction.
  * 2. A turn's messages, broadcasts and API responses are sent only after that transaction is durable.
- * 3. After a discarded turn, every participant is back in its stored state.
- * 4. A peer's messages are handled in order of arrival, even when they are retried after a discarded turn.
+ * 3. After a turn is rolled back, every component that took part is back in its stored state.
+ * 4. A peer's messages are handled in order of arrival, even when they are retried after a rollback.
  * 5. The dispatcher retries an event at most once, so a fault cannot cause an endless loop.
  */
 import { RunnelError } from '../../../protocols/errors.ts';
@@ -52,8 +53,8 @@ export class TurnDiscardedError extends RunnelError {
 interface Work {
   readonly run: (turn: Turn) => void;
   /**
-   * Tells the caller that the turn was discarded. If this callback is absent, there is no caller to retry the work, so
-   * the dispatcher itself retries it once.
+   * Tells the code that queued this work that the turn was rolled back. If this callback is absent, nobody else can
+   * retry the work, so the dispatcher itself retries it once.
    */
   readonly discarded?: (error: unknown) => void;
   readonly isRetry?: boolean;
@@ -70,8 +71,8 @@ interface Work {
 const MAX_EVENTS_PER_TURN = 256;
 /**
  * The maximum number of deferrable requests (`mayWait`), such as new payments, in one turn. Spreading a burst of
- * payments over several turns lets payer and payee work in parallel. Otherwise each would sit idle while the other
- * processed the whole burst.
+ * payments over several turns lets the payer and the payee work in parallel. If the whole burst were handled in one
+ * turn, the payee would sit idle while the payer processed it, and vice versa.
  */
 const MAX_REQUESTS_PER_TURN = 16;
 
@@ -126,17 +127,17 @@ export class Dispatcher {
    * Runs `work` in a turn, and resolves with the result of `work` once the turn is written to the database. The write
    * may not be durable yet, so the result must pass through the `Gate` before it leaves the node.
    *
-   * Rejects with `TurnDiscardedError` if the turn is discarded. If `work` throws a `RunnelError`, the promise rejects
-   * with that error, but the turn is not rolled back. `work` must therefore throw such an error before it changes
-   * anything.
+   * Rejects with `TurnDiscardedError` if the turn is rolled back. If `work` throws a `RunnelError`, the promise rejects
+   * with that error, but the turn is not rolled back. `work` may therefore throw a `RunnelError` only before it has
+   * changed anything.
    *
-   * `mayWait` marks a request as deferrable. Deferrable requests stay in order among themselves, but during a burst
-   * other events may overtake them. A deferrable request is retried once if an `ActorFaultError` discards its turn, so
-   * the participants' `reset` must be able to undo everything that the request changes.
+   * `mayWait` marks `work` as deferrable. Deferrable work runs in the order in which it was queued, but during a burst
+   * other events may overtake it. If an `ActorFaultError` rolls back the turn, deferrable work is retried once. It may
+   * therefore make only changes that the `reset` methods of the turn's participants can undo.
    *
-   * `isUrgent` lets work, such as processing a block, jump the queue if the next turn is already full. Urgent work may
-   * overtake peer messages. That is safe because a slower network could have delayed those messages in the same way.
-   * Urgent work never overtakes other urgent work, or events from `submit`.
+   * `isUrgent` lets `work` jump the queue if the next turn is already full. Block processing is one example. Urgent
+   * work may overtake peer messages. That is safe because a slower network could have delayed those messages in the
+   * same way. Urgent work never overtakes other urgent work, or events from `submit`.
    */
   inTurn<T>(work: (turn: Turn) => T, { mayWait = false, isUrgent = false } = {}): Promise<T> {
     return new Promise((resolve, reject) => {
@@ -252,7 +253,8 @@ export class Dispatcher {
       handlers.onDiscarded(error);
       return false;
     }
-    // The turn is already committed, so the remaining actions must run even if one of them throws.
+    // Catch errors from each `afterCommit` action separately. The turn is already committed, so if one action throws,
+    // the remaining actions must still run.
     const release = (action: () => void): void => {
       try {
         action();

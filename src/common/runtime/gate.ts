@@ -17,9 +17,9 @@ interface Held {
 }
 
 /**
- * Delays each output of the node (message, broadcast or response) until the database has acknowledged all earlier
- * commits. This ensures that the node never reveals state that could be lost in a failover. Outputs are released in
- * their original order.
+ * Holds back the node's outgoing messages, broadcasts and API responses until the database has acknowledged all earlier
+ * commits. This ensures that the node never reveals state that could be lost in a failover. The gate releases these
+ * items in their original order.
  *
  * Only PostgreSQL commits need an acknowledgement. SQLite commits are durable immediately.
  */
@@ -29,7 +29,7 @@ export class Gate {
   #written = 0;
   #acknowledged = 0;
   #held: Held[] = [];
-  /** The index in `#held` of the next output to release. */
+  /** The index in `#held` of the next message, broadcast or response to release. */
   #next = 0;
   /** The reason why the gate closed. Undefined until `close` is called. */
   #closed: GateClosedError | undefined;
@@ -54,7 +54,8 @@ export class Gate {
   }
 
   /**
-   * Like `after`, but resolves with the result of `output`. Rejects with `GateClosedError` if the gate closes first.
+   * Like `after`, runs `output` once earlier commits are durable, but also resolves with the result of `output`.
+   * Rejects with `GateClosedError` if the gate closes before `output` runs.
    */
   through<T>(output: () => Promise<T>): Promise<T> {
     if (this.isOpen) return output();

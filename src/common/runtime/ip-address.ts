@@ -1,6 +1,7 @@
 /**
- * Returns the part of an address that identifies one machine. For IPv4, in any notation, that is the whole address. For
- * IPv6, it is the /64 network prefix.
+ * Returns the part of an IP address that identifies one host:
+ * - For IPv4, the result is the whole address, even if the input uses IPv4-mapped IPv6 notation.
+ * - For IPv6, the result is the /64 network prefix.
  */
 export function hostOf(address: string): string {
   const mapped = /^::ffff:([0-9.]+)$/i.exec(address)?.[1];

@@ -1,6 +1,6 @@
 /**
- * The real `setImmediate` of Node.js, which keeps working when a test fakes the global timers. We look it up at run
- * time because browsers also load this file, and they cannot import `node:timers`.
+ * The real `setImmediate` of Node.js. Unlike the global function, it keeps working when a test fakes the timers. We
+ * look it up at run time, because this file also runs in browsers, where `node:timers` cannot be imported.
  */
 const realImmediate = globalThis.process?.getBuiltinModule?.('node:timers').setImmediate;
 
@@ -19,7 +19,7 @@ export function letOthersWork(): Promise<void> {
 }
 
 /**
- * Returns true while a `letOthersWork` call is pending. To stay deterministic, the simulation fires no timer during
- * that time.
+ * Returns true while a `letOthersWork` call is pending. The simulation waits for such calls to finish before it fires
+ * the next timer, which keeps simulation runs deterministic.
  */
 export const isWorkWaiting = (): boolean => waiting > 0;

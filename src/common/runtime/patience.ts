@@ -1,6 +1,6 @@
 import type { Clock } from './clock.ts';
 
-/** Waits for the promise `answer` and returns its result. Returns undefined after a timeout of `patienceMs`. */
+/** Waits up to `patienceMs` for the promise `answer`. Returns the promise's result, or undefined on timeout. */
 export async function answerWithin<T>(
   clock: Pick<Clock, 'setTimer'>,
   patienceMs: number,

@@ -40,7 +40,10 @@ export class RateLimiter {
     return true;
   }
 
-  /** Puts `tokens` back into the key's bucket. Call this when a request turns out to be legitimate. */
+  /**
+   * Puts `tokens` back into the bucket for `key`. Call this method to refund a request that turned out to be
+   * legitimate.
+   */
   giveBack(key: string, tokens: number): void {
     const bucket = this.#buckets.get(key);
     if (bucket !== undefined) bucket.tokens = Math.min(this.#rate.burst, bucket.tokens + tokens);

@@ -1,4 +1,7 @@
-/** A number of messages and their total size. A load is at its limit as soon as either field reaches its maximum. */
+/**
+ * A count of queued messages, and their total size. When a `Load` is used as a limit, reaching either of the two values
+ * is enough to hit that limit.
+ */
 interface Load {
   messages: number;
   bytes: number;
@@ -7,11 +10,11 @@ interface Load {
 const MIB = 1024 * 1024;
 
 /**
- * The limits on queued messages:
- * - `each` applies to a single peer, and allows as many messages as fit into one turn.
- * - `kept` is a larger pool, shared by all peers that have a channel with us.
- * - `strangers` is a separate pool, shared by all peers without a channel. It is no larger than a single peer's limit,
- *   because an attacker can create any number of node ids for free.
+ * The limits on peer messages that are waiting to be processed:
+ * - `each` is the limit for a single peer. It allows as many messages as fit into one turn.
+ * - `kept` is the combined limit for the pool of all peers that have a channel with us.
+ * - `strangers` is the combined limit for the pool of all peers without a channel. This whole pool gets no more than a
+ *   single peer does, because one attacker can create any number of node ids for free.
  */
 export const SHARES = {
   each: { messages: 256, bytes: MIB },
@@ -20,7 +23,7 @@ export const SHARES = {
 } as const satisfies Record<string, Load>;
 
 interface Share extends Load {
-  /** The queued messages and bytes of the whole pool that this peer belongs to (see `SHARES`). */
+  /** The total of queued messages and bytes across all peers in this peer's pool (see `SHARES`). */
   readonly sum: Load;
   readonly sumLimit: Load;
   emptied?: { readonly promise: Promise<void>; readonly resolve: () => void };
@@ -29,11 +32,12 @@ interface Share extends Load {
 const reaches = (load: Load, limit: Load): boolean => load.messages >= limit.messages || load.bytes >= limit.bytes;
 
 /**
- * Counts each peer's queued messages, and decides when to apply backpressure to a peer.
+ * Counts each peer's queued messages, and decides when to stop reading from a peer. There is a limit for each peer, and
+ * a combined limit for each pool of peers (see `SHARES`).
  *
- * A throttled peer waits until its own messages are processed, and never waits for the shared pool to drain. Each peer
- * can therefore still send one message at a time while the pool is full. As a result, a pool can exceed its limit, but
- * by at most one message per peer.
+ * We resume reading from a peer as soon as that peer's own messages are processed, even if its pool is still full.
+ * Every peer can therefore always send one message at a time. As a result, a pool can exceed its limit, but by at most
+ * one message per peer.
  */
 export class Shares<Peer> {
   readonly #isKept: (peer: Peer) => boolean;
@@ -42,8 +46,9 @@ export class Shares<Peer> {
   readonly #strangers: Load = { messages: 0, bytes: 0 };
 
   /**
-   * `isKept` decides which pool of `SHARES` a peer belongs to, and must return true if we have a channel with the peer.
-   * We call `isKept` each time the peer's queue goes from empty to non-empty.
+   * `isKept` must return true if we have a channel with the peer. The result decides whether the peer's messages count
+   * towards the limit `SHARES.kept` or `SHARES.strangers`. We call `isKept` each time the peer's queue goes from empty
+   * to non-empty.
    */
   constructor(isKept: (peer: Peer) => boolean) {
     this.#isKept = isKept;
@@ -65,7 +70,7 @@ export class Shares<Peer> {
     if (share.messages === 0) this.#close(peer, share);
   }
 
-  /** Resets the counts of queued messages for all peers. */
+  /** Resets every peer's number of queued messages and bytes to zero. */
   clear(): void {
     for (const [peer, share] of this.#shares) {
       count(share, -share.messages, -share.bytes);
@@ -74,8 +79,8 @@ export class Shares<Peer> {
   }
 
   /**
-   * Tells the caller whether to pause reading from `peer`. Returns undefined if no limit on queued messages is reached.
-   * Otherwise returns a promise that resolves when the peer's queue is empty.
+   * Tells the caller whether to pause reading from `peer`. If a limit on queued messages has been reached, returns a
+   * promise that resolves when the peer's queue is empty. Returns undefined if the caller may keep reading.
    */
   waitFor(peer: Peer): Promise<void> | undefined {
     const share = this.#shares.get(peer);

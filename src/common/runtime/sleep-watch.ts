@@ -2,21 +2,26 @@ import type { Clock } from './clock.ts';
 
 const POLL_INTERVAL_MS = 10_000;
 /**
- * Clock jumps shorter than this are ignored. A busy process runs its timers late, and such a delay looks like a short
- * jump. Ignoring a short sleep does little harm, because pings detect a dead connection within the same time.
+ * We ignore clock jumps shorter than this, because they need not indicate a system sleep. A busy process runs its
+ * timers late, which also looks like a short jump. Missing a short sleep does little harm, because pings detect a dead
+ * connection within about a minute anyway.
  */
 const JUMP_MS = 60_000;
 
 export interface SleepWatchOptions {
   readonly clock: Clock;
-  /** Detects a network change. Returns an IP address that this host has lost since the last call, if any. */
+  /**
+   * Detects a network change. If one of this host's IP addresses has disappeared since the last call, returns that
+   * address.
+   */
   readonly lostAddress?: (() => string | undefined) | undefined;
   readonly onWake: (reason: string) => void;
 }
 
 /**
- * Detects a system sleep, a clock jump or a network change, each of which may silently kill connections. Timers pause
- * while a machine sleeps, so a sleep appears as a clock jump between two checks.
+ * Detects a system sleep, a clock jump or a network change, each of which may silently kill connections. We read the
+ * clock periodically. While the computer sleeps, timers pause but the clock keeps running, so a sleep appears as a
+ * clock jump between two readings.
  */
 export class SleepWatch {
   readonly #options: SleepWatchOptions;

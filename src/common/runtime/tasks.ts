@@ -16,7 +16,10 @@ export class Tasks {
   readonly #stopping = new AbortController();
   readonly #onStop = new Set<() => void>();
 
-  /** When a timer fires, its callback is passed to `run`. This lets the owner run the callback inside a turn. */
+  /**
+   * When a timer fires, we pass its callback to `run` instead of calling it directly. A component can use `run` to
+   * execute its timer callbacks inside a turn.
+   */
   constructor(clock: Clock, run: (work: Work) => void = (work) => work()) {
     this.#clock = clock;
     this.#run = run;
@@ -40,8 +43,8 @@ export class Tasks {
   }
 
   /**
-   * Schedules `work` to run after `delayMs`, replacing any timer with the same `name`. Returns a function that cancels
-   * the timer. That function looks the timer up by `name`, so it also cancels a later replacement.
+   * Schedules `work` to run after `delayMs`, replacing any timer with the same `name`. Returns a cancel function. If
+   * this timer is later replaced by another timer with the same `name`, the cancel function cancels the new timer.
    */
   after(delayMs: number, work: Work, name: string | symbol = Symbol()): () => void {
     this.#set(name, this.#clock.now() + delayMs, delayMs, () => this.#run(work));
@@ -130,6 +133,9 @@ export function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
-/** Exponential backoff: returns `wait` times 2^`doublings`, capped at `longest`. */
+/**
+ * Computes an exponential backoff: doubles `wait` as many times as `doublings` says, but never returns more than
+ * `longest`.
+ */
 export const backoff = (wait: number, longest: number, doublings = 1): number =>
   Math.min(wait * 2 ** doublings, longest);

@@ -1,4 +1,4 @@
-/** A polyfill for `Promise.withResolvers`, which needs Node.js 22. */
+/** A polyfill for `Promise.withResolvers`. The built-in function is not available before Node.js 22. */
 export function withResolvers<T>(): PromiseWithResolvers<T> {
   let resolve!: PromiseWithResolvers<T>['resolve'];
   let reject!: PromiseWithResolvers<T>['reject'];

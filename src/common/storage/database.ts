@@ -42,8 +42,8 @@ export interface Database {
    */
   transaction<T>(work: () => T): T;
   /**
-   * Runs the synchronous function `work` so that all its reads share one file lock. This saves time: normally each read
-   * takes and releases the lock, which costs several times as much as finding a row. Writes and transactions in `work`
+   * Runs the synchronous function `work` so that all its reads share one file lock. Normally each read takes and
+   * releases the lock, and this locking takes several times as long as finding a row. Writes and transactions in `work`
    * behave as usual.
    */
   reading<T>(work: () => T): T;

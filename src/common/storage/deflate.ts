@@ -18,8 +18,8 @@ export const deflateBytes = (bytes: Uint8Array, options: DeflateOptions = {}): U
   nodeZlib?.deflateRawSync(bytes, options) ?? deflateSync(bytes, options);
 
 /**
- * Decompresses `bytes`, and throws if they are corrupt. Ignores `windowBits` and uses the largest window, because the
- * data may come from fflate, which always compresses with the largest window.
+ * Decompresses `bytes`, and throws if they are corrupt. We ignore the `windowBits` option and always use the largest
+ * window. This is necessary because the data may have been compressed by fflate, which always uses the largest window.
  */
 export const inflateBytes = (bytes: Uint8Array, { dictionary, chunkSize }: DeflateOptions = {}): Uint8Array =>
   nodeZlib?.inflateRawSync(bytes, { dictionary, chunkSize }) ?? inflateSync(bytes, { dictionary });

@@ -72,8 +72,8 @@ const ERRNO_CODES: Readonly<Record<string, StorageErrorCode>> = {
 };
 
 /**
- * The advice shown for a damaged database. Restoring an older copy is dangerous: a node would broadcast revoked
- * commitments, and a paywall would accept prepaid credit that was already spent.
+ * The advice shown for a damaged database. It warns against restoring an older copy: with stale data, a node would
+ * broadcast revoked commitments, and a paywall would let customers spend their prepaid credit twice.
  */
 export const AFTER_DAMAGE: string =
   'never put an older copy in its place: "After an accident" in docs/operating/backup.md says what to do';

@@ -17,8 +17,8 @@ export interface GroupCommitOptions<T extends Entry> {
   /** Calls back soon, but never synchronously. */
   readonly schedule: (run: () => void) => void;
   /**
-   * Tells whether more entries are expected soon. If so, returns a promise that resolves just before those entries
-   * arrive.
+   * If more entries are expected soon, returns a promise that resolves just before those entries arrive. Otherwise
+   * returns undefined.
    */
   readonly coming?: (() => Promise<unknown> | undefined) | undefined;
   /** Once this many entries are pending, they are written without waiting for more. */
@@ -73,13 +73,13 @@ export class GroupCommit<T extends Entry> {
     // iteration of the loop, so yielding lets all those entries share the first write.
     await this.#gather(schedule);
     while (this.size > 0) {
-      // If the batch is small and more entries are about to arrive, wait for them, but only once per batch. Waiting
-      // pays off because a commit costs as much CPU time as several requests.
+      // If the batch is small and more entries are about to arrive, wait for them. We wait at most once per batch.
+      // Waiting can save a commit, and one commit costs as much CPU time as handling several requests.
       const near = this.#hasEnough ? undefined : coming?.();
       if (near !== undefined) await this.#gather((stop) => Promise.allSettled([near]).then(() => schedule(stop)));
       await this.#commit();
-      // Yield to the event loop between transactions. If `sync` is set, `#commit` has already yielded by awaiting
-      // `sync`.
+      // Yield to the event loop between transactions. This is unnecessary if the `sync` option is set, because
+      // `#commit` has already yielded while it awaited `sync`.
       if (sync === undefined && this.size > 0) await this.#gather(schedule);
     }
     this.#running = undefined;

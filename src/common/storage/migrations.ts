@@ -58,8 +58,9 @@ function isUpToDate(database: Database, component: string, migrations: readonly 
 }
 
 /**
- * Returns true if the `stored` migration name equals `name`, or differs by a single bit. We tolerate one corrupted bit
- * because it is harmless in a name. Rejecting the database would be far worse, since all channels would have to close.
+ * Returns true if the `stored` migration name equals `name`, or differs by a single bit. One corrupted bit in a
+ * migration's name is harmless. If we treated it as a mismatch, the node would refuse to open the database, and all
+ * channels would have to be closed.
  */
 function isNameOf(stored: Uint8Array, name: string): boolean {
   const bytes = new TextEncoder().encode(name);

@@ -2,12 +2,17 @@ import { expectEnded, StorageError, type Database, type SqlParameter } from './d
 import { applyMigrations, type Migration } from './migrations.ts';
 import type { Statement } from './statements.ts';
 
-/** A database that records the statements of each transaction, so that they can be replayed from a log. */
+/**
+ * A database that records the SQL statements of each transaction. The recorded statements can be replayed from a log.
+ */
 export abstract class RecordingDatabase implements Database {
   readonly path: string;
   protected readonly inner: Database;
   #statements: Statement[] = [];
-  /** True if a multi-statement script failed in this transaction. A partly executed script cannot be replayed. */
+  /**
+   * True if a multi-statement script failed in the current transaction. Such a transaction must not be committed,
+   * because a partly executed script cannot be replayed.
+   */
   #isTorn = false;
 
   constructor(inner: Database) {

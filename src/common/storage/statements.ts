@@ -19,7 +19,10 @@ export interface Statement {
 
 /** A bigint is encoded as `[decimal string]`, and a blob as `[length]`. */
 type JsonParameter = null | undefined | boolean | number | string | [string] | [number];
-/** `text` is an index into a table of SQL strings. This saves space, since a turn runs the same SQL many times. */
+/**
+ * A statement in its JSON encoding. `text` is an index into a list of SQL strings. Storing an index saves space, since
+ * a turn runs the same SQL many times.
+ */
 type JsonStatement = [text: number, outcome: Statement['outcome'], parameters: JsonParameter[]];
 
 const [encoder, decoder] = [new TextEncoder(), new TextDecoder()];

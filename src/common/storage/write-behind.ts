@@ -52,7 +52,8 @@ export class WriteBehind {
   put(key: string, message: Uint8Array | undefined, sql: string, ...parameters: SqlParameter[]): void {
     this.#writes.delete(key);
     this.#writes.set(key, { sql, parameters, message });
-    // Never flush synchronously here, or the caller's related writes could end up in different transactions.
+    // Always flush from a timer. The caller may be in the middle of queuing several related writes, and a synchronous
+    // flush would split those writes across two transactions.
     if (this.#writes.size === FLUSH_AT && !this.#isRefused) this.#flushIn(0);
     else if (this.#cancelTimer === undefined) this.#flushIn(this.#options.delayMs);
   }

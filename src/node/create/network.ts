@@ -54,9 +54,9 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
   const chosenPeers = new Set<NodeId>(store.named());
   const isKept = (nodeId: NodeId): boolean => {
     if (!peers.isWanted(nodeId)) return false;
-    // The peer is wanted, which means that we keep reconnecting to it. A wanted peer qualifies even without a Lightning
-    // channel, because money is involved in another way: we are either paying the peer through a stream channel, or
-    // buying a channel from the peer.
+    // At this point the peer is "wanted", meaning that we keep reconnecting to it. Return true if we also have money at
+    // stake with the peer. If a wanted peer has no Lightning channel with us, money is involved in another way: we are
+    // either paying the peer through a stream channel, or buying a channel from the peer.
     const theirs = channels.ofPeer(nodeId);
     return theirs.length === 0 || theirs.some(({ data }) => hasStake(data));
   };
@@ -198,8 +198,8 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
 }
 
 /**
- * Returns true if real money is at stake in the channel. The channel's mere existence proves nothing, because anybody
- * can open a channel for free by naming a funding outpoint that does not exist.
+ * Returns true if real money is at stake in the channel. Not every channel has money in it: anybody can open a channel
+ * for free by naming a funding outpoint that does not exist.
  */
 const hasStake = (data: ChannelData): boolean =>
   hasOwnFunds(data) || data.isZeroConf === true || data.shortChannelId !== undefined;

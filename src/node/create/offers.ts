@@ -5,7 +5,7 @@ import { Dialler } from '../../lightning/onion-messages/dialler.ts';
 import { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
 
-/** Creates the component for BOLT 12 offers and refunds (payouts). */
+/** Creates the component that handles BOLT 12 offers and refunds. Runnel calls a refund a "payout". */
 export function createOffers(
   options: NodeOptions,
   { payments, rates, messenger, channels }: Pick<CoreParts, 'payments' | 'rates' | 'messenger' | 'channels'>,
@@ -39,8 +39,8 @@ export function createMessenger(
     network,
     gossip: gossip.store,
     hasChannel: (nodeId) => channels.ofPeer(nodeId).some(({ isFunded }) => isFunded),
-    // Match the real SCID only if the channel is public. Otherwise, the sender of an onion message could probe SCIDs to
-    // learn which nodes own an unannounced channel.
+    // Match the real SCID only if the channel is public. If we matched private channels too, the sender of an onion
+    // message could probe SCIDs to learn which nodes own an unannounced channel.
     peerOfChannel: (scid) =>
       [...channels.all()].find(
         ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),

@@ -44,7 +44,8 @@ const currencyOf = (chainName: string): Currency =>
 
 /**
  * Returns true if the invoice is open, and was requested by an app or a third party. If we lack the inbound liquidity
- * for such an invoice, only the requester sees the warning. The node's owner must therefore be told through an alarm.
+ * to receive an invoice's amount, we warn whoever requested the invoice. For these invoices the node's owner would not
+ * see that warning, so we also raise an alarm.
  */
 const isForOthers = ({ status, isTemporary, tokenId }: InvoiceRecord): boolean =>
   status === 'open' && (isTemporary || tokenId !== undefined);

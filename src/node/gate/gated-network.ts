@@ -4,8 +4,8 @@ import type { Network, NetworkHandlers } from '../../lightning/network/network.t
 import { overriding } from './overriding.ts';
 
 /**
- * We stop reading from a peer once this many outgoing bytes for that peer are waiting at the gate. Without this limit,
- * the peer could keep sending pings until the queued pongs exhausted our memory.
+ * We stop reading from a peer once the gate is holding back this many bytes of our messages to that peer. Without this
+ * limit, the peer could keep sending pings until the queued pongs exhausted our memory.
  */
 const MAX_HELD_BYTES = 1_024 * 1_024;
 
@@ -16,9 +16,9 @@ export function gatedNetwork(network: Network, gate: Gate): Network {
   const links = new Map<NodeId, { heldBytes: number }>();
 
   /**
-   * Runs `output` once the gate allows, but only if the same connection to the peer is still up. Messages left over
-   * from an old connection must not be sent on a new one, because a connection must begin with `init` and
-   * `channel_reestablish`.
+   * Runs the callback `output` once earlier database commits are durable. If the peer has disconnected in the meantime,
+   * `output` is dropped, even if the peer has reconnected. Messages left over from an old connection must not be sent
+   * on a new connection, which has to begin with `init` and `channel_reestablish`.
    */
   const onLink = (nodeId: NodeId, bytes: number, output: () => void): void => {
     const link = links.get(nodeId);

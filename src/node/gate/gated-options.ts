@@ -29,8 +29,8 @@ export function gatedOptions(options: NodeOptions, gate: Gate, isWithheld: Withh
 }
 
 /**
- * Wraps the API so that each response waits at the gate. Error responses wait too, since they can also reveal state
- * that is not durable yet.
+ * Wraps the API so that the gate holds back each response until earlier database commits are durable. Error responses
+ * are held back too, since they can also reveal state that is not durable yet.
  */
 export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
   const methods = Object.entries(api) as [string, (...input: unknown[]) => Promise<unknown>][];
@@ -44,17 +44,17 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
       }
     },
   ]);
-  // `getinfo` bypasses the gate, so that the operator can see why the gate is blocked.
+  // `getinfo` bypasses the gate, so that the operator can still find out why other responses are being held back.
   return { ...(Object.fromEntries(gated) as NodeApi), getinfo: api.getinfo };
 }
 
 /**
- * Returns a scheduler that delays each turn until the previous turn's database commit is acknowledged, but by no more
- * than `gate.patienceMs`.
+ * Returns a scheduler that delays each turn until the database has acknowledged the previous turn's commit. The delay
+ * is at most `gate.patienceMs`.
  *
- * Turns are synchronous, so we cannot process an acknowledgement while a turn runs. Without the delay, the previous
- * turn's messages would be stuck at the gate for the whole of the next turn, leaving the peer idle. The delay also lets
- * the next turn batch more events.
+ * The gate holds back a turn's messages until we process that acknowledgement. Turns are synchronous, so we cannot
+ * process it while the next turn runs. If the next turn started immediately, the messages would be stuck until that
+ * turn ended, leaving the peer idle. The delay also lets the next turn batch more events.
  */
 function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
   return (run) => {
@@ -65,8 +65,11 @@ function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): Nod
 }
 
 /**
- * Routes broadcasts through the gate. A broadcast fails if `isWithheld` returns true for a transaction, or if the gate
- * closes first. In both cases the caller gets a `ChainUnavailableError`, which makes the caller retry later.
+ * Routes broadcasts through the gate. A broadcast fails in these cases:
+ * - `isWithheld` returns true for one of the transactions.
+ * - The gate closes while the broadcast is waiting.
+ *
+ * In both cases the caller gets a `ChainUnavailableError`, and retries later.
  */
 function gatedChain(chain: Chain, gate: Gate, isWithheld: Withheld): Chain {
   const offer = (transactions: readonly Transaction[], send: () => Promise<void>): Promise<void> => {

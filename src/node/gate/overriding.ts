@@ -6,8 +6,9 @@ export function overriding<T extends object>(target: T, methods: Partial<T>): T 
       const value: unknown = Reflect.get(target, key);
       return typeof value === 'function' ? value.bind(target) : value;
     },
-    // If a caller assigns to an overridden method, store the new function in `methods`. Storing it on `target` could
-    // cause infinite recursion: the new function may wrap the override, and the override calls the method on `target`.
+    // If a caller replaces an overridden method, store the replacement in `methods` rather than on `target`. The
+    // replacement may call the previous override, which in turn calls the method on `target`. If the replacement were
+    // stored on `target`, these calls would recurse forever.
     set: (_, key, value) => Reflect.set(Object.hasOwn(methods, key) ? methods : target, key, value),
   });
 }
