@@ -52,9 +52,9 @@ export function gatedApi(api: NodeApi, gate: Gate): NodeApi {
  * Returns a scheduler that delays each turn until the database has acknowledged the previous turn's commit. The delay
  * is at most `gate.patienceMs`.
  *
- * The gate holds back a turn's messages until we process that acknowledgement. Turns are synchronous, so we cannot
- * process it while the next turn runs. If the next turn started immediately, the messages would be stuck until that
- * turn ended, leaving the peer idle. The delay also lets the next turn batch more events.
+ * Suppose that turn B follows turn A. The gate holds back A's messages until we process the database's acknowledgement
+ * of A. Turns are synchronous, so we cannot process anything while B runs. If B started immediately, A's messages would
+ * wait until B ended, leaving the peer idle. The delay also lets B batch more events.
  */
 function afterAcknowledgement({ schedule, clock }: NodeOptions, gate: Gate): NodeOptions['schedule'] {
   return (run) => {
