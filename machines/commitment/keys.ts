@@ -14,7 +14,7 @@ export interface Basepoints {
 }
 
 /**
- * The public keys of a commitment transaction. As in BOLT 3, "local" means the commitment's owner, and "remote" means
+ * The public keys of a commitment transaction. As in the BOLTs, "local" means the commitment's owner, and "remote" means
  * the other node.
  */
 export interface CommitmentKeys {
