@@ -198,6 +198,7 @@ describeInBrowser('spending from the dashboard', () => {
     await visitor.clicks('button', 'Close a channel');
     const buttons = await visitor.page.locator('.mesh-actions > button').allTextContents();
     expect(buttons).toEqual(['Send', 'Open …', 'Close a channel …']);
+    await visitor.sees('this cannot be undone');
     await visitor.clicks('button', 'Close the channel');
     await visitor.sees('Closing the channel with bob');
     await expect.poll(async () => (await alice.channel({ channel: 'bob' })).state).toBe('closing');

@@ -1,6 +1,5 @@
 /** Opens, connects and closes channels. */
 import { useSignal } from '@preact/signals';
-import type { ComponentChildren } from 'preact';
 import { DOUBT_WARNINGS } from '../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { isForeign, nameOfNode, nodeClient } from '../api/server.ts';
@@ -148,13 +147,7 @@ export function CloseChannel(props: Closing) {
       title={`${who(actor)}Close the channel with ${peerName} cooperatively?`}
       button="Close …"
     >
-      <CloseForm {...props} done={`${who(actor)}Closing the channel with ${peerName} cooperatively`}>
-        <p>
-          Both sides sign a transaction that pays each its balance. This node pays the fee if the peer has
-          option_simple_close, and otherwise the side that opened the channel does. The channel cannot be used any more,
-          and this cannot be undone.
-        </p>
-      </CloseForm>
+      <CloseForm {...props} done={`${who(actor)}Closing the channel with ${peerName} cooperatively`} />
     </DialogButton>
   );
 }
@@ -168,13 +161,7 @@ export function ForceClose(props: Closing) {
       button="Force close …"
       class="danger"
     >
-      <CloseForm {...props} force done={`${who(actor)}The channel with ${peerName} is being force closed`}>
-        <p>
-          {actor ?? 'This node'} broadcasts its latest commitment. Its balance stays locked until the channel's CSV
-          delay has passed. HTLCs in flight are resolved on chain, which costs more fees. This cannot be undone.
-        </p>
-        <p>If the peer is online, a cooperative close is cheaper and faster.</p>
-      </CloseForm>
+      <CloseForm {...props} force done={`${who(actor)}The channel with ${peerName} is being force closed`} />
     </DialogButton>
   );
 }
@@ -276,10 +263,9 @@ function CloseForm(
     readonly force?: true;
     readonly done: string;
     readonly keepsFocus?: boolean;
-    readonly children?: ComponentChildren;
   },
 ) {
-  const { client, channelId: channel, force } = props;
+  const { client, channelId: channel, force, actor } = props;
   const breaksLease = useSignal(false);
   const submit = force ? 'Force close' : 'Close the channel';
   const loader = useLoader(
@@ -313,7 +299,22 @@ function CloseForm(
             isDangerous={force === true}
             act={act}
           >
-            {props.children}
+            {force ? (
+              <>
+                <p>
+                  {actor ?? 'This node'} broadcasts its latest commitment. Its balance stays locked until the channel's
+                  CSV delay has passed. HTLCs in flight are resolved on chain, which costs more fees. This cannot be
+                  undone.
+                </p>
+                <p>If the peer is online, a cooperative close is cheaper and faster.</p>
+              </>
+            ) : (
+              <p>
+                Both sides sign a transaction that pays each its balance. This node pays the fee if the peer has
+                option_simple_close, and otherwise the side that opened the channel does. The channel cannot be used any
+                more, and this cannot be undone.
+              </p>
+            )}
             <div class="bill">
               <Facts
                 pairs={{
