@@ -1,11 +1,12 @@
 import { base64 } from '@scure/base';
 import { toString, fromString } from 'uint8arrays';
-import { concat } from 'uint8arrays/concat';
 import { hexOf } from '../../../protocols/hex.ts';
-import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { decodeJson } from '../../../protocols/json.ts';
+import { NodeBuffer } from '../../../protocols/platform.ts';
 import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
 import { pastedWord } from '../../common/input/clean.ts';
-import { backupContent, type BackupContent } from './backup-content.ts';
+import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
+import { contentJson } from './backup-json.ts';
 import { BackupError } from './errors.ts';
 
 /**
@@ -49,8 +50,18 @@ function versionOf({ channels = [], streams }: BackupContent): number {
  */
 export function encodeBackup(content: BackupContent, { network, cipher }: BackupOwner, nonce: Uint8Array): string {
   const header = `runnel-channel-backup v${versionOf(content)} ${network} ${hexOf(cipher.fingerprint)}`;
-  const sealed = cipher.seal(bytes(encodeJson(content)), nonce, bytes(header));
-  return `${header} ${base64.encode(concat([nonce, sealed]))}\n`;
+  const sealed = cipher.seal(contentJson(content), nonce, bytes(header));
+  // The nonce's length is a multiple of three, so its base64 has no padding.
+  return `${header} ${toBase64(nonce)}${toBase64(sealed)}\n`;
+}
+
+const readable = new WeakSet<BackupChannel>();
+
+/** Throws `BackupError` if `decodeBackup` would reject this content. Each channel is checked only once. */
+export function requireReadable(content: BackupContent): void {
+  const channels = content.channels.filter((channel) => !readable.has(channel));
+  parseContent(contentJson({ ...content, channels }));
+  for (const channel of channels) readable.add(channel);
 }
 
 /**
@@ -95,6 +106,10 @@ function open(base64: string, cipher: BackupCipher, header: string): BackupConte
   if (sealed.length <= NONCE_BYTES + TAG_BYTES) throw damaged('it is truncated');
   const plaintext = cipher.open(sealed.subarray(NONCE_BYTES), sealed.subarray(0, NONCE_BYTES), bytes(header));
   if (plaintext === undefined) throw damaged('it was changed after it was made');
+  return parseContent(plaintext);
+}
+
+function parseContent(plaintext: Uint8Array): BackupContent {
   let value: unknown;
   try {
     value = decodeJson(toString(plaintext));
@@ -107,8 +122,14 @@ function open(base64: string, cipher: BackupCipher, header: string): BackupConte
   throw damaged(`its content is not that of a backup: ${issue?.path.join('.')}: ${issue?.message}`);
 }
 
+/** A hub's backup has several megabytes, which Node.js converts far faster than JavaScript does. */
+const toBase64 = (data: Uint8Array): string =>
+  NodeBuffer?.from(data.buffer, data.byteOffset, data.length).toString('base64') ?? base64.encode(data);
+
 /** Decodes canonical base64 only: the unused bits of the last character must be zero. */
 function fromBase64(text: string): Uint8Array {
+  const data = NodeBuffer?.from(text, 'base64');
+  if (data !== undefined && toBase64(data) === text) return data;
   try {
     return base64.decode(text);
   } catch {

@@ -1,3 +1,4 @@
+import { equals } from 'uint8arrays';
 import { isStatic, staticChannelId, staticChannelOf } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hasCommitments } from '../../../machines/channel/lifecycle.ts';
@@ -9,9 +10,11 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
+import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { decodeBackup, encodeBackup, NONCE_BYTES, type BackupOwner } from './backup-codec.ts';
+import { decodeBackup, encodeBackup, NONCE_BYTES, requireReadable, type BackupOwner } from './backup-codec.ts';
 import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-content.ts';
+import { entryJson } from './backup-json.ts';
 import type { BackupStream } from './backup-stream.ts';
 import { BackupError } from './errors.ts';
 
@@ -41,6 +44,11 @@ export interface BackupWriterOptions {
   readonly onProblem: (error: unknown) => void;
 }
 
+/** Limits the rewrites for new addresses, since all of a hub's peers may report one as they reconnect. */
+const ADDRESS_WRITES: Rate = { burst: 5, perSecond: 1 / 10 };
+/** A peer can announce a new address without reconnecting. Each block and each write checks this many peers in turn. */
+const CHECKED_PEERS = 32;
+
 /**
  * Keeps the static channel backup file up to date. The file is rewritten when a channel is added, confirmed or closed,
  * and when a funding output or peer address changes. Payments never cause a rewrite.
@@ -50,17 +58,18 @@ export interface BackupWriterOptions {
  */
 export class BackupWriter {
   readonly #options: BackupWriterOptions;
-  /**
-   * `#listed` and `#addresses` hold the channel data and peer addresses that we wrote to the last backup. We use these
-   * two maps to detect changes.
-   */
+  /** Each channel's entry in the backup, and the data by which we detect that the entry is outdated. */
   readonly #listed = new Map<number, Listed>();
-  readonly #addresses = new Map<NodeId, string>();
+  /** The indexes of each peer's listed channels. The peer whose addresses are checked next comes first. */
+  readonly #peers = new Map<NodeId, Set<number>>();
+  readonly #addressWrites: RateLimiter;
+  #hasNewAddress = false;
   #isDue = false;
   #hasFailed = false;
 
   constructor(options: BackupWriterOptions) {
     this.#options = options;
+    this.#addressWrites = new RateLimiter(options.clock, ADDRESS_WRITES, 1);
   }
 
   /**
@@ -85,6 +94,7 @@ export class BackupWriter {
         aside = file?.setAside();
       }
     }
+    this.#listed.clear();
     for (const channel of this.#options.channels()) this.note(channel);
     this.#demand();
     this.#write();
@@ -92,16 +102,23 @@ export class BackupWriter {
   }
 
   /** Call this for each turn that touched the channel, once the turn is committed. */
-  note({ index, lifecycle, data }: LiveChannel): void {
-    if (!hasCommitments(lifecycle) || !isStatic(data)) {
+  note({ index, nodeId, lifecycle, data }: LiveChannel): void {
+    const listed = this.#listed.get(index);
+    const isNeeded = hasCommitments(lifecycle) && isStatic(data);
+    if (isNeeded && listed !== undefined && isListedAs(data, listed)) return;
+    const known = isNeeded ? staticChannelOf(data) : undefined;
+    const indexes = this.#peers.get(nodeId) ?? new Set<number>();
+    if (known === undefined) {
+      if (indexes.delete(index) && indexes.size === 0) this.#peers.delete(nodeId);
       if (this.#listed.delete(index)) this.#demand();
       return;
     }
-    const listed = this.#listed.get(index);
-    if (listed !== undefined && isListedAs(data, listed)) return;
-    const { funding, shortChannelId } = data;
-    this.#listed.set(index, { funding, shortChannelId, isOpening: isDualFundingPending(data) });
-    this.#demand();
+    const entry = { addresses: this.#addressesOf(nodeId), ...known };
+    const { funding, shortChannelId, localShutdownScript } = data;
+    const isOpening = isDualFundingPending(data);
+    this.#listed.set(index, { entry, funding, shortChannelId, localShutdownScript, isOpening });
+    this.#peers.set(nodeId, indexes.add(index));
+    if (listed === undefined || !equals(entryJson(entry), entryJson(listed.entry))) this.#demand();
   }
 
   /** Call this for each turn that opened or ended a stream channel, once the turn is committed. */
@@ -111,17 +128,27 @@ export class BackupWriter {
 
   /** Call this when a peer has connected. The backup is rewritten if the peer's addresses have changed. */
   notePeer(nodeId: NodeId): void {
-    const known = this.#addresses.get(nodeId);
-    if (known !== undefined && known !== this.#addressesOf(nodeId).join(' ')) this.#demand();
+    const indexes = this.#peers.get(nodeId);
+    if (indexes === undefined) return;
+    const addresses = this.#addressesOf(nodeId);
+    for (const index of indexes) {
+      const listed = this.#listed.get(index);
+      if (listed === undefined || listed.entry.addresses.join(' ') === addresses.join(' ')) continue;
+      listed.entry = { ...listed.entry, addresses };
+      this.#hasNewAddress = true;
+    }
   }
 
   /** Call this after a turn is committed and before its effects run. */
   committed(): void {
+    if (this.#hasNewAddress && this.#addressWrites.take('')) this.#demand();
     if (this.#isDue && !this.#hasFailed) this.#write();
   }
 
-  /** Retries a failed write of the backup. Call this periodically. */
+  /** Retries a failed write of the backup, and writes any new addresses. Call this periodically. */
   retry(): void {
+    this.#checkSomePeers();
+    if (this.#hasNewAddress) this.#demand();
     if (this.#isDue) this.#write();
   }
 
@@ -133,14 +160,9 @@ export class BackupWriter {
 
   /** Returns the current backup content. */
   content(): BackupContent {
-    const { owner, clock, channels, walletHeight, nextChannelIndex } = this.#options;
+    const { owner, clock, walletHeight, nextChannelIndex } = this.#options;
     const streams = this.#options.streams();
-    const listed = [...channels()].flatMap((channel): BackupChannel[] => {
-      const known = hasCommitments(channel.lifecycle) ? staticChannelOf(channel.data) : undefined;
-      return known === undefined ? [] : [{ ...known, addresses: this.#addressesOf(channel.nodeId) }];
-    });
-    this.#addresses.clear();
-    for (const { remoteNodeId, addresses } of listed) this.#addresses.set(hexOf(remoteNodeId), addresses.join(' '));
+    const listed = Array.from(this.#listed.values(), ({ entry }) => entry);
     return {
       createdAtMs: clock.now(),
       nodeId: owner.nodeId,
@@ -158,19 +180,30 @@ export class BackupWriter {
   /** Captures the current backup content, and returns a function that encodes it. */
   #draft(): { readonly encode: () => string; readonly numChannels: number } {
     const { owner, randomBytes } = this.#options;
+    this.#checkSomePeers();
     const [content, nonce] = [this.content(), randomBytes(NONCE_BYTES)];
     const encode = (): string => {
-      const text = encodeBackup(content, owner, nonce);
       // Verify that the new backup can be decoded before it replaces the old one.
-      decodeBackup(text, owner);
-      return text;
+      requireReadable(content);
+      return encodeBackup(content, owner, nonce);
     };
     return { encode, numChannels: content.channels.length };
+  }
+
+  #checkSomePeers(): void {
+    const due: [NodeId, Set<number>][] = [];
+    for (const peer of this.#peers) if (due.push(peer) === CHECKED_PEERS) break;
+    for (const [nodeId, indexes] of due) {
+      this.notePeer(nodeId);
+      this.#peers.delete(nodeId);
+      this.#peers.set(nodeId, indexes);
+    }
   }
 
   #demand(): void {
     this.#options.onChanged?.();
     this.#isDue = true;
+    this.#hasNewAddress = false;
     this.#hasFailed = false;
   }
 
@@ -198,9 +231,13 @@ export class BackupWriter {
   }
 }
 
-type Listed = Pick<ChannelData, 'funding' | 'shortChannelId'> & { readonly isOpening: boolean };
+interface Listed extends Pick<ChannelData, 'funding' | 'shortChannelId' | 'localShutdownScript'> {
+  readonly isOpening: boolean;
+  entry: BackupChannel;
+}
 
-const isListedAs = (data: ChannelData, { funding, shortChannelId, isOpening }: Listed): boolean =>
+const isListedAs = (data: ChannelData, { funding, shortChannelId, localShutdownScript, isOpening }: Listed): boolean =>
+  data.localShutdownScript === localShutdownScript &&
   data.shortChannelId === shortChannelId &&
   isDualFundingPending(data) === isOpening &&
   funding !== undefined &&

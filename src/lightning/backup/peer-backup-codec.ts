@@ -1,14 +1,13 @@
 /** Encodes and decodes the channel backups that peers store for us (BOLT 1, "Peer storage"). */
 import { concat, fromString } from 'uint8arrays';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
-import { sha256 } from '../../../protocols/crypto/hash.ts';
-import { hexOf } from '../../../protocols/hex.ts';
-import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { decodeJson } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import { deflateText, inflateText } from '../../common/storage/deflate.ts';
+import { deflateBytes, inflateText } from '../../common/storage/deflate.ts';
 import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
-import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
-import type { BackupStream } from './backup-stream.ts';
+import { backupContent, type BackupContent } from './backup-content.ts';
+import { contentJson, entryJson, type BackupEntry } from './backup-json.ts';
+import { BackupRing } from './backup-ring.ts';
 
 /** Every backup is padded to the maximum size that BOLT 1 allows, so that its size leaks nothing. */
 export const PEER_BACKUP_BYTES = 65_531;
@@ -27,14 +26,17 @@ const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
 
-const packed = (content: BackupContent): Uint8Array => deflateText(encodeJson(content));
+/** `peerBackupFor` compresses a backup to see whether it fits, and `encodePeerBackup` reuses the result. */
+const bodies = new WeakMap<BackupContent, Uint8Array>();
+
+function packed(content: BackupContent): Uint8Array {
+  const body = bodies.get(content) ?? deflateBytes(contentJson(content));
+  bodies.set(content, body);
+  return body;
+}
 
 export const numChannelsIn = ({ channels, streams = [] }: Pick<BackupContent, 'channels' | 'streams'>): number =>
   channels.length + streams.length;
-
-/** Hashes a backup's channels, ignoring its creation time. */
-export const digestOf = ({ channels, streams }: BackupContent): string =>
-  hexOf(sha256(fromString(encodeJson({ channels, streams }))));
 
 /**
  * Filters the backup, dropping each channel that is unconfirmed and holds none of our funds. Anybody can open such a
@@ -46,42 +48,24 @@ export const withoutUnfunded = (content: BackupContent): BackupContent => ({
   channels: content.channels.filter((channel) => hasOwnFunds(channel) || channel.shortChannelId !== undefined),
 });
 
-/**
- * Returns the part of the backup that we store with the peer `holder`. If the whole backup is too large for peer
- * storage, we include as many channels as possible, in this order:
- * 1. Our channels with `holder`.
- * 2. The other channels, sorted by their peer's node id, starting after `holder` and wrapping around.
- *
- * This order lets a restore proceed from peer to peer. The partial backup from one peer tells us about further peers.
- * When we connect to those peers, they return partial backups that continue the list of channels.
- */
-export function peerBackupFor(content: BackupContent, holder: NodeId): BackupContent {
-  const fits = (part: BackupContent): boolean => packed(part).length <= PLAIN_BYTES - HEAD_BYTES;
-  if (fits(content)) return content;
-  const { channels, streams = [], ...rest } = content;
-  const placeOf = (each: BackupChannel | BackupStream): string => {
-    const id = hexOf('payeeKey' in each ? each.payeeKey : each.remoteNodeId);
-    return `${id < holder ? 1 : 0}${id}`;
-  };
-  const ring = [...channels, ...streams]
-    .map((each) => ({ each, place: placeOf(each) }))
-    .sort((a, b) => Number(a.place > b.place) - Number(a.place < b.place));
-  const first = (count: number): BackupContent => {
-    const chosen = new Set(ring.slice(0, count).map(({ each }) => each));
-    const some = streams.filter((each) => chosen.has(each));
-    return {
+/** Returns the part of the backup that we store with the peer `holder`: as much of its share as fits. */
+export function peerBackupFor(backup: BackupContent | BackupRing, holder: NodeId): BackupContent {
+  const ring = backup instanceof BackupRing ? backup : new BackupRing(backup);
+  const { streams: _streams, ...rest } = ring.content;
+  const share = ring.shareOf(holder);
+  for (;;) {
+    const sorted = share.toSorted((a, b) => a.channelIndex - b.channelIndex);
+    const streams = sorted.filter((each) => 'payeeKey' in each);
+    const part = {
       ...rest,
-      channels: channels.filter((each) => chosen.has(each)),
-      ...(some.length > 0 && { streams: some }),
+      channels: sorted.filter((each) => 'local' in each),
+      ...(streams.length > 0 && { streams }),
     };
-  };
-  let [fitting, tooMany] = [0, ring.length];
-  while (tooMany - fitting > 1) {
-    const middle = (fitting + tooMany) >> 1;
-    if (fits(first(middle))) fitting = middle;
-    else tooMany = middle;
+    const excess = 1 - (PLAIN_BYTES - HEAD_BYTES) / packed(part).length;
+    if (excess <= 0) return part;
+    let excessBytes = excess * share.reduce((sum, each) => sum + entryJson(each).length, 0);
+    while (excessBytes > 0) excessBytes -= entryJson(share.pop() as BackupEntry).length;
   }
-  return first(fitting);
 }
 
 /** Encrypts the result of `peerBackupFor`. `nonce` must be 24 random bytes. */

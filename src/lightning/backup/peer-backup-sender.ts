@@ -5,6 +5,7 @@ import {
   type PeerStorageState,
 } from '../../../machines/backup/peer-storage.machine.ts';
 import type { Unexpected } from '../../../machines/payment/stepping.ts';
+import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
@@ -14,16 +15,17 @@ import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { LightningOptions } from '../options.ts';
 import { NONCE_BYTES } from './backup-codec.ts';
 import type { BackupContent } from './backup-content.ts';
+import { BackupRing } from './backup-ring.ts';
 import {
   peerBackupFor,
   decodePeerBackup,
-  digestOf,
   encodePeerBackup,
   numChannelsIn,
   withoutUnfunded,
 } from './peer-backup-codec.ts';
 import type { RestorerParts } from './peer-backup-restorer.ts';
 import type { PeerBackupRecord, PeerBackupStore } from './peer-backup-store.ts';
+import { UploadQueue } from './upload-queue.ts';
 
 export interface PeerBackupSenderOptions
   extends Pick<RestorerParts, 'backups' | 'peers'>, Pick<LightningOptions, 'clock' | 'logger' | 'randomBytes'> {
@@ -59,11 +61,8 @@ interface Connection {
    * without decrypting them.
    */
   hasReturned: boolean;
-  /**
-   * The digest that the full backup had when we last updated this peer. While the digest is unchanged, the peer needs
-   * no update.
-   */
-  servedDigest?: string | undefined;
+  /** Whether the peer is one of the `URGENT_HOLDERS` of a change that it has not been sent yet. */
+  isUrgent: boolean;
 }
 
 /**
@@ -72,33 +71,42 @@ interface Connection {
  */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
+/**
+ * A changed channel goes at once to this many connected peers: its own peer, and those just before it in the ring. The
+ * other peers can wait, because their outdated backups still lead a restore to these peers.
+ */
+const URGENT_HOLDERS = 4;
 
 /** Sends our latest channel backup to each channel peer that offers `option_provide_storage`. */
 export class PeerBackupSender {
   readonly #options: PeerBackupSenderOptions;
   readonly #connections = new Map<NodeId, Connection>();
   readonly #sends: RateLimiter;
+  readonly #queue: UploadQueue;
   /**
-   * The cached full backup, from which we build the backup for each peer. Whenever `digest` changes, we must recompress
-   * the backup for every peer. An attacker could trigger that work for free by opening channels, so `content` leaves
-   * out unconfirmed channels in which we have no funds.
+   * The full backup, from which we build the backup for each peer. An attacker could cause uploads for free by opening
+   * channels, so the ring leaves out unconfirmed channels in which we have no funds.
    */
-  #source: { readonly content: BackupContent; readonly digest: string } | undefined;
+  #ring: BackupRing | undefined;
+  /** Set while the backup has changes that `#ring` lacks. */
+  #cancelUpdate: (() => void) | undefined;
 
   constructor(options: PeerBackupSenderOptions) {
     this.#options = options;
     this.#sends = new RateLimiter(options.clock, SENDS, MAX_RATED_PEERS);
+    this.#queue = new UploadQueue(options.clock, (nodeId) => options.tried(() => this.#upload(nodeId)));
   }
 
   peerChanged(nodeId: NodeId, isUp: boolean): void {
     this.#connections.get(nodeId)?.cancelTimer();
     this.#connections.delete(nodeId);
+    this.#queue.delete(nodeId);
     if (!isUp || !this.#offersStorage(nodeId)) return;
-    this.#source = undefined;
     this.#connections.set(nodeId, {
       actor: new LiveActor(createPeerStorageActor),
       cancelTimer: () => {},
       hasReturned: false,
+      isUrgent: false,
     });
     this.#step(nodeId, { type: 'connected' });
   }
@@ -109,9 +117,15 @@ export class PeerBackupSender {
     const connection = this.#connections.get(nodeId);
     if (connection === undefined || connection.hasReturned) return;
     connection.hasReturned = true;
-    connection.servedDigest = undefined;
+    // Most peers return the blob that is on record. It has nothing new, so we save the work of decoding it.
+    const blobHash = hexOf(sha256(blob));
+    let isOnRecord = false;
+    tried(() => (isOnRecord = store.confirm(nodeId, blobHash, clock.now())));
+    if (isOnRecord) return this.#step(nodeId, { type: 'returned', isNeeded: false });
     const content = decodePeerBackup(blob, backups.owner, nodeId);
     if (content === 'foreign') return;
+    // An upload that is still queued must not overwrite a backup that we need.
+    this.#queue.delete(nodeId);
     // Assume that we need this backup for a restore, unless we can verify that every channel in it is already in our
     // database.
     let needed = true;
@@ -130,7 +144,7 @@ export class PeerBackupSender {
           store.noteSent(nodeId, content.createdAtMs);
         }
         needed = isNeeded(nodeId, content, blob);
-        store.record(recordOf(nodeId, content, clock.now()));
+        store.record(recordOf(nodeId, new BackupRing(content), content, clock.now()), needed ? undefined : blobHash);
       });
     this.#step(nodeId, { type: 'returned', isNeeded: needed });
   }
@@ -140,8 +154,8 @@ export class PeerBackupSender {
   }
 
   backupChanged(): void {
-    this.#source = undefined;
-    for (const nodeId of this.#connections.keys()) this.#step(nodeId, { type: 'changed' });
+    // The timer lets all the changes of one turn share one update.
+    if (this.#ring !== undefined) this.#cancelUpdate ??= this.#options.clock.setTimer(0, () => this.#currentRing());
   }
 
   /**
@@ -150,17 +164,16 @@ export class PeerBackupSender {
    */
   channelOpened(nodeId: NodeId): void {
     const { store, tried } = this.#options;
-    const connection = this.#connections.get(nodeId);
-    if (connection === undefined) return;
-    connection.servedDigest = undefined;
+    if (!this.#connections.has(nodeId)) return;
     tried(() => store.forget(nodeId));
     this.#step(nodeId, { type: 'changed' });
   }
 
   /** Returns the backup status for each peer that has a channel in our backup or stores a backup for us. */
   status(): PeerBackupStatus[] {
-    const { backups, store, peers } = this.#options;
-    const content = withoutUnfunded(backups.content());
+    const { store, peers } = this.#options;
+    const ring = this.#currentRing();
+    const { content } = ring;
     const records = new Map(store.records().map((record) => [record.nodeId, record]));
     const nodeIds = new Set([...content.channels.map(({ remoteNodeId }) => hexOf(remoteNodeId)), ...records.keys()]);
     return [...nodeIds].map((nodeId): PeerBackupStatus => {
@@ -169,14 +182,17 @@ export class PeerBackupSender {
         const isUnsupported = peers.isUp(nodeId) && !this.#offersStorage(nodeId);
         return { nodeId, state: isUnsupported ? 'unsupported' : 'none', record, numLeftOut: 0 };
       }
-      const backup = peerBackupFor(content, nodeId);
-      const state = digestOf(backup) === record.digest ? 'current' : 'outdated';
-      return { nodeId, state, record, numLeftOut: numChannelsIn(content) - numChannelsIn(backup) };
+      const isCurrent = ring.digestFor(nodeId) === record.digest;
+      const numLeftOut = numChannelsIn(content) - (isCurrent ? record.numChannels : ring.shareOf(nodeId).length);
+      return { nodeId, state: isCurrent ? 'current' : 'outdated', record, numLeftOut };
     });
   }
 
   stop(): void {
     for (const nodeId of this.#connections.keys()) this.peerChanged(nodeId, false);
+    this.#queue.stop();
+    this.#cancelUpdate?.();
+    this.#ring = undefined;
   }
 
   #offersStorage(nodeId: NodeId): boolean {
@@ -197,32 +213,61 @@ export class PeerBackupSender {
     }
   }
 
+  /** Returns the ring. If the backup has changed, first rebuilds the ring and notifies the affected connections. */
+  #currentRing(): BackupRing {
+    const earlier = this.#ring;
+    if (earlier !== undefined && this.#cancelUpdate === undefined) return earlier;
+    this.#cancelUpdate?.();
+    this.#cancelUpdate = undefined;
+    const ring = (this.#ring = new BackupRing(withoutUnfunded(this.#options.backups.content())));
+    const affected = new Set<NodeId>();
+    for (const holders of ring.affectedSince(earlier ?? ring)) {
+      const nearest = new Set<Connection>();
+      for (const nodeId of holders) {
+        affected.add(nodeId);
+        const connection = nearest.size < URGENT_HOLDERS ? this.#connections.get(nodeId) : undefined;
+        if (connection !== undefined) nearest.add(connection);
+      }
+      for (const connection of nearest) connection.isUrgent = true;
+    }
+    for (const nodeId of affected) this.#step(nodeId, { type: 'changed' });
+    return ring;
+  }
+
+  #needsUpload(nodeId: NodeId, ring: BackupRing): boolean {
+    const { peers, store } = this.#options;
+    return ring.hasChannelWith(nodeId) && ring.digestFor(nodeId) !== store.digestAt(nodeId) && peers.isWanted(nodeId);
+  }
+
   #offer(nodeId: NodeId, connection: Connection): void {
+    const ring = this.#currentRing();
+    if (!this.#needsUpload(nodeId, ring)) return;
+    const hasNone = this.#options.store.digestAt(nodeId) === undefined;
+    this.#queue.add(nodeId, ring.shareOf(nodeId).length, connection.isUrgent || hasNone);
+  }
+
+  #upload(nodeId: NodeId): void {
     const { backups, peers, store, randomBytes } = this.#options;
-    if (!peers.isWanted(nodeId)) return;
-    if (this.#source === undefined) {
-      const funded = withoutUnfunded(backups.content());
-      this.#source = { content: funded, digest: digestOf(funded) };
-    }
-    const { content, digest } = this.#source;
-    if (digest === connection.servedDigest) return;
-    if (!content.channels.some(({ remoteNodeId }) => hexOf(remoteNodeId) === nodeId)) return;
+    const [connection, ring] = [this.#connections.get(nodeId), this.#currentRing()];
+    if (connection === undefined || !this.#needsUpload(nodeId, ring)) return;
     if (!this.#sends.take(nodeId)) return this.#step(nodeId, { type: 'changed' });
-    const backup = peerBackupFor(content, nodeId);
-    const record = recordOf(nodeId, backup, undefined);
-    if (record.digest !== store.digestAt(nodeId)) {
-      const blob = encodePeerBackup(backup, backups.owner, nodeId, randomBytes(NONCE_BYTES));
-      store.noteSent(nodeId, backup.createdAtMs);
-      peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
-      store.record(record);
-    }
-    connection.servedDigest = digest;
+    const backup = peerBackupFor(ring, nodeId);
+    const blob = encodePeerBackup(backup, backups.owner, nodeId, randomBytes(NONCE_BYTES));
+    store.noteSent(nodeId, backup.createdAtMs);
+    peers.send(nodeId, [encodeMessage({ type: 'peer_storage', blob })]);
+    store.record(recordOf(nodeId, ring, backup, undefined), hexOf(sha256(blob)));
+    connection.isUrgent = false;
   }
 }
 
-const recordOf = (nodeId: NodeId, backup: BackupContent, returnedAtMs: number | undefined): PeerBackupRecord => ({
+const recordOf = (
+  nodeId: NodeId,
+  ring: BackupRing,
+  backup: BackupContent,
+  returnedAtMs: number | undefined,
+): PeerBackupRecord => ({
   nodeId,
-  digest: digestOf(backup),
+  digest: ring.digestFor(nodeId),
   numChannels: numChannelsIn(backup),
   madeAtMs: backup.createdAtMs,
   returnedAtMs,

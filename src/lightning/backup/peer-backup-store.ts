@@ -16,6 +16,7 @@ export const peerBackupMigrations: readonly Migration[] = [
     name: 'the latest backup that each peer was sent',
     sql: 'CREATE TABLE sent_backups (node_id TEXT PRIMARY KEY, made_at INTEGER NOT NULL) STRICT, WITHOUT ROWID;',
   },
+  { name: 'the hash of the blob at each peer', sql: 'ALTER TABLE backup_copies ADD COLUMN blob_hash TEXT;' },
 ];
 
 /** Our record of which backup a peer stores for us, as far as we know. */
@@ -64,9 +65,18 @@ export class PeerBackupStore {
     return this.#database.get<{ digest: string }>('SELECT digest FROM backup_copies WHERE node_id = ?', nodeId)?.digest;
   }
 
-  record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: PeerBackupRecord): void {
-    const values = [nodeId, digest, numChannels, madeAtMs, returnedAtMs ?? null];
-    this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?)', ...values);
+  /** Pass `blobHash` only if this database has all the channels in that blob. */
+  record({ nodeId, digest, numChannels, madeAtMs, returnedAtMs }: PeerBackupRecord, blobHash?: string): void {
+    const values = [nodeId, digest, numChannels, madeAtMs, returnedAtMs ?? null, blobHash ?? null];
+    this.#database.run('INSERT OR REPLACE INTO backup_copies VALUES (?, ?, ?, ?, ?, ?)', ...values);
+  }
+
+  /** If the peer has returned the very blob that is on record, notes the time and returns true. */
+  confirm(nodeId: NodeId, blobHash: string, returnedAtMs: number): boolean {
+    const sql = 'SELECT 1 FROM backup_copies WHERE node_id = ? AND blob_hash = ?';
+    if (this.#database.get(sql, nodeId, blobHash) === undefined) return false;
+    this.#database.run('UPDATE backup_copies SET returned_at = ? WHERE node_id = ?', returnedAtMs, nodeId);
+    return true;
   }
 
   /**

@@ -64,7 +64,7 @@ export class PeerStorage {
 
   /** Call this for each channel that a turn affected, after the turn's database transaction is on disk. */
   channelChanged(channel: LiveChannel, before: ChannelStateValue): void {
-    if (channel.isEnded) this.held.review();
+    if (channel.isEnded) this.held.review([channel.nodeId]);
     if (channel.lifecycle === 'normal' && lifecycleOf(before) !== 'normal') this.copies.channelOpened(channel.nodeId);
   }
 

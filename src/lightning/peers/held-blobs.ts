@@ -75,12 +75,13 @@ export class HeldBlobs {
     return blob;
   }
 
-  /** Call this with each block, and when a channel has ended. It deletes the blobs whose time is over. */
-  review(): void {
+  /** Call this with each block, and for the peer of a channel that has ended. It deletes the expired blobs. */
+  review(nodeIds: Iterable<NodeId> = this.#keptUntil.keys()): void {
     const { database, standingOf, blockHeight, tried } = this.#options;
     const height = blockHeight();
-    for (const [nodeId, until] of this.#keptUntil) {
-      if (until > height + KEPT_BLOCKS) continue;
+    for (const nodeId of nodeIds) {
+      const until = this.#keptUntil.get(nodeId);
+      if (until === undefined || until > height + KEPT_BLOCKS) continue;
       const standing = standingOf(nodeId);
       tried(() => {
         if (standing === 'confirmed') {

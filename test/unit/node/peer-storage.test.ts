@@ -126,7 +126,7 @@ describe('a node that has lost nothing', { timeout: TIMEOUT_MS }, () => {
     await mesh.runFor(SENT_MS);
     expect(statesOf(alice)).toContain('confirming');
     // Only Bob, whose money is in the channel, has something new to store.
-    expect(compared.mock.calls).toEqual([[alice.nodeId]]);
+    expect(new Set(compared.mock.calls.flat())).toEqual(new Set([alice.nodeId]));
   });
 
   it('replaces an old copy, garbage and the blob of another node, and leaves a current copy alone', async () => {
