@@ -9,7 +9,7 @@ it.each([
   ['libp2p', () => ({ limits })],
   ['BOLT 8', () => lightning({ limits })],
 ])(
-  'over %s a node with all its places taken lets a stranger go for a peer with a channel, and for no other',
+  'over %s a node with all its places taken admits a peer with a channel beside the strangers, and no other',
   async (transport, full) => {
     const [node] = (await nodes(1, full)) as [TestNode];
     const peers = (await nodes(4, transport === 'libp2p' ? undefined : () => lightning())) as [
@@ -21,11 +21,10 @@ it.each([
     const [first, second, kept, stranger] = peers;
     node.handlers.isKept = (nodeId) => nodeId === kept.id;
     for (const peer of [first, second, kept]) await peer.network.connect(node.id, node.address);
-    await until(() => expect(node.events).toHaveLength(4));
+    await until(() => expect(node.events).toHaveLength(3));
     expect(node.events.filter((event) => event.startsWith('+'))).toEqual(
       [first, second, kept].map(({ id }) => `+${id} in`),
     );
-    expect(node.events.find((event) => event.startsWith('-'))).toMatch(`-${second.id} `);
     // By BOLT 8 whoever dials has its link a moment before the other has looked for a place.
     await stranger.network.connect(node.id, node.address).catch(() => {});
     await until(() =>
@@ -33,6 +32,6 @@ it.each([
         stranger.events.filter((event) => event.startsWith('-')).length,
       ),
     );
-    expect(node.events).toHaveLength(4);
+    expect(node.events).toHaveLength(3);
   },
 );

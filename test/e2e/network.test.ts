@@ -194,7 +194,7 @@ describe('finding peers', () => {
         () => 'down',
       );
     await expect.poll(connect).toBe('up');
-    expect(alice.events[0]).toMatch(`+${bob.id}`);
+    expect(alice.events).toContainEqual(expect.stringContaining(`+${bob.id}`));
     const nobody = new TestNode().id;
     await expect(alice.network.connect(nobody)).rejects.toMatchObject(code('peer_unknown_address'));
   });

@@ -12,10 +12,12 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { NetworkHandlers } from '../../lightning/network/network.ts';
 import { Budget } from '../tcp/budget.ts';
 import { deadline } from '../tcp/deadline.ts';
+import { DialPace } from '../tcp/dial-pace.ts';
 import type { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { PeerLink, type LinkEndCode } from '../tcp/peer-link.ts';
-import { makeRoom, type Guest } from '../tcp/places.ts';
+import { Places, type Guest } from '../tcp/places.ts';
+import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { Strangers } from '../tcp/strangers.ts';
 import { accept, dial, type SecureSocket } from './secure-socket.ts';
 import { addressOf, listenAt } from './tcp-server.ts';
@@ -34,7 +36,9 @@ export interface LightningLinksOptions {
 interface Link {
   readonly link: PeerLink;
   readonly inbound: boolean;
-  readonly host: string;
+  readonly guest: Guest;
+  /** The peer's IP address, or the name that was dialled. */
+  readonly source: string;
   readonly sinceMs: number;
 }
 
@@ -53,13 +57,20 @@ export class LightningLinks {
   readonly #dials = new Map<NodeId, Promise<void>>();
   readonly #servers: Server[] = [];
   readonly #strangers: Strangers;
+  readonly #reserved: ReservedHandshakes;
+  readonly #places: Places;
+  readonly #pace: DialPace;
   readonly #budget: Budget;
   readonly #stopping = new AbortController();
 
   constructor(options: LightningLinksOptions) {
     const { clock, limits } = options;
     this.#options = options;
-    this.#strangers = new Strangers(new InboundRate(clock, limits));
+    const isKept = (nodeId: NodeId): boolean => options.handlers.isKept(nodeId);
+    this.#reserved = new ReservedHandshakes(clock, isKept);
+    this.#strangers = new Strangers(new InboundRate(clock, limits), limits.maxHandshakes, this.#reserved);
+    this.#places = new Places(limits.maxConnections, isKept);
+    this.#pace = new DialPace(clock);
     this.#budget = new Budget(limits);
     setMaxListeners(0, this.#stopping.signal);
   }
@@ -96,7 +107,8 @@ export class LightningLinks {
    */
   connect(nodeId: NodeId, address: string): Promise<void> {
     if (this.#links.has(nodeId)) return Promise.resolve();
-    const running = this.#dials.get(nodeId) ?? this.#dial(nodeId, address).finally(() => this.#dials.delete(nodeId));
+    const running =
+      this.#dials.get(nodeId) ?? this.#dialInTurn(nodeId, address).finally(() => this.#dials.delete(nodeId));
     this.#dials.set(nodeId, running);
     return running;
   }
@@ -109,7 +121,7 @@ export class LightningLinks {
   async close(nodeId: NodeId, reason: string): Promise<void> {
     const standing = this.#links.get(nodeId);
     if (standing === undefined) return;
-    this.#links.delete(nodeId);
+    this.#remove(nodeId);
     this.#leaving.set(nodeId, reason);
     const closed = standing.link.close();
     // The end is reported later, since handlers never run inside a call to the network.
@@ -125,7 +137,14 @@ export class LightningLinks {
     for (const server of this.#servers.splice(0)) server.close();
   }
 
+  #dialInTurn(nodeId: NodeId, address: string): Promise<void> {
+    if (!this.#options.handlers.isKept(nodeId)) return this.#dial(nodeId, address);
+    this.#reserved.dialled(nodeId, fromHostPort(address)?.host);
+    return this.#pace.run(() => this.#dial(nodeId, address));
+  }
+
   async #dial(nodeId: NodeId, text: string): Promise<void> {
+    if (this.#links.has(nodeId)) return;
     const address = fromHostPort(text);
     if (address === undefined || address.port === 0) {
       throw new NetworkError('invalid_address', `expected host:port such as 203.0.113.5:9735, got "${text}"`, {
@@ -174,19 +193,24 @@ export class LightningLinks {
   #take({ nodeId, pipe, codec }: SecureSocket, inbound: boolean, address: string): void {
     const { handlers, limits, clock, nodeId: self, isRefused } = this.#options;
     const standing = this.#links.get(nodeId);
-    const host = hostOf(fromHostPort(address)?.host ?? '');
+    const source = fromHostPort(address)?.host ?? '';
+    const guest = { nodeId, host: hostOf(source) };
     const isUnwanted = this.#stopping.signal.aborted || nodeId === self || isRefused(nodeId);
-    const isRoom =
-      standing === undefined ? !inbound || this.#hasPlace({ nodeId, host }) : this.#replaces(nodeId, inbound, standing);
-    if (isUnwanted || !isRoom) {
+    if (isUnwanted || (standing !== undefined && !this.#replaces(nodeId, inbound, standing))) {
       pipe.abort();
       return;
     }
     if (standing !== undefined) {
-      this.#links.delete(nodeId);
+      this.#remove(nodeId);
       standing.link.abort('the peer made another connection');
       handlers.onPeerDisconnected(nodeId, 'connection_lost: the peer made another connection');
     }
+    const displace = (): void => void this.close(nodeId, 'its connection slot was needed for another peer');
+    if (inbound && !this.#places.comes(guest, displace)) {
+      pipe.abort();
+      return;
+    }
+    this.#reserved.seen(nodeId, source);
     this.#reportLeft(nodeId);
     const link = new PeerLink(pipe, codec, {
       maxQueuedBytes: limits.maxQueuedBytes,
@@ -196,18 +220,16 @@ export class LightningLinks {
       onMessage: (message) => handlers.onMessage(nodeId, message),
       onEnd: (code, detail) => this.#onLinkEnd(nodeId, link, code, detail),
     });
-    this.#links.set(nodeId, { link, inbound, host, sinceMs: clock.now() });
+    this.#links.set(nodeId, { link, inbound, guest, source, sinceMs: clock.now() });
     handlers.onPeerConnected(nodeId, { inbound, address });
   }
 
-  /** Whether a newcomer can stay. If all places are taken, another peer may have to leave for it. */
-  #hasPlace(newcomer: Guest): boolean {
-    const { limits, handlers } = this.#options;
-    if (this.#links.size < limits.maxConnections) return true;
-    const guests = [...this.#links].flatMap(([nodeId, { inbound, host }]) => (inbound ? [{ nodeId, host }] : []));
-    const { isAdmitted, leaves } = makeRoom(guests, newcomer, (nodeId) => handlers.isKept(nodeId));
-    if (leaves !== undefined) void this.close(leaves, 'its connection slot was needed for another peer');
-    return isAdmitted;
+  #remove(nodeId: NodeId): void {
+    const standing = this.#links.get(nodeId);
+    if (standing === undefined) return;
+    this.#links.delete(nodeId);
+    this.#places.leaves(standing.guest);
+    this.#reserved.seen(nodeId, standing.source);
   }
 
   #replaces(nodeId: NodeId, inbound: boolean, standing: Link): boolean {
@@ -225,7 +247,7 @@ export class LightningLinks {
 
   #onLinkEnd(nodeId: NodeId, link: PeerLink, code: LinkEndCode, detail: string): void {
     if (this.#links.get(nodeId)?.link !== link) return;
-    this.#links.delete(nodeId);
+    this.#remove(nodeId);
     this.#options.handlers.onPeerDisconnected(nodeId, `${code}: ${detail}`);
   }
 

@@ -2,33 +2,31 @@ import { noise } from '@chainsafe/libp2p-noise';
 import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
 import { identify, identifyPush, type Identify, type IdentifyPush } from '@libp2p/identify';
-import type { Connection, Libp2p, MultiaddrConnection, PeerId, PrivateKey } from '@libp2p/interface';
+import type { Connection, Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import { ping, type Ping } from '@libp2p/ping';
 import { CODE_UNIX, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
 import type { NodeId } from '../../../protocols/units.ts';
 import { systemClock, type Clock } from '../../common/runtime/clock.ts';
-import { hostOf } from '../../common/runtime/ip-address.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import { Budget } from '../tcp/budget.ts';
 import { Dialer } from '../tcp/dialer.ts';
-import { InboundRate } from '../tcp/inbound-rate.ts';
-import { makeRoom, type Guest } from '../tcp/places.ts';
-import { MAX_STRANGERS, Strangers, type Stranger } from '../tcp/strangers.ts';
+import { Admission, type AdmissionOptions } from './admission.ts';
 import { dhtService } from './dht.ts';
-import { abortConnection } from './disconnect.ts';
 import { gossipService } from './gossip-topic.ts';
+import { forgetOldPeers } from './known-peers.ts';
 import { isRelayed, sourceOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf } from './node-ids.ts';
 import { noiseCrypto } from './noise-crypto.ts';
 import { guardConnection } from './patches/connection-guard.ts';
+import { listConnectionsLinearly } from './patches/connection-list.ts';
 import { dialledTcp } from './patches/dialled-tcp.ts';
 import { wholeFrames } from './patches/fewer-writes.ts';
 import { patchKeySignatures } from './patches/key-signatures.ts';
 import { muxer } from './patches/muxer.ts';
+import { keepPinging } from './patches/pings.ts';
 import { polyfillWithResolvers } from './patches/polyfill.ts';
 import { webSocketTransport } from './patches/websockets.ts';
 import { circuitTransport } from './relay/circuit-transport.ts';
@@ -49,14 +47,12 @@ interface Transports {
   getAddrs(): Multiaddr[];
 }
 
-export interface Libp2pNodeOptions {
+export interface Libp2pNodeOptions extends AdmissionOptions {
   readonly privateKey: PrivateKey;
   readonly listen: readonly string[];
   readonly announce: readonly string[];
   readonly topic: string;
-  readonly limits: NetworkLimits;
   readonly misbehavingPeers: Pick<MisbehavingPeers, 'isDistrusted' | 'isRefused'>;
-  readonly isKept: (nodeId: NodeId) => boolean;
   /** This node's addresses at relays, and the peers that may bring it circuits. */
   readonly reservations?: () => { readonly addresses: readonly Multiaddr[]; isRelay(nodeId: NodeId): boolean };
   readonly clock?: Clock;
@@ -71,7 +67,7 @@ export interface Libp2pNodeOptions {
 const STREAM_WINDOW_BYTES = 1024 * 1024;
 const STREAM_BUFFER_BYTES = 4 * STREAM_WINDOW_BYTES;
 const MAX_STREAMS_PER_CONNECTION = 256;
-/** The connection monitor's pings share this limit. A peer that is slow to answer has several open at once. */
+/** The pings of the DHT and of relay checks share this limit. A peer that is slow to answer has several open at once. */
 const MAX_PING_STREAMS = 8;
 /** Changes of this node's addresses within this time are told to the peers together. */
 const PUSH_DELAY_MS = 10;
@@ -91,7 +87,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
   };
   const tcp = dialledTcp(dialer);
   const withTor = announceFilter(dialer, options.onion ?? []);
-  const handshakes = new Handshakes(new Strangers(new InboundRate(clock, limits)));
+  const admission = new Admission(clock, options);
   const listen = options.listen.map(listenAddress);
   const announce = options.announce.map(configuredAddress);
   // libp2p would hide a public address that it listens on until AutoNAT, which Runnel lacks, has confirmed it.
@@ -110,16 +106,20 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
     connectionEncrypters: [noise({ crypto: noiseCrypto })],
     streamMuxers: [
       muxer({
+        enableKeepAlive: false,
         maxInboundStreams: MAX_STREAMS_PER_CONNECTION,
         maxOutboundStreams: MAX_STREAMS_PER_CONNECTION,
         streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES, maxReadBufferLength: STREAM_BUFFER_BYTES },
       }),
     ],
     connectionManager: {
-      // libp2p would refuse inbound connections before it knows who made them. `hasPlace` and `Handshakes` decide.
-      maxConnections: 2 * limits.maxConnections,
-      maxIncomingPendingConnections: 2 * MAX_STRANGERS,
-      inboundConnectionThreshold: limits.maxInboundPerSecond,
+      // `Admission` limits inbound connections instead.
+      maxConnections: Infinity,
+      maxIncomingPendingConnections: Infinity,
+      inboundConnectionThreshold: Infinity,
+      // A dial to a peer with a channel must not wait for the DHT's dials. Both kinds are limited where they begin.
+      maxParallelDials: Infinity,
+      maxDialQueueLength: Infinity,
       // Silent connections would otherwise keep their few places twice as long.
       inboundUpgradeTimeout: limits.handshakeTimeoutMs,
       dialTimeout: limits.connectTimeoutMs,
@@ -128,10 +128,9 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       reconnectRetries: 0,
       resolvers: { dnsaddr: dnsaddrOutsideTor(dialer) },
     },
-    connectionMonitor: {
-      pingInterval: limits.pingIntervalMs,
-      pingTimeout: { minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
-    },
+    // `keepPinging` and `forgetOldPeers` replace these two.
+    connectionMonitor: { enabled: false },
+    peerStore: { maxAddressAge: Infinity, maxPeerAge: Infinity },
     connectionGater: {
       denyDialPeer: isRefused,
       // The transport would open Unix sockets of this machine, and a peer can claim any address.
@@ -140,16 +139,16 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
         isRelayed(address) || address.getComponents().some(({ code }) => code === CODE_UNIX),
       denyInboundRelayedConnection: (relay) =>
         options.reservations?.().isRelay(nodeIdOf(relay.toString()) ?? '') !== true,
-      denyInboundConnection: (connection) => !handshakes.begin(connection),
+      denyInboundConnection: (connection) => !admission.beginHandshake(connection),
       denyInboundUpgradedConnection: (_peerId, connection) => {
-        handshakes.end(connection);
+        admission.endHandshake(connection);
         return false;
       },
       // Nodes have secp256k1 keys. No single node may use up all connections.
-      denyInboundEncryptedConnection: (peerId, { remoteAddr }) =>
+      denyInboundEncryptedConnection: (peerId, connection) =>
         isRefused(peerId) ||
         node.getConnections(peerId).length >= limits.maxConnectionsPerPeer ||
-        !hasPlace(node, peerId, remoteAddr, options),
+        !admission.takePlace(nodeIdOf(peerId.toString()) ?? '', connection),
     },
     services: {
       identify: identify(),
@@ -163,48 +162,18 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
       pubsub: gossipService(options.topic, misbehavingPeers, limits),
     },
   });
+  listConnectionsLinearly(node);
   const budget = new Budget(limits);
   node.addEventListener('connection:open', ({ detail: connection }) => {
     const nodeId = nodeIdOf(connection.remotePeer.toString()) ?? '';
     guardConnection(connection, { budget, clock, isKept: () => options.isKept(nodeId) });
+    keepPinging(connection, clock, limits);
+    const reserve = (): void => options.reserved?.seen(nodeId, sourceOf(connection.remoteAddr));
+    reserve();
+    connection.addEventListener('close', reserve);
   });
-  forgetOldPeers(node, limits);
+  forgetOldPeers(node, clock, limits);
   return node;
-}
-
-/** Deletes the records that changed longest ago, except those of connected peers. */
-function forgetOldPeers(node: Libp2p, { maxKnownPeers }: NetworkLimits): void {
-  const known = new Map<string, PeerId>();
-  node.addEventListener('peer:update', ({ detail: { peer } }) => {
-    known.delete(peer.id.toString());
-    known.set(peer.id.toString(), peer.id);
-    for (const [key, peerId] of known) {
-      if (known.size <= maxKnownPeers) return;
-      if (node.getConnections(peerId).length > 0) continue;
-      known.delete(key);
-      node.peerStore.delete(peerId).catch(() => {
-        // The store is in memory, so it fails only while the node stops.
-      });
-    }
-  });
-}
-
-/** Whether a peer that dialled this node can stay. If all places are taken, another peer may have to leave for it. */
-function hasPlace(node: Libp2p, peerId: PeerId, remoteAddr: Multiaddr, { limits, isKept }: Libp2pNodeOptions): boolean {
-  const connections = node.getConnections();
-  if (connections.length < limits.maxConnections) return true;
-  const guestOf = (peer: PeerId, address: Multiaddr): Guest => ({
-    nodeId: nodeIdOf(peer.toString()) ?? '',
-    host: hostOf(sourceOf(address)),
-  });
-  const inbound = connections.filter(({ direction }) => direction === 'inbound');
-  const guests = inbound.map((connection) => guestOf(connection.remotePeer, connection.remoteAddr));
-  const { isAdmitted, leaves } = makeRoom(guests, guestOf(peerId, remoteAddr), isKept);
-  for (const [index, connection] of inbound.entries()) {
-    if (leaves !== undefined && guests[index]?.nodeId === leaves)
-      abortConnection(connection, 'its connection slot was needed for another peer');
-  }
-  return isAdmitted;
 }
 
 /**
@@ -247,34 +216,5 @@ export function configuredAddress(address: string): Multiaddr {
         cause: error,
       },
     );
-  }
-}
-
-/**
- * Applies the limits for strangers to inbound connections until their handshake has ended. libp2p has one number for all
- * hosts, so that silent peers of a relay or an onion service could keep everybody else out.
- */
-class Handshakes {
-  readonly #strangers: Strangers;
-  readonly #running = new WeakMap<MultiaddrConnection, Stranger>();
-
-  constructor(strangers: Strangers) {
-    this.#strangers = strangers;
-  }
-
-  /** Returns whether the connection may stay. */
-  begin(connection: MultiaddrConnection): boolean {
-    if (connection.status !== 'open') return false;
-    const stranger = {
-      destroy: (): void => connection.abort(new Error('its connection slot was needed for another peer')),
-    };
-    this.#running.set(connection, stranger);
-    connection.addEventListener('close', () => this.end(connection));
-    return this.#strangers.comes(stranger, sourceOf(connection.remoteAddr));
-  }
-
-  end(connection: MultiaddrConnection): void {
-    const stranger = this.#running.get(connection);
-    if (stranger !== undefined) this.#strangers.leaves(stranger);
   }
 }

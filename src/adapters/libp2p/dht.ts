@@ -1,8 +1,17 @@
-import { KEEP_ALIVE, type PeerId, type PeerStore } from '@libp2p/interface';
+import { KEEP_ALIVE, type PeerId, type PeerInfo, type PeerStore } from '@libp2p/interface';
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { KAD_PROTOCOL } from '../../../protocols/ids.ts';
+
+/** Private parts of kad-dht. */
+interface InsideDht extends EventTarget {
+  readonly routingTable: { remove(peerId: PeerId): Promise<void> };
+  readonly routingTableRefresh: { refreshTable(): void };
+}
+
+/** The longest delay that a timer can have. */
+const HARDLY_EVER_MS = 2 ** 31 - 1;
 
 /**
  * Sets up kad-dht for one purpose: to find the addresses of a node id. Every node answers queries, on private networks
@@ -11,7 +20,12 @@ import { KAD_PROTOCOL } from '../../../protocols/ids.ts';
 export function dhtService(components: KadDHTComponents): KadDHT {
   const { peerId, privateKey, registrar, addressManager, peerStore, connectionManager } = components;
   const { events, logger, ping } = components;
-  return kadDHT({ protocol: KAD_PROTOCOL, clientMode: false, peerInfoMapper: passthroughMapper })({
+  const dht = kadDHT({
+    protocol: KAD_PROTOCOL,
+    clientMode: false,
+    peerInfoMapper: passthroughMapper,
+    querySelfInterval: HARDLY_EVER_MS,
+  })({
     peerId,
     privateKey,
     registrar,
@@ -23,6 +37,20 @@ export function dhtService(components: KadDHTComponents): KadDHT {
     ping,
     datastore: noRecords,
   });
+  const inside = dht as unknown as InsideDht;
+  // kad-dht looks up this node's id at the start. `DhtRefresh` makes all later refreshes.
+  inside.routingTableRefresh.refreshTable = () => {};
+  // libp2p stores every address that any answer names. A connected peer tells its addresses itself.
+  inside.addEventListener('peer', (event) => {
+    const { id } = (event as CustomEvent<PeerInfo>).detail;
+    if (connectionManager.getConnections(id).length > 0) event.stopImmediatePropagation();
+  });
+  return dht;
+}
+
+/** Removes a peer from the routing table. */
+export function forgetContact(dht: KadDHT, peerId: PeerId): Promise<void> {
+  return (dht as unknown as InsideDht).routingTable.remove(peerId);
 }
 
 /**

@@ -117,16 +117,20 @@ export async function knownAddresses(node: Libp2p, peerId: PeerId): Promise<read
   }
 }
 
-/** @throws NetworkError `invalid_address`, `peer_identity_mismatch` */
-export function addressOf(peerId: PeerId, address: string): Multiaddr {
-  let parsed: Multiaddr;
+/** @throws NetworkError `invalid_address` */
+export function parseAddress(address: string): Multiaddr {
   try {
-    parsed = multiaddr(address);
+    return multiaddr(address);
   } catch (error) {
     const example = '/ip4/127.0.0.1/tcp/9735';
     const message = `expected a multiaddr such as ${example}, got "${address}"`;
     throw new NetworkError('invalid_address', message, { address }, { cause: error });
   }
+}
+
+/** @throws NetworkError `invalid_address`, `peer_identity_mismatch` */
+export function addressOf(peerId: PeerId, address: string): Multiaddr {
+  const parsed = parseAddress(address);
   if (isRelayed(parsed) && relayOf(parsed) === undefined) {
     const message = `expected <address of the relay>/p2p/<peer id of the relay>/p2p-circuit, got "${address}"`;
     throw new NetworkError('invalid_address', message, { address });

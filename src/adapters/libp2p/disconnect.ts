@@ -8,7 +8,7 @@ const CLOSE_TIMEOUT_MS = 1_000;
  * Ends a connection soon, but after the caller's call. libp2p closes the streams of a connection one by one, and throws
  * if a listener of one of them ends the connection meanwhile.
  */
-export function abortConnection(connection: Connection, reason: string): void {
+export function abortConnection(connection: Pick<Connection, 'abort'>, reason: string): void {
   queueMicrotask(() => {
     try {
       connection.abort(new Error(reason));

@@ -25,6 +25,23 @@ const MIN_MESSAGE_BYTES = 2;
 const HALF_LIFE_OF_A_MINUTE = 0.5 ** (1 / 60);
 /** gossipsub ignores everything that a peer with a lower score sends. */
 const GRAYLIST_THRESHOLD = -80;
+/**
+ * gossipsub sends a node's own messages to all its peers, and offers recent messages to a quarter of them each second.
+ * Beyond this many peers, a node publishes only to its gossipsub mesh, and its offers stop growing.
+ */
+export const MAX_FLOODED_PEERS = 64;
+const GOSSIP_FACTOR = 0.25;
+
+/** Private parts of gossipsub. */
+interface InsideGossipsub {
+  getMeshPeers(topic: string): string[];
+  readonly peers: ReadonlyMap<string, unknown>;
+  readonly opts: { floodPublish: boolean; gossipFactor: number };
+}
+
+/** Returns the peer ids to which gossipsub passes on whole messages. */
+export const meshPeers = (pubsub: GossipSub, topic: string): string[] =>
+  (pubsub as unknown as InsideGossipsub).getMeshPeers(topic);
 
 /**
  * Sets up gossipsub for BOLT 7's messages. They carry their own signatures, so gossipsub does not sign them again, and
@@ -41,6 +58,8 @@ export function gossipService(
     msgIdToStrFn: idText,
     fastMsgIdFn: ({ data }) => messageId(data ?? new Uint8Array()),
     allowedTopics: [topic],
+    // Only libp2p's pruning of connections reads the tags.
+    tagMeshPeers: false,
     fallbackToFloodsub: false,
     allowPublishToZeroTopicPeers: true,
     ignoreDuplicatePublishError: true,
@@ -128,6 +147,11 @@ export class GossipTopic {
       // Otherwise one peer could keep a message from us, by sending it first at a moment when we have no room for it.
       if (verdict === 'later') forgetSeen(pubsub, messageId(data));
       return verdicts[verdict];
+    });
+    pubsub.addEventListener('gossipsub:heartbeat', () => {
+      const { peers, opts } = pubsub as unknown as InsideGossipsub;
+      opts.floodPublish = peers.size <= MAX_FLOODED_PEERS;
+      opts.gossipFactor = GOSSIP_FACTOR * Math.min(1, MAX_FLOODED_PEERS / peers.size);
     });
     pubsub.subscribe(topic);
   }

@@ -12,15 +12,19 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
+import { DialPace } from '../tcp/dial-pace.ts';
 import { TOR_EXTRA_MS, TOR_HANDSHAKE_MS, type Dialer } from '../tcp/dialer.ts';
 import { listenError } from '../tcp/listen-error.ts';
+import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
-import { addressOf, dialPeer } from './dial-peer.ts';
+import { DhtRefresh } from './dht-refresh.ts';
+import { addressOf, dialPeer, parseAddress } from './dial-peer.ts';
 import { disconnectPeer } from './disconnect.ts';
 import { GossipTopic } from './gossip-topic.ts';
+import { closeIdleConnections } from './idle-connections.ts';
 import { LinkTable } from './link-table.ts';
-import { withoutPeer } from './multiaddrs.ts';
+import { sourceOf, withoutPeer } from './multiaddrs.ts';
 import { nodeIdOf, peerIdOf } from './node-ids.ts';
 import { Relays, type KnownPeer, type RelaySettings } from './relay/relays.ts';
 import { restoreGossip } from './restore-gossip.ts';
@@ -34,7 +38,7 @@ export interface Libp2pNetworkOptions {
   readonly listen: readonly string[];
   /** The multiaddrs that other nodes are told, instead of those listened on. */
   readonly announce?: readonly string[];
-  /** The nodes through which this one finds the others. */
+  /** The nodes through which this one finds the others and gets the graph. */
   readonly bootstrap?: readonly KnownPeer[];
   readonly relay?: RelaySettings;
   /** The chain whose gossip is shared, as in BOLT 7. */
@@ -76,6 +80,7 @@ interface Running {
   readonly links: LinkTable;
   readonly gossip: GossipTopic;
   readonly relays: Relays;
+  readonly reserved: ReservedHandshakes;
   readonly handlers: NetworkHandlers;
 }
 
@@ -86,6 +91,7 @@ class Libp2pNetwork implements Network {
   readonly #limits: NetworkLimits;
   readonly #clock: Clock;
   readonly #tasks: Tasks;
+  readonly #pace: DialPace;
   #running: Running | undefined;
   #started = false;
   #syncStreams = 0;
@@ -100,6 +106,7 @@ class Libp2pNetwork implements Network {
     this.#limits = { ...defaultMeshLimits, ...(options.dialer?.hasTor === true && TOR_LIMITS), ...options.limits };
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
+    this.#pace = new DialPace(this.#clock);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
@@ -119,6 +126,7 @@ class Libp2pNetwork implements Network {
     const limits = this.#limits;
     const topic = gossipTopic(chainHash);
     const isKept = (nodeId: NodeId): boolean => handlers.isKept(nodeId);
+    const reserved = new ReservedHandshakes(this.#clock, isKept);
     const node: Libp2p<NodeServices> = await createNode({
       privateKey: this.#privateKey,
       listen,
@@ -127,6 +135,7 @@ class Libp2pNetwork implements Network {
       limits,
       misbehavingPeers: this.#misbehavingPeers,
       isKept,
+      reserved,
       reservations: () => relays.reservations,
       clock: this.#clock,
       dialer: this.#options.dialer,
@@ -135,6 +144,7 @@ class Libp2pNetwork implements Network {
     node.addEventListener('transport:listening', ({ detail }) => {
       for (const address of detail.getAddrs()) this.#options.onListening?.(address.toString());
     });
+    const refresh = new DhtRefresh(node, this.#clock, this.#tasks.child(), limits.dhtRefreshMs);
     const relays: Relays = new Relays(node, {
       // In Tor's strict mode a node tells no address but its onion service's.
       settings: this.#options.dialer?.isStrict === true ? { disabled: true, count: 0 } : (this.#options.relay ?? {}),
@@ -146,6 +156,7 @@ class Libp2pNetwork implements Network {
       isLinked: (nodeId) => links.connection(nodeId) !== undefined,
       // The peer's chart goes on trying if this fails.
       link: (nodeId, address) => void this.connect(nodeId, address).catch(() => {}),
+      onAddressesChanged: () => refresh.soon(),
       stopping: this.#tasks.signal,
     });
     await relays.serve();
@@ -170,7 +181,11 @@ class Libp2pNetwork implements Network {
       isKept,
       onGossip: (message, from) => handlers.onGossip(message, from),
     });
-    const running: Running = { node, links, gossip, relays, handlers };
+    const running: Running = { node, links, gossip, relays, reserved, handlers };
+    const named = new Set(this.#named.map(({ nodeId }) => nodeId));
+    const isNeeded = (nodeId: NodeId): boolean =>
+      links.connection(nodeId) !== undefined || named.has(nodeId) || relays.hasReservation(nodeId);
+    closeIdleConnections(node, { tasks: this.#tasks.child(), topic, idleMs: limits.idleConnectionMs, isNeeded });
     // The peer's address may come before the link or after it.
     node.addEventListener('peer:identify', ({ detail }: CustomEvent<IdentifyResult>) => {
       const [nodeId, address] = [nodeIdOf(detail.peerId.toString()), saidAddress(detail)];
@@ -200,6 +215,7 @@ class Libp2pNetwork implements Network {
     }
     gossip.start();
     relays.start();
+    refresh.soon();
     this.#upkeep(running);
   }
 
@@ -222,6 +238,13 @@ class Libp2pNetwork implements Network {
   }
 
   async connect(nodeId: NodeId, address?: string): Promise<void> {
+    const { handlers, reserved } = this.#require();
+    if (!handlers.isKept(nodeId)) return this.#link(nodeId, address);
+    reserved.dialled(nodeId, address && sourceOf(parseAddress(address)));
+    return this.#pace.run(() => this.#link(nodeId, address));
+  }
+
+  async #link(nodeId: NodeId, address: string | undefined): Promise<void> {
     const running = this.#require();
     const { node, links } = running;
     if (nodeId === this.nodeId) throw new NetworkError('peer_is_self', `${nodeId} is this node itself`);
@@ -313,7 +336,7 @@ class Libp2pNetwork implements Network {
   #upkeep(running: Running): void {
     const { node, links } = running;
     for (const peer of this.#named) this.#dialNamed(running, peer);
-    for (const nodeId of links.linked()) void restoreGossip(node, nodeId);
+    for (const { remotePeer } of links.connections()) void restoreGossip(node, remotePeer);
     this.#tasks.after(UPKEEP_INTERVAL_MS, () => this.#upkeep(running));
   }
 
@@ -322,9 +345,13 @@ class Libp2pNetwork implements Network {
     return [...(this.#options.bootstrap ?? []), ...(this.#options.relay?.via ?? [])];
   }
 
-  #dialNamed(running: Running, { nodeId, address }: KnownPeer): void {
-    if (nodeId === this.nodeId) return;
-    void this.#inTime((signal) => this.#dial(running, nodeId, address, signal)).catch(() => {
+  /** A bootstrap peer gets a link, since the graph is synced only over links. A relay needs just a connection. */
+  #dialNamed(running: Running, peer: KnownPeer): void {
+    const { nodeId, address } = peer;
+    if (nodeId === this.nodeId || this.#misbehavingPeers.isRefused(nodeId)) return;
+    const needsLink = this.#options.bootstrap?.includes(peer) === true && running.handlers.mayLink?.(nodeId) !== false;
+    const dial = (signal: AbortSignal): Promise<Connection> => this.#dial(running, nodeId, address, signal);
+    (needsLink ? this.#link(nodeId, address) : this.#inTime(dial)).catch(() => {
       // The next round tries again.
     });
   }

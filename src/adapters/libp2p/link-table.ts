@@ -68,9 +68,9 @@ export class LinkTable {
     return this.#peers.get(nodeId)?.up?.connection;
   }
 
-  /** Returns the peers that have a link. */
-  linked(): readonly NodeId[] {
-    return [...this.#peers].filter(([, peer]) => peer.up !== undefined).map(([nodeId]) => nodeId);
+  /** Returns the connections of all links. */
+  connections(): readonly Connection[] {
+    return [...this.#peers.values()].flatMap(({ up }) => up?.connection ?? []);
   }
 
   send(nodeId: NodeId, messages: readonly Uint8Array[]): void {
@@ -136,7 +136,7 @@ export class LinkTable {
   async stop(): Promise<void> {
     this.#stopped = true;
     for (const [nodeId, peer] of this.#peers) this.#failWaiting(nodeId, peer, 'the network is stopped');
-    await Promise.all(this.linked().map((nodeId) => this.close(nodeId, 'stopped')));
+    await Promise.all([...this.#peers.keys()].map((nodeId) => this.close(nodeId, 'stopped')));
   }
 
   #newLink(nodeId: NodeId, stream: Stream): PeerLink {

@@ -1,15 +1,13 @@
-import type { Libp2p } from '@libp2p/interface';
-import type { NodeId } from '../../../protocols/units.ts';
+import type { Libp2p, PeerId } from '@libp2p/interface';
 import type { NodeServices } from './create-node.ts';
 import { GOSSIP_PROTOCOL_PREFIX } from './gossip-topic.ts';
-import { peerIdOf } from './node-ids.ts';
 
 /**
  * Opens a lost gossip stream again. gossipsub keeps one stream to a peer. If that one is lost while the peer stays
  * connected, gossipsub opens another only when the peer is identified again.
  */
-export async function restoreGossip(node: Libp2p<NodeServices>, nodeId: NodeId): Promise<void> {
-  const connections = node.getConnections(peerIdOf(nodeId)).filter(({ status }) => status === 'open');
+export async function restoreGossip(node: Libp2p<NodeServices>, peerId: PeerId): Promise<void> {
+  const connections = node.getConnections(peerId).filter(({ status }) => status === 'open');
   const gossips = connections.some(({ streams }) =>
     streams.some(({ direction, protocol }) => direction === 'outbound' && protocol.startsWith(GOSSIP_PROTOCOL_PREFIX)),
   );

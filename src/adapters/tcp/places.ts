@@ -28,3 +28,44 @@ export function makeRoom(guests: readonly Guest[], newcomer: Guest, isKept: (nod
   if (!isKept(newcomer.nodeId) && most <= (counts.get(newcomer.host) ?? 0) + 1) return { isAdmitted: false };
   return { isAdmitted: true, ...(leaves !== undefined && { leaves }) };
 }
+
+/**
+ * The places of the peers without a channel that have dialled this node. Peers with channels and outbound connections
+ * need no place, so their number affects neither who gets in nor what the decision costs.
+ */
+export class Places {
+  /** The guests in the order in which they came, each with the function that disconnects it. */
+  readonly #guests = new Map<Guest, () => void>();
+  readonly #size: number;
+  readonly #isKept: (nodeId: NodeId) => boolean;
+
+  constructor(size: number, isKept: (nodeId: NodeId) => boolean) {
+    this.#size = size;
+    this.#isKept = isKept;
+  }
+
+  /** Returns whether the newcomer can stay. Another guest may be disconnected for it. It counts until `leaves`. */
+  comes(newcomer: Guest, disconnect: () => void): boolean {
+    if (this.#isKept(newcomer.nodeId)) return true;
+    if (this.#guests.size >= this.#size && !this.#makeRoom(newcomer)) return false;
+    this.#guests.set(newcomer, disconnect);
+    return true;
+  }
+
+  leaves(guest: Guest): void {
+    this.#guests.delete(guest);
+  }
+
+  #makeRoom(newcomer: Guest): boolean {
+    // A guest may have opened a channel since it came.
+    for (const guest of this.#guests.keys()) if (this.#isKept(guest.nodeId)) this.leaves(guest);
+    if (this.#guests.size < this.#size) return true;
+    const { isAdmitted, leaves } = makeRoom([...this.#guests.keys()], newcomer, () => false);
+    for (const [guest, disconnect] of this.#guests) {
+      if (guest.nodeId !== leaves) continue;
+      this.leaves(guest);
+      disconnect();
+    }
+    return isAdmitted;
+  }
+}

@@ -1,8 +1,10 @@
 import { hostOf } from '../../common/runtime/ip-address.ts';
+import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
 import type { InboundRate } from './inbound-rate.ts';
+import type { ReservedHandshakes } from './reserved-handshakes.ts';
 
-/** The number of connections whose handshake may be under way. */
-export const MAX_STRANGERS = 64;
+/** The default number of connections whose handshake may be under way. */
+export const MAX_STRANGERS: number = defaultNetworkLimits.maxHandshakes;
 
 /** A socket, or a connection of libp2p. */
 export interface Stranger {
@@ -13,14 +15,18 @@ export interface Stranger {
  * Limits the connections whose other end has not proved who it is, per host and second and in total.
  *
  * If there are too many, the host with the most of them loses its oldest to a host with fewer. So no host can keep all
- * others out.
+ * others out. A connection that these limits refuse may use a handshake that is reserved for its host.
  */
 export class Strangers {
   /** The connections in the order in which they came. */
   readonly #hosts = new Map<Stranger, string>();
   readonly #rate: InboundRate;
+  readonly #size: number;
+  readonly #reserved: ReservedHandshakes | undefined;
 
-  constructor(rate: InboundRate) {
+  constructor(rate: InboundRate, size: number = MAX_STRANGERS, reserved?: ReservedHandshakes) {
+    this.#size = size;
+    this.#reserved = reserved;
     this.#rate = rate;
   }
 
@@ -29,7 +35,8 @@ export class Strangers {
    */
   comes(stranger: Stranger, address: string): boolean {
     const host = hostOf(address);
-    if (!this.#rate.admits(address) || (this.#hosts.size >= MAX_STRANGERS && !this.#makeRoom(host))) return false;
+    if (!this.#rate.admits(address) || (this.#hosts.size >= this.#size && !this.#makeRoom(host)))
+      return this.#reserved?.take(host) === true;
     this.#hosts.set(stranger, host);
     return true;
   }

@@ -2,11 +2,17 @@ import type { Rate } from '../../common/runtime/rate-limiter.ts';
 
 /** Limits on what peers can make a node store, do or wait for. */
 export interface NetworkLimits {
-  /** All connections. Inbound ones beyond this number are refused. */
+  /** The inbound connections of peers without a channel. No other connection counts against this limit. */
   readonly maxConnections: number;
+  /** The inbound handshakes in progress, beside those that are reserved for peers with channels. */
+  readonly maxHandshakes: number;
+  /** A mesh connection is checked at this interval, and closed if nothing uses it. */
+  readonly idleConnectionMs: number;
+  /** The interval at which a node visits its neighbours in the DHT. */
+  readonly dhtRefreshMs: number;
   /** The connections of one peer: two after simultaneous dials, and one more while a dead one is not yet noticed. */
   readonly maxConnectionsPerPeer: number;
-  /** The peers whose records libp2p keeps. It would keep all that it has ever heard of, and node ids cost nothing. */
+  /** The records that libp2p keeps of peers that are neither connected nor in the DHT's routing table. */
   readonly maxKnownPeers: number;
   /** New inbound connections per second from this machine, which all nodes of a cluster share. */
   readonly maxInboundPerSecond: number;
@@ -35,9 +41,7 @@ export interface NetworkLimits {
    * `pingTimeoutMs`.
    *
    * This finds a peer that hangs or whose host is gone; a process that has died is noticed at once anyway. A machine
-   * under load must have time to answer, since a link lost by mistake costs more than one lost late. Pings are rare,
-   * since each opens a stream at both ends: with one every 3 s they were much of the work of an idle node in a mesh of
-   * 20.
+   * under load must have time to answer, since a link lost by mistake costs more than one lost late.
    */
   readonly pingIntervalMs: number;
   readonly pingTimeoutMs: number;
@@ -77,6 +81,9 @@ export const DEFAULT_RELAY_COUNT = 2;
 
 export const defaultNetworkLimits: NetworkLimits = {
   maxConnections: 300,
+  maxHandshakes: 64,
+  idleConnectionMs: 60_000,
+  dhtRefreshMs: 60 * 60_000,
   maxConnectionsPerPeer: 4,
   maxKnownPeers: 2_000,
   maxInboundPerSecond: 64,
@@ -99,7 +106,7 @@ export const defaultNetworkLimits: NetworkLimits = {
   syncTimeoutMs: 300_000,
   syncIdleTimeoutMs: 15_000,
   maxSyncBytes: 256 * 1024 * 1024,
-  maxReservations: 128,
+  maxReservations: 4_096,
   maxCircuitsPerPeer: 32,
   circuitsPerHost: { burst: 16, perSecond: 1 },
   circuitsOfStrangers: { burst: 32, perSecond: 4 },

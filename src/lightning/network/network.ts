@@ -84,6 +84,8 @@ export interface NetworkHandlers {
   isKept(nodeId: NodeId): boolean;
   /** Whether the node wants a link with the peer. The network then makes one as soon as the peer's relay is back. */
   isSought?(nodeId: NodeId): boolean;
+  /** Whether the node would accept a link that the network makes by itself, as it does with a bootstrap peer. */
+  mayLink?(nodeId: NodeId): boolean;
   /** Answers a peer's query or `gossip_timestamp_filter` with a stream of BOLT 7 messages. */
   onSyncRequest(from: NodeId, request: Uint8Array): AsyncIterable<Uint8Array>;
 }

@@ -83,6 +83,11 @@ export class PeerManager {
     return peer !== undefined && peer.isWanted && !peer.info.isApart;
   }
 
+  /** Whether a new connection with the peer would stay. */
+  mayLink(nodeId: NodeId): boolean {
+    return !this.#isSuspended && this.#peers.get(nodeId)?.info.isApart !== true;
+  }
+
   list(): PeerInfo[] {
     return [...this.#peers.values()].map(({ info }) => info);
   }

@@ -99,6 +99,10 @@ export class RelayServer {
     return { reservations: this.#reserved.size, circuits, bytes: this.#relayedBytes, refusals: this.#refusals };
   }
 
+  hasReservation(nodeId: NodeId): boolean {
+    return this.#reserved.has(nodeId);
+  }
+
   /** Ends the reservations that have expired, or whose peer has left or no longer has a channel. */
   sweep(): void {
     for (const [nodeId, { connection, expiresAtMs }] of this.#reserved) {
@@ -154,7 +158,7 @@ export class RelayServer {
     } else {
       // A peer that reserves over a new connection has lost the old one, though this node may not know it yet.
       this.#release(nodeId);
-      this.sweep();
+      if (this.#reserved.size >= limits.maxReservations) this.sweep();
       if (this.#reserved.size >= limits.maxReservations) return relayStatus.reservationRefused;
       const circuits = (): number => this.#reserved.get(nodeId)?.callers.size ?? 1;
       const pace = earlier?.pace ?? new Pace(clock, limits.relayBytesPerSecond / 2, circuits);

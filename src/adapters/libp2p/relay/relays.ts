@@ -43,6 +43,7 @@ export interface RelaysOptions {
   readonly isLinked: (nodeId: NodeId) => boolean;
   /** Tries once to make a link with a peer that has none. */
   readonly link: (nodeId: NodeId, address?: string) => void;
+  readonly onAddressesChanged: () => void;
   readonly stopping: AbortSignal;
 }
 
@@ -102,6 +103,11 @@ export class Relays {
     return { status, relays, relaying: this.#server.use };
   }
 
+  /** Whether this node has a reservation at the peer, or the peer has one here. */
+  hasReservation(nodeId: NodeId): boolean {
+    return this.reservations.isRelay(nodeId) || this.#server.hasReservation(nodeId);
+  }
+
   /** Returns the relay to try last for a peer: the connection through it has ended, and it may be to blame. */
   lastRelayTo(nodeId: NodeId): string | undefined {
     return this.#lastRelays.get(nodeId)?.peerId;
@@ -159,6 +165,7 @@ export class Relays {
   #onChange(relay: NodeId, isGain: boolean): void {
     // The peers learn the new addresses, and tell them to whoever asks the DHT.
     void this.#node.services.identifyPush.push();
+    this.#options.onAddressesChanged();
     // This also replaces a link over BOLT 8, whose address would lead to no reservation after the next start.
     if (isGain && this.#isSought(relay)) this.#options.link(relay);
   }
