@@ -11,6 +11,7 @@
  * 6. While a channel's state is unverified, we broadcast our commitment only if the rules in `machines/doubt` allow it.
  */
 import { equals } from 'uint8arrays';
+import { uniqueIdsOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
 import { recoveredChannelData, type StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
@@ -31,6 +32,7 @@ import { ChannelFaultError, reasonOf } from './channel-fault.ts';
 import { ChannelIndexes } from './channel-indexes.ts';
 import { ChannelOutbox, type ChannelEffectHandlers } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
+import { ChannelTable, type KeysOf } from './channel-table.ts';
 import { checkedSend, eventWhileFrozen } from './checked-send.ts';
 import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
 import { LiveChannel } from './live-channel.ts';
@@ -55,12 +57,14 @@ export interface ChannelManagerOptions {
   readonly onDropped?: (channelIndex: number, what: string, error: unknown) => void;
 }
 
+const peerOf: KeysOf<NodeId> = ({ nodeId }) => [nodeId];
+const idsOf: KeysOf<bigint> = ({ data }) => uniqueIdsOf(data);
+
 /** Manages all channels that are not fully closed: looks them up by id, delivers their events, and persists them. */
-export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
+export class ChannelManager extends ChannelTable implements TurnParticipant<ChannelTurnEvent> {
   readonly #options: ChannelManagerOptions;
   readonly #indexes: ChannelIndexes;
   #startedWith: ChannelOutbox | undefined;
-  readonly #channels = new Map<number, LiveChannel>();
   readonly #touched = new Map<LiveChannel, Touched>();
   /**
    * Maps the index of each frozen channel to the error that froze the channel. Until the next restart, a frozen channel
@@ -75,9 +79,10 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
   readonly #reloaded = new Set<number>();
 
   constructor(options: ChannelManagerOptions) {
+    super();
     this.#options = options;
     this.#indexes = new ChannelIndexes(options);
-    for (const index of options.store.indexes('live')) this.#channels.set(index, this.#load(index));
+    for (const index of options.store.indexes('live')) this.put(this.#load(index));
   }
 
   /**
@@ -93,16 +98,13 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     return this.#startedWith;
   }
 
-  all(): IterableIterator<LiveChannel> {
-    return this.#channels.values();
-  }
-
-  get(channelIndex: number): LiveChannel | undefined {
-    return this.#channels.get(channelIndex);
-  }
-
   ofPeer(nodeId: NodeId): LiveChannel[] {
-    return [...this.#channels.values()].filter((channel) => channel.nodeId === nodeId);
+    return this.withKey(peerOf, nodeId);
+  }
+
+  /** Returns the channels that have, or had before a splice, this short channel id or alias of ours. */
+  withId(shortChannelId: bigint): LiveChannel[] {
+    return this.withKey(idsOf, shortChannelId);
   }
 
   /**
@@ -121,7 +123,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
    * a penalty transaction.
    */
   pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
-    const standing = this.#channels.get(channelIndex)?.htlcs;
+    const standing = this.get(channelIndex)?.htlcs;
     const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
@@ -177,7 +179,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
       const { channelIndex } = channel;
       const data = recoveredChannelData(channel, { localNodeId: signer.node.nodeId, chainHash, policy });
       const live = LiveChannel.create(data, this.#indexes.keysOf(channelIndex), policy, clock.now());
-      this.#channels.set(channelIndex, live);
+      this.put(live);
       this.#touch(live);
       turn.dispatch({ to: 'channel', channelIndex, event: { type: 'recover' } });
     }
@@ -203,13 +205,13 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
       policy,
     });
     const live = LiveChannel.create(data, keys, policy, this.#options.clock.now());
-    this.#channels.set(channelIndex, live);
+    this.put(live);
     this.#touch(live);
     return live;
   }
 
   handle({ channelIndex, event, bytes }: ChannelTurnEvent, turn: Turn): void {
-    const channel = this.#channels.get(channelIndex);
+    const channel = this.get(channelIndex);
     if (channel === undefined || this.#halted.has(channelIndex)) return;
     // A channel loaded from disk must receive `restored` exactly once, before any queued event.
     if (channel.isFromDisk) this.#step(channel, { type: 'restored' }, undefined, turn);
@@ -247,7 +249,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
     this.#touched.clear();
     for (const [channel, before] of touched) {
       if (channel.isEnded) {
-        this.#channels.delete(channel.index);
+        this.remove(channel.index);
         const hasSigned = channel.data.isOpener || before.lifecycle !== 'opening' || channel.data.funding !== undefined;
         if (channel.lifecycle === 'abandoned' && !hasSigned) this.#indexes.takeBack(channel.index, channel.keys);
       }
@@ -277,7 +279,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
       const staysConnected = isRepeated && !before.isFromDisk && !outbox.wasDisconnectedInTurn(nodeId);
       if (stored === undefined) {
         // The channel was still opening. It was never persisted, and its funding transaction was never broadcast.
-        this.#channels.delete(index);
+        this.remove(index);
         this.#frozen.delete(index);
         world.releaseFunding(index);
       } else if (staysConnected && !this.#frozen.has(index)) {
@@ -286,7 +288,7 @@ export class ChannelManager implements TurnParticipant<ChannelTurnEvent> {
         channel.rollBack({ ...stored, value: before.value }, mustHaveJournal(store, index));
         continue;
       } else {
-        this.#channels.set(index, this.#load(index));
+        this.put(this.#load(index));
         this.#reloaded.add(index);
       }
       world.disconnect(nodeId, 'the turn could not be completed, so the channel was reloaded from disk');

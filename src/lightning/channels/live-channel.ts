@@ -94,6 +94,8 @@ export class LiveChannel {
   unusableSinceMs: number | undefined;
   /** Whether the channel has been online at any time since it was loaded. */
   hasBeenOnline = false;
+  /** Called after each event and each rollback. `ChannelTable` sets this to keep its lookups current. */
+  onChange: () => void = () => {};
   readonly #policy: ChannelPolicy;
   #actor: ChannelActor;
   #fault: unknown;
@@ -145,6 +147,7 @@ export class LiveChannel {
     this.#actor = this.#start((environment) => channelAt(snapshot, environment));
     this.#head = head;
     this.#entries = [];
+    this.onChange();
   }
 
   /**
@@ -317,6 +320,7 @@ export class LiveChannel {
     this.#points = {};
     this.#isFromDisk = false;
     this.#actor.send(event);
+    this.onChange();
     if (this.#fault !== undefined) throw this.#fault;
     const effects = this.#effects.map((effect) => {
       const message = wireMessage(effect, this.data, this.keys);
