@@ -1,8 +1,9 @@
 import { hexOf } from '../../../protocols/hex.ts';
+import { once } from '../../../protocols/once.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import { NeedsFullNodeError } from '../../bitcoin/chain/errors.ts';
-import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+import type { ChannelSigner, Signer } from '../../bitcoin/keys/signer-api.ts';
 import { RESTORE_GAP } from '../../bitcoin/wallet/restore-reach.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
@@ -25,7 +26,7 @@ import { BackupWriter, channelIdIn, type BackupFile, type KnownInBackup } from '
 import { firstHeightOfSeed } from './birthday.ts';
 import { BackupError } from './errors.ts';
 import { numChannelsIn } from './peer-backup-codec.ts';
-import { isSame, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
+import { isAmong, planRestore, withoutAddresses, type KnownChannels, type RestorePlan } from './restore.ts';
 
 /** Specifies what to restore at startup. */
 export interface Recovery {
@@ -82,6 +83,8 @@ const UNKNOWN_PAST_RANGE = 2 ** 29;
 /** The alarm key is constant, since a node has only one backup. */
 const ALARM_KEY = 'backup';
 
+type Keys = Pick<ChannelSigner, 'publicKeys'>;
+
 /** Maintains, exports, verifies and restores the static channel backup. */
 export class Backups {
   readonly #options: BackupsOptions;
@@ -91,6 +94,10 @@ export class Backups {
   #firstHeight = 0;
   /** The channels restored from a backup at startup. `reachPeers` connects to their peers. */
   #restored: readonly BackupChannel[] = [];
+  /** The channels that have ended. Reading them is slow, so we keep them until another channel ends. */
+  #ended: KnownChannels | undefined;
+  /** The public keys of the channels that a backup listed while they were not live. */
+  readonly #keys = new Map<number, Keys>();
   #hasHadChannels = false;
   #onChange: () => void = () => {};
 
@@ -129,7 +136,7 @@ export class Backups {
    * changing anything.
    */
   async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
-    const { chain, chainName, logger, feed, wallet } = this.#options;
+    const { chain, chainName, channels, logger, feed, wallet } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
     if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
@@ -140,7 +147,8 @@ export class Backups {
     if (neededGap !== undefined)
       logger.warn(`this wallet has given out very many unpaid addresses: a restore needs --rescan-gap ${neededGap}`);
     if (feed.tip === undefined) this.#firstHeight = (await chain.tip()).height;
-    const aside = this.#writer.start((channel) => this.#isKnown(channel));
+    const isStored = once(() => isAmong(this.#known()));
+    const aside = this.#writer.start((each) => channels.get(each.channelIndex) !== undefined || isStored()(each));
     if (aside !== undefined)
       logger.warn(
         { file: aside },
@@ -192,11 +200,11 @@ export class Backups {
    * save time, we skip the backup's entries for channels that are currently live, and do not verify their keys.
    */
   planFor(content: BackupContent, isIgnored: (channelIndex: number) => boolean): RestorePlan {
-    const { channels, streams, signer } = this.#options;
+    const { channels, streams } = this.#options;
     const mayBeLost = ({ channelIndex }: KnownInBackup): boolean =>
       (channels.get(channelIndex) ?? streams.get(channelIndex)) === undefined && !isIgnored(channelIndex);
     const others = { channels: content.channels.filter(mayBeLost), streams: (content.streams ?? []).filter(mayBeLost) };
-    return planRestore({ ...content, ...others }, numChannelsIn(others) === 0 ? [] : this.#known(), signer);
+    return this.#plan({ ...content, ...others });
   }
 
   /** Returns an encoded backup of the current channels. */
@@ -214,6 +222,7 @@ export class Backups {
   }
 
   changed(channel: LiveChannel): void {
+    if (channel.isEnded) this.#ended = undefined;
     this.#writer.note(channel);
   }
 
@@ -268,10 +277,18 @@ export class Backups {
   }
 
   #plan(content: BackupContent): RestorePlan {
+    const known = numChannelsIn(content) === 0 ? [] : this.#known();
+    return planRestore(content, known, { channel: (index) => this.#keysOf(index) });
+  }
+
+  /** Deriving a channel's keys takes several milliseconds, and over a hundred peers may return the same channel. */
+  #keysOf(index: number): Keys {
     const { channels, signer } = this.#options;
-    // Reuse the keys of live channels, since deriving a channel's keys takes several milliseconds.
-    const keys = { channel: (index: number) => channels.get(index)?.keys.channel ?? signer.channel(index) };
-    return planRestore(content, this.#known(), keys);
+    const known = channels.get(index)?.keys.channel ?? this.#keys.get(index);
+    if (known !== undefined) return known;
+    const keys = { publicKeys: signer.channel(index).publicKeys };
+    this.#keys.set(index, keys);
+    return keys;
   }
 
   /** Sets up the node for a previously used seed when no channel backup is available. */
@@ -322,15 +339,15 @@ export class Backups {
     }
   }
 
-  #isKnown(channel: KnownInBackup): boolean {
-    const { channels } = this.#options;
-    return channels.get(channel.channelIndex) !== undefined || this.#known().some((known) => isSame(channel, known));
-  }
-
   /** Returns all stored Lightning and stream channels, including closed ones. */
   #known(): KnownChannels {
     const { channels, streamStore } = this.#options;
-    return [...channels.known(), ...streamStore.known()];
+    this.#ended ??= channels
+      .known()
+      .filter(({ channelIndex }) => channels.get(channelIndex) === undefined)
+      .map(({ channelIndex, funding }) => ({ channelIndex, funding }));
+    const live = [...channels.all()].filter(({ lifecycle }) => lifecycle !== 'opening').map(({ data }) => data);
+    return [...live, ...this.#ended, ...streamStore.known()];
   }
 
   #addressesOf(nodeId: NodeId): string[] {

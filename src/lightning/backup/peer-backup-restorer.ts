@@ -52,7 +52,10 @@ export interface RestoreProgress extends Omit<FoundBackup, 'blob'> {
 
 interface Job {
   readonly found: FoundBackup;
-  readonly content: BackupContent;
+  /** Decodes the backup. A hub gets thousands of backups, which would not fit into memory once decoded. */
+  readonly content: () => BackupContent;
+  /** The ids of the backup's channels that are not restored yet. */
+  readonly missing: Set<string>;
   history?: FundingHistory;
   error?: string;
 }
@@ -89,7 +92,7 @@ export class PeerBackupRestorer {
     const { store, backups } = this.#options;
     for (const found of store.found()) {
       const content = found.blob && decodePeerBackup(found.blob, backups.owner, found.nodeId);
-      if (typeof content === 'object') this.#jobs.set(found.nodeId, { found, content });
+      if (typeof content === 'object') this.#addJob(found, [...content.channels, ...(content.streams ?? [])]);
     }
     void this.#work();
   }
@@ -110,7 +113,7 @@ export class PeerBackupRestorer {
     if (nextIndex > channels.nextIndex) dispatcher.run((turn) => channels.recover([], chainHash, nextIndex, turn));
     if (numChannels === 0 || this.#jobs.has(nodeId)) return numChannels > 0;
     const found = { nodeId, numChannels, foundAtMs: clock.now(), blob };
-    this.#jobs.set(nodeId, { found, content });
+    this.#addJob(found, lostIn(plan));
     logger.warn(
       { peer: nodeId, numChannels },
       'a peer returned a backup with channels that this node has lost: `runnel backup peers` shows the progress of the restore',
@@ -123,7 +126,7 @@ export class PeerBackupRestorer {
   /** Returns whether a channel is about to be restored. */
   expects(channelId: Uint8Array): boolean {
     const id = hexOf(channelId);
-    return [...this.#jobs.values()].some(({ content }) => content.channels.some((each) => channelIdIn(each) === id));
+    return [...this.#jobs.values()].some(({ missing }) => missing.has(id));
   }
 
   /** The height of the last block that the current rescan has read, or undefined if no rescan is running. */
@@ -133,7 +136,7 @@ export class PeerBackupRestorer {
   }
 
   progress(): RestoreProgress[] {
-    return this.#options.store.found().map(({ nodeId, numChannels, foundAtMs }): RestoreProgress => {
+    return this.#options.store.found(false).map(({ nodeId, numChannels, foundAtMs }): RestoreProgress => {
       const job = this.#jobs.get(nodeId);
       const found = { nodeId, numChannels, foundAtMs };
       if (job === undefined) return { ...found, state: 'done' };
@@ -148,17 +151,38 @@ export class PeerBackupRestorer {
     return this.#options.backups.planFor(content, (channelIndex) => this.#unfunded.has(channelIndex));
   }
 
+  #addJob(found: FoundBackup, lost: readonly (BackupChannel | BackupStream)[]): void {
+    const { owner } = this.#options.backups;
+    // The blob was decoded once before, so this cannot fail.
+    const content = () => decodePeerBackup(found.blob as Uint8Array, owner, found.nodeId) as BackupContent;
+    this.#jobs.set(found.nodeId, { found, content, missing: new Set(lost.map(channelIdIn)) });
+  }
+
+  /**
+   * Returns a job that needs no rescan, or else the job that restores the most channels. A hub's backups overlap, so in
+   * the order of their arrival each rescan might add only one channel.
+   */
+  #nextJob(): Job | undefined {
+    let best: Job | undefined;
+    for (const job of this.#jobs.values()) {
+      if (job.error !== undefined) continue;
+      if (job.missing.size === 0) return job;
+      if (job.missing.size > (best?.missing.size ?? 0)) best = job;
+    }
+    return best;
+  }
+
   async #work(): Promise<void> {
     const { store, alarms, onRestored } = this.#options;
     if (this.#isBusy) return;
     this.#isBusy = true;
-    // Iterating over a `Map` also visits any jobs that are added while the loop is running.
-    for (const [nodeId, job] of this.#jobs) {
-      if (job.error !== undefined) continue;
+    for (let job = this.#nextJob(); job !== undefined; job = this.#nextJob()) {
+      const { nodeId } = job.found;
       try {
-        await this.#restore(job);
+        if (job.missing.size > 0) await this.#restore(job);
         store.saveFound({ ...job.found, blob: undefined });
         this.#jobs.delete(nodeId);
+        for (const id of job.missing) for (const other of this.#jobs.values()) other.missing.delete(id);
         onRestored(nodeId);
       } catch (error) {
         if (this.#isStopped) return;
@@ -171,7 +195,8 @@ export class PeerBackupRestorer {
 
   async #restore(job: Job): Promise<void> {
     const { startChain, backups, channels, peers, feed, signer, logger } = this.#options;
-    const wanted = this.#plan(job.content);
+    const content = job.content();
+    const wanted = this.#plan(content);
     const lost = lostIn(wanted);
     if (lost.length === 0) return;
     const openedAt = Math.min(feed.height, ...lost.map(({ openedAtHeight }) => openedAtHeight));
@@ -189,7 +214,7 @@ export class PeerBackupRestorer {
       from,
     );
     job.history = history;
-    const plan = await this.#scan(history, (turn) => this.#adopt(job.content, history, turn));
+    const plan = await this.#scan(history, (turn) => this.#adopt(content, history, turn));
     const open = plan.restored.filter(({ channelIndex }) => channels.get(channelIndex)?.lifecycle === 'fallenBehind');
     logger.info(
       { numChannels: plan.restored.length, numOpen: open.length, numStreams: plan.streams.length },

@@ -101,10 +101,10 @@ export class PeerBackupStore {
    * Returns the peer storage backups that listed channels missing from our database. The backups are in the order in
    * which we found them.
    */
-  found(): FoundBackup[] {
+  found(withBlobs: boolean = true): FoundBackup[] {
     return this.#database
       .all<FoundBackup>(
-        `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, blob
+        `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, ${withBlobs ? '' : 'NULL AS'} blob
          FROM found_copies ORDER BY found_at, node_id`,
       )
       .map((row) => ({ ...row, blob: row.blob ?? undefined }));

@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays';
 import type { StaticChannel } from '../../../machines/channel/connection/recovering.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelSigner } from '../../bitcoin/keys/signer-api.ts';
+import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
@@ -45,24 +46,22 @@ export interface PublicKeys {
 /** Plans a restore. Throws `BackupError` `backup_damaged` for channels whose keys do not derive from this seed. */
 export function planRestore(content: BackupContent, known: KnownChannels, signer: PublicKeys): RestorePlan {
   for (const channel of content.channels) requireOwnKeys(channel, signer);
-  const isNew = (channel: KnownInBackup): boolean => !known.some((other) => isSame(channel, other));
+  const isKnown = isAmong(known);
+  const isNew = (channel: KnownInBackup): boolean => !isKnown(channel);
   return {
     restored: content.channels.filter(isNew),
-    refused: content.channels.filter((channel) => !isNew(channel)),
+    refused: content.channels.filter(isKnown),
     streams: (content.streams ?? []).filter(isNew),
     scanFromHeight: content.scanFromHeight,
     nextChannelIndex: pastUnknownIndexes(content.nextChannelIndex),
   };
 }
 
-/** Returns whether two channels have the same keys or the same funding output. */
-export function isSame(channel: KnownInBackup, { channelIndex, funding }: KnownChannels[number]): boolean {
-  if (channel.channelIndex === channelIndex) return true;
-  return (
-    funding !== undefined &&
-    funding.outputIndex === channel.funding.outputIndex &&
-    equals(funding.txid, channel.funding.txid)
-  );
+/** Returns a test for whether one of the `known` channels has the same keys or the same funding output as a channel. */
+export function isAmong(known: KnownChannels): (channel: KnownInBackup) => boolean {
+  const indexes = new Set(known.map(({ channelIndex }) => channelIndex));
+  const outpoints = new Set(known.map(({ funding }) => funding && outpointKey(funding)));
+  return ({ channelIndex, funding }) => indexes.has(channelIndex) || outpoints.has(outpointKey(funding));
 }
 
 function requireOwnKeys(channel: BackupChannel, signer: PublicKeys): void {
