@@ -1,4 +1,4 @@
-import { KEEP_ALIVE, type PeerId, type PeerInfo, type PeerStore } from '@libp2p/interface';
+import type { PeerId, PeerInfo } from '@libp2p/interface';
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import type { Multiaddr } from '@multiformats/multiaddr';
@@ -6,7 +6,7 @@ import { KAD_PROTOCOL } from '../../../protocols/ids.ts';
 
 /** Private parts of kad-dht. */
 interface InsideDht extends EventTarget {
-  readonly routingTable: { remove(peerId: PeerId): Promise<void> };
+  readonly routingTable: { remove(peerId: PeerId): Promise<void>; readonly closestPeerTagger: { start(): void } };
   readonly routingTableRefresh: { refreshTable(): void };
 }
 
@@ -30,7 +30,7 @@ export function dhtService(components: KadDHTComponents): KadDHT {
     privateKey,
     registrar,
     addressManager,
-    peerStore: keepingNobody(peerStore),
+    peerStore,
     connectionManager,
     events,
     logger,
@@ -40,6 +40,9 @@ export function dhtService(components: KadDHTComponents): KadDHT {
   const inside = dht as unknown as InsideDht;
   // kad-dht looks up this node's id at the start. `DhtRefresh` makes all later refreshes.
   inside.routingTableRefresh.refreshTable = () => {};
+  // The tagger decodes forty keys every five seconds, to mark peers that libp2p then redials whenever they are lost. A
+  // peer that disconnects at once would be dialled some 25 times per second, forever.
+  inside.routingTable.closestPeerTagger.start = () => {};
   // libp2p stores every address that any answer names. A connected peer tells its addresses itself.
   inside.addEventListener('peer', (event) => {
     const { id } = (event as CustomEvent<PeerInfo>).detail;
@@ -71,24 +74,6 @@ export async function* findAddresses(
   } catch {
     // The peer was not found, or not in time. Either way there is no other address to try.
   }
-}
-
-/**
- * A peer store in which kad-dht cannot mark peers to be kept connected. libp2p dials a marked peer at once, each time
- * it is lost. A peer that disconnects as soon as it is dialled would be dialled some 25 times per second, forever. The
- * peer's chart reconnects instead.
- */
-function keepingNobody(peerStore: PeerStore): PeerStore {
-  const merge: PeerStore['merge'] = (peerId, data, options) => {
-    const tags = Object.entries(data.tags ?? {}).filter(([name]) => !name.startsWith(KEEP_ALIVE));
-    return peerStore.merge(peerId, { ...data, ...(data.tags && { tags: Object.fromEntries(tags) }) }, options);
-  };
-  return new Proxy(peerStore, {
-    get: (target, name) => {
-      const value: unknown = name === 'merge' ? merge : Reflect.get(target, name);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
 }
 
 /**

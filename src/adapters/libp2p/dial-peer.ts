@@ -18,6 +18,8 @@ export interface DialOptions {
   /** The peer id of a relay that is tried after the others. */
   readonly lastRelay?: string | undefined;
   readonly signal: AbortSignal;
+  /** Called before the DHT is asked. */
+  readonly mayLookUp: () => boolean;
   readonly lookupTimeoutMs: number;
   readonly clock: Clock;
 }
@@ -41,7 +43,7 @@ export async function dialPeer(node: Libp2p<NodeServices>, peerId: PeerId, optio
 async function* attempts(
   node: Libp2p<NodeServices>,
   peerId: PeerId,
-  { given, signal, clock, lookupTimeoutMs, lastRelay }: DialOptions,
+  { given, signal, clock, lookupTimeoutMs, lastRelay, mayLookUp }: DialOptions,
 ): AsyncIterable<Attempt> {
   const tried = new Set<string>();
   const isNew = (address: Multiaddr): boolean =>
@@ -61,6 +63,7 @@ async function* attempts(
   const known = await knownAddresses(node, peerId);
   if (given !== undefined) yield* among([given, ...known.filter(isRelayed)]);
   yield* among(known);
+  if (!mayLookUp()) return;
   const limit = deadline(clock, lookupTimeoutMs, signal);
   try {
     for await (const found of findAddresses(node.services.dht, peerId, limit.signal)) yield* among(found);

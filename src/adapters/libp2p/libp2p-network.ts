@@ -7,13 +7,11 @@ import { systemClock } from '../../common/runtime/clock.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
-import { defaultMeshLimits } from '../../lightning/network/limits.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
 import { DialPace } from '../tcp/dial-pace.ts';
-import { TOR_EXTRA_MS, TOR_HANDSHAKE_MS, type Dialer } from '../tcp/dialer.ts';
 import { listenError } from '../tcp/listen-error.ts';
 import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
@@ -24,34 +22,16 @@ import { disconnectPeer } from './disconnect.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { closeIdleConnections } from './idle-connections.ts';
 import { LinkTable } from './link-table.ts';
+import { LookupRate } from './lookup-rate.ts';
 import { sourceOf, withoutPeer } from './multiaddrs.ts';
+import { limitsOf, type Libp2pNetworkOptions } from './network-options.ts';
 import { nodeIdOf, peerIdOf } from './node-ids.ts';
-import { Relays, type KnownPeer, type RelaySettings } from './relay/relays.ts';
+import { Relays, type KnownPeer } from './relay/relays.ts';
 import { restoreGossip } from './restore-gossip.ts';
 import { saidAddress } from './said-address.ts';
 import { answerSync, requestSync } from './sync-stream.ts';
 
-export interface Libp2pNetworkOptions {
-  /** The node key: the 32 bytes of a secp256k1 key. */
-  readonly privateKey: Uint8Array;
-  /** The multiaddrs to listen on. Port 0 takes any free one. */
-  readonly listen: readonly string[];
-  /** The multiaddrs that other nodes are told, instead of those listened on. */
-  readonly announce?: readonly string[];
-  /** The nodes through which this one finds the others and gets the graph. */
-  readonly bootstrap?: readonly KnownPeer[];
-  readonly relay?: RelaySettings;
-  /** The chain whose gossip is shared, as in BOLT 7. */
-  readonly chainHash: Uint8Array;
-  readonly limits?: Partial<NetworkLimits>;
-  readonly clock?: Clock;
-  /** Default: one that dials directly. */
-  readonly dialer?: Dialer;
-  /** The multiaddrs of this node's onion service. They are announced with the others. */
-  readonly onion?: readonly string[];
-  /** Called with the multiaddr of each listener once it has its port, whatever is announced. */
-  readonly onListening?: (address: string) => void;
-}
+export type { Libp2pNetworkOptions };
 
 /** The interval at which lost bootstrap nodes are dialled again and lost gossip streams are opened again. */
 const UPKEEP_INTERVAL_MS = 10_000;
@@ -60,11 +40,6 @@ const MAX_CHANNEL_STREAMS = 2;
 const MAX_SYNC_STREAMS_PER_PEER = 2;
 /** The number of attempts within one connect, if the connection ends before the link is up. */
 const MAX_LINK_ATTEMPTS = 3;
-/** libp2p has one limit of time for all addresses, so a node with Tor gives all of them more. */
-const TOR_LIMITS = {
-  connectTimeoutMs: defaultMeshLimits.connectTimeoutMs + TOR_EXTRA_MS,
-  handshakeTimeoutMs: TOR_HANDSHAKE_MS,
-};
 
 /**
  * Makes the mesh over libp2p. Its peer ids are the node ids, and its channel streams carry BOLT messages.
@@ -92,6 +67,7 @@ class Libp2pNetwork implements Network {
   readonly #clock: Clock;
   readonly #tasks: Tasks;
   readonly #pace: DialPace;
+  readonly #lookups: LookupRate;
   #running: Running | undefined;
   #started = false;
   #syncStreams = 0;
@@ -103,10 +79,11 @@ class Libp2pNetwork implements Network {
     this.#options = options;
     this.#privateKey = nodeKey(options.privateKey);
     this.nodeId = hexOf(this.#privateKey.publicKey.raw);
-    this.#limits = { ...defaultMeshLimits, ...(options.dialer?.hasTor === true && TOR_LIMITS), ...options.limits };
+    this.#limits = limitsOf(options);
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
     this.#pace = new DialPace(this.#clock);
+    this.#lookups = new LookupRate(this.#clock);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#misbehavingPeers = new MisbehavingPeers({
       clock: this.#clock,
@@ -165,6 +142,7 @@ class Libp2pNetwork implements Network {
       handlers: {
         ...handlers,
         onPeerConnected: (nodeId, info) => {
+          this.#lookups.connected(nodeId);
           handlers.onPeerConnected(nodeId, info);
           this.#tellAddress(running, nodeId);
         },
@@ -373,7 +351,7 @@ class Libp2pNetwork implements Network {
   }
 
   async #dial(
-    { node, relays }: Running,
+    { node, relays, handlers }: Running,
     nodeId: NodeId,
     address: string | undefined,
     signal: AbortSignal,
@@ -383,7 +361,8 @@ class Libp2pNetwork implements Network {
     const peerId = peerIdOf(nodeId);
     const given = address === undefined ? undefined : addressOf(peerId, address);
     if (given !== undefined) relays.noteDial(nodeId, given);
-    return dialPeer(node, peerId, { given, lastRelay, signal, lookupTimeoutMs, clock: this.#clock });
+    const mayLookUp = (): boolean => handlers.isSought?.(nodeId) !== true || this.#lookups.take(nodeId);
+    return dialPeer(node, peerId, { given, mayLookUp, lastRelay, signal, lookupTimeoutMs, clock: this.#clock });
   }
 
   /** Runs an action that needs a connection. It ends when the time for a connect is over, or when the network stops. */

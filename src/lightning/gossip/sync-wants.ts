@@ -44,9 +44,9 @@ export function wantedChannels(
     const isKnown = known !== undefined;
     if (!isKnown && funding.isEmpty(shortChannelId)) return undefined;
     const theirs = [offer.timestamps[2 * index] ?? 0, offer.timestamps[2 * index + 1] ?? 0] as const;
-    // If both sides have been silent for two weeks, the channel would be pruned at once. A time of 0 means that there
+    // If either side has been silent for two weeks, the channel would be pruned at once. A time of 0 means that there
     // is no update, perhaps because the channel is new.
-    if (!isKnown && theirs.every((timestamp) => timestamp !== 0 && timestamp < oldest)) return undefined;
+    if (!isKnown && theirs.some((timestamp) => timestamp !== 0 && timestamp < oldest)) return undefined;
     let flags = isKnown ? 0n : WANT.announcement;
     for (const direction of [0, 1] as const) {
       const ours = timeOfUpdate(shortChannelId, direction, { store, limits, nowSeconds }) ?? 0;
