@@ -40,7 +40,11 @@ export function growth(figure: keyof Sample, early: readonly Sample[], late: rea
   return lowest(late) <= 1.1 * lowest(early) ? [] : [`from ${lowest(early)} to ${lowest(late)} per node`];
 }
 
-/** Each graph must hold exactly these channels, with the same updates. A node also keeps its own expired channels. */
+/** The time is left out, since a sync does not fetch an update that only repeats a recent one. */
+const termsOf = (policy: object | undefined): string =>
+  policy === undefined ? 'missing' : Object.values({ ...policy, updatedAt: 0 }).join('/');
+
+/** Each graph must hold exactly these channels, with the same policies. A node also keeps its own expired channels. */
 export async function graphFaults(
   { running }: World,
   numChannels: number,
@@ -54,9 +58,9 @@ export async function graphFaults(
         const ends = [node1, node2];
         return !(ends.includes(nodeId) && expired.some((gone) => ends.includes(gone.nodeId)));
       })
-      .map(({ shortChannelId, policy1, policy2 }) => `${shortChannelId} ${policy1?.updatedAt} ${policy2?.updatedAt}`);
+      .map(({ shortChannelId, policy1, policy2 }) => `${shortChannelId} ${termsOf(policy1)} ${termsOf(policy2)}`);
     first ??= lines;
-    const odd = lines.filter((line) => line.includes('undefined') || !first?.includes(line));
+    const odd = lines.filter((line) => line.includes('missing') || !first?.includes(line));
     if (lines.length !== numChannels || odd.length > 0)
       faults.push(`${name} has ${lines.length} of ${numChannels} channels; these differ: ${odd.join(', ')}`);
   }
@@ -85,7 +89,14 @@ export async function find({ node: { peers } }: Member, { nodeId }: Member): Pro
 }
 
 export async function pay(from: Member, to: Member): Promise<void> {
-  const { invoice } = await to.api.invoice({ amountMsat: 100_000n });
-  const { status } = await from.api.pay({ invoice, timeoutSeconds: 300, maxFeeMsat: 50_000n });
+  const { invoice, paymentHash } = await to.api.invoice({ amountMsat: 100_000n });
+  const status = await new Promise<string>((resolve, reject) => {
+    const unsubscribe = from.node.options.events.subscribe((event) => {
+      if (event.type !== 'payment' || event.paymentHash !== paymentHash || event.status === 'inFlight') return;
+      unsubscribe();
+      resolve(event.status);
+    });
+    from.api.pay({ invoice, timeoutSeconds: 300, maxFeeMsat: 50_000n }).catch(reject);
+  });
   if (status !== 'succeeded') throw new Error(`the payment's status is ${status}`);
 }

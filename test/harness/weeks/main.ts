@@ -86,6 +86,7 @@ const EVENTS: Readonly<Record<number, readonly [string, () => Promise<void>]>> =
   16: ['a hub and two nodes restart', () => restart(3, 13, 19)],
   17: ['a latecomer joins', () => join(32, 6)],
   18: ['a node moves again', () => move(7)],
+  20: ['a node changes its fee', async () => void (await world.finish(n(17).api.setpolicy({ feeBaseMsat: 1_234n })))],
 };
 
 for (const [index, member] of members.entries()) {
