@@ -7,11 +7,12 @@ import { LongestFirst } from './test/harness/longest-first.ts';
  */
 const isolated = ['test/interop/**/*.test.ts', 'test/vectors/bolt03-keys.test.ts'];
 
-/** The variables run the same tests on a real bitcoind, or with light nodes: see these files. */
+/** The variables run the same tests on a real bitcoind, with light nodes, or on a cluster mempool: see these files. */
 const setupFiles = [
   'test/harness/property-seed.ts',
   ...(process.env.RUNNEL_CHAIN === 'bitcoind' ? ['test/harness/chain/on-bitcoind.ts'] : []),
   ...(process.env.RUNNEL_CHAIN === 'p2p' ? ['test/harness/chain/on-p2p.ts'] : []),
+  ...(process.env.RUNNEL_MEMPOOL === 'cluster' ? ['test/harness/chain/on-cluster-mempool.ts'] : []),
   ...(process.env.RUNNEL_FIRST_RUN ? ['test/harness/first-run/hooks.ts'] : []),
   ...(process.env.RUNNEL_TRANSITIONS ? ['test/harness/channel/taken.ts'] : []),
   ...(process.env.RUNNEL_REPLAY === '1' ? ['test/harness/failover/with-replay.ts'] : []),

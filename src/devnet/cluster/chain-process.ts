@@ -8,7 +8,7 @@ import { ChainUnavailableError } from '../../bitcoin/chain/errors.ts';
 import { NoBitcoindError, findBitcoind, regtestArguments, regtestCookieFile } from './bitcoind.ts';
 import { heightOf } from './chain/blocks.ts';
 import { Miner } from './chain/miner.ts';
-import type { ChainKind } from './choices.ts';
+import type { ChainKind, MempoolKind } from './choices.ts';
 import { sharingArguments } from './foreign/shared-chain.ts';
 import { freePorts } from './ports.ts';
 import type { ManagedProcess, ProcessGroup } from './process.ts';
@@ -28,6 +28,8 @@ export interface ChainOptions {
   readonly isShared?: boolean;
   /** The embedded chain answers Bitcoin's P2P protocol on this port. */
   readonly p2pPort?: number | undefined;
+  /** The rules of the embedded chain's mempool. */
+  readonly mempool?: MempoolKind | undefined;
 }
 
 interface Endpoint {
@@ -135,12 +137,13 @@ type Ports = Readonly<Record<'rpcPort' | 'zmqPort', number>>;
 const mockTimeS = (warpedSeconds: number): number => Math.floor(Date.now() / 1_000) + warpedSeconds;
 
 async function startEmbedded(launch: Launch, { rpcPort }: Ports): Promise<ChainProcess> {
-  const { kind, folder, logPath, p2pPort } = launch.options;
+  const { kind, folder, logPath, p2pPort, mempool } = launch.options;
   const portFile = join(folder, 'rpcport');
   // A process that was killed has left its file, although nobody answers.
   rmSync(portFile, { force: true });
   const args = ['--datadir', folder, '--rpcport', String(rpcPort)];
   if (p2pPort !== undefined) args.push('--p2p-port', String(p2pPort));
+  if (mempool !== undefined) args.push('--mempool', mempool);
   const process = launch.group.start({ name: 'chain', program: 'chain', args, logPath });
   await waitUntil('the chain answers', START_TIMEOUT_MS, () => {
     process.assertRunning();

@@ -7,6 +7,10 @@ export type ChainKind = (typeof chainKinds)[number];
 export const chainBackends = ['bitcoind', 'p2p'] as const;
 export type ChainBackend = (typeof chainBackends)[number];
 
+/** The embedded chain has the ancestor and descendant limits of Bitcoin Core 29, or the cluster mempool of Core 31. */
+export const mempoolKinds = ['ancestor', 'cluster'] as const;
+export type MempoolKind = (typeof mempoolKinds)[number];
+
 /** The largest number of random payments in a second. */
 export const MAX_PER_SECOND = 100;
 

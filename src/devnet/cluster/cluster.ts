@@ -5,7 +5,7 @@ import { LoopbackRelay } from '../nostr/loopback-relay.ts';
 import { flagsOf } from '../topology/node-settings.ts';
 import type { TopologyNode } from '../topology/topology.ts';
 import { ChainProcess } from './chain-process.ts';
-import { labelOf, type ChainBackend } from './choices.ts';
+import { labelOf, type ChainBackend, type MempoolKind } from './choices.ts';
 import type { DaemonProcess } from './daemon-process.ts';
 import { MIXED_FLAGS, chainFor, implementationsOf, inStartOrder, notMixed } from './foreign/mixed.ts';
 import { ownCommandPath } from './foreign/own-command.ts';
@@ -61,6 +61,8 @@ export interface ClusterStart {
   readonly flags?: readonly string[];
   /** With `p2p`, all daemons are light nodes. This needs the embedded chain. */
   readonly chainBackend?: ChainBackend | undefined;
+  /** The rules of the embedded chain's mempool. */
+  readonly mempool?: MempoolKind | undefined;
   readonly onStarted?: (name: string) => void;
 }
 
@@ -71,6 +73,7 @@ export async function startCluster({
   apiPorts = [],
   flags = [],
   chainBackend,
+  mempool,
   onStarted,
 }: ClusterStart): Promise<StartedCluster> {
   const listed = layoutOf(settings).nodes;
@@ -80,6 +83,7 @@ export async function startCluster({
   const [p2pPort] = await freePorts(1);
   const chain = await ChainProcess.start(group, {
     p2pPort,
+    mempool,
     kind: chainFor(foreign, settings.chain),
     isShared: isMixed,
     folder: state.chain,

@@ -6,9 +6,11 @@ import {
   MAX_PER_SECOND,
   chainBackends,
   chainKinds,
+  mempoolKinds,
   type ChainBackend,
   type ChainKind,
   type Implementation,
+  type MempoolKind,
 } from './choices.ts';
 import { implementationList } from './foreign/option.ts';
 import { topologies, type TopologyKind } from './topology.ts';
@@ -27,6 +29,7 @@ export interface ClusterOptions {
   readonly seed: string;
   readonly chain: ChainKind;
   readonly chainBackend?: ChainBackend;
+  readonly mempool?: MempoolKind;
   readonly payments: number;
   /** The folder that keeps the state. Without it, the state is deleted at the end. */
   readonly keep?: string;
@@ -133,6 +136,7 @@ export function createClusterCommand(program: string): Command {
         "How nodes read the chain: by bitcoind's RPC (default), or as light nodes of the built-in chain",
       ).choices(chainBackends),
     )
+    .addOption(mempoolOption())
     .option('--payments <n>', 'Number of payments to make at the start, over one to four hops', integer(0, 100_000), 16)
     .option(
       '--keep <folder>',
@@ -239,4 +243,11 @@ export function integer(least: number, most: number): (text: string) => number {
     if (/^[0-9]{1,9}$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
     throw new InvalidArgumentError(`Expected a whole number from ${least} to ${most}.`);
   };
+}
+
+export function mempoolOption(): Option {
+  return new Option(
+    '--mempool <rules>',
+    "Mempool of the built-in chain: Bitcoin Core 29's ancestor limits (default), or the cluster mempool of Core 31 and later",
+  ).choices(mempoolKinds);
 }

@@ -93,11 +93,12 @@ export async function runCluster(options: ClusterOptions, signal: AbortSignal, g
       throw new StateError('other_cluster', `${state.path} has a cluster already: ${advice}`);
     }
     const settings = await chooseSettings({ ...options, chain }, state, given);
-    if (options.chainBackend === 'p2p' && settings.chain !== 'embedded') {
-      const message = '--chain-backend p2p needs the built-in chain: leave out --chain bitcoind and --with';
+    const embeddedOnly = options.chainBackend === 'p2p' ? '--chain-backend p2p' : options.mempool && '--mempool';
+    if (embeddedOnly !== undefined && settings.chain !== 'embedded') {
+      const message = `${embeddedOnly} needs the built-in chain: leave out --chain bitcoind and --with`;
       throw new RunnelError('needs_embedded_chain', message);
     }
-    if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain });
+    if (saved !== undefined) await unpack(saved, { group, state, kind: settings.chain, mempool: options.mempool });
     const edges = edgesOf(layoutOf(settings));
     running = await bringUp({ options, settings, edges, group, state, progress, flags });
     const { cluster, dashboard } = running;
@@ -198,6 +199,7 @@ async function bringUp({ options, settings, edges, group, state, progress, flags
     apiPorts: apiPortsOf(options, count + 1),
     flags,
     chainBackend: options.chainBackend,
+    mempool: options.mempool,
     onStarted: (name) => progress.say(`${name} is up`),
   });
   const cluster = logUrl === undefined ? started : await addStandby(started, group, logUrl);

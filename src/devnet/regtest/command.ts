@@ -1,6 +1,6 @@
 /** The command line of the embedded chain. */
 import { Command, InvalidArgumentError } from 'commander';
-import { seconds } from '../cluster/options.ts';
+import { mempoolOption, seconds } from '../cluster/options.ts';
 import type { ChainProgramOptions } from './program.ts';
 
 /** Makes the command, which starts a chain. `program` is how the user calls it: `scripts/chain` or `runnel chain`. */
@@ -27,6 +27,7 @@ export function createChainCommand(program: string): Command {
       'Maximum size of the mempool, in MB; transactions with the lowest fees are evicted first',
       integer(1, 10_000),
     )
+    .addOption(mempoolOption())
     .addHelpText('after', `\nExample:\n  $ ${program} --datadir ./chain --rpcport 18443`)
     .action(async (options: ChainProgramOptions) => {
       const { runChainProgram } = await import('./program.ts');

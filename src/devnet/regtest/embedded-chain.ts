@@ -1,5 +1,6 @@
 import { RunnelError } from '../../../protocols/errors.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import type { MempoolKind } from '../cluster/choices.ts';
 import type { BlockNode } from './block-node.ts';
 import { type ChainMove, ChainState } from './chain-state.ts';
 import { type ChainBlock, decodeBlock, withCoinbaseWitness } from './consensus/block.ts';
@@ -8,6 +9,7 @@ import { isFinal, sequenceLocksMet } from './consensus/locks.ts';
 import { ScriptChecker } from './consensus/script-checker.ts';
 import { type ChainTransaction, decodeTransaction } from './consensus/transaction.ts';
 import { type AcceptOptions, type Accepted, MempoolAcceptance } from './mempool/acceptance.ts';
+import { trimClusters } from './mempool/cluster-rules.ts';
 import { MempoolFloor } from './mempool/floor.ts';
 import { PackageAcceptance, type PackageResult } from './mempool/package.ts';
 import { Mempool, type MempoolEntry } from './mempool/pool.ts';
@@ -39,6 +41,8 @@ export interface EmbeddedChainOptions {
   readonly clock: Clock;
   readonly log?: ChainLog;
   readonly maxMempoolBytes?: number;
+  /** The mempool's rules (default `EmbeddedChain.usualMempool`). */
+  readonly mempool?: MempoolKind | undefined;
   /** Called once if the log cannot be written. The chain then refuses every call. */
   readonly onBroken?: (error: ChainBrokenError) => void;
 }
@@ -59,9 +63,11 @@ export class ChainBrokenError extends RunnelError {
  * finished when it returns. `callEmbedded` answers bitcoind's JSON-RPC from this chain.
  */
 export class EmbeddedChain {
+  /** A run of the tests may change this for all its chains. */
+  static usualMempool: MempoolKind = 'ancestor';
   readonly clock: Clock;
   readonly state: ChainState;
-  readonly mempool = new Mempool();
+  readonly mempool: Mempool;
   readonly floor: MempoolFloor;
   readonly maxMempoolBytes: number;
   readonly startedMs: number;
@@ -81,10 +87,11 @@ export class EmbeddedChain {
    * @param history the records of an earlier run, in order. The scripts of blocks that it verified are not run again.
    */
   constructor(
-    { clock, log, maxMempoolBytes = DEFAULT_MAX_MEMPOOL_BYTES, onBroken }: EmbeddedChainOptions,
+    { clock, log, maxMempoolBytes = DEFAULT_MAX_MEMPOOL_BYTES, mempool, onBroken }: EmbeddedChainOptions,
     history: Iterable<ChainRecord> = [],
   ) {
     this.clock = clock;
+    this.mempool = new Mempool(mempool ?? EmbeddedChain.usualMempool);
     this.maxMempoolBytes = maxMempoolBytes;
     this.startedMs = clock.now();
     this.#log = log;
@@ -257,6 +264,7 @@ export class EmbeddedChain {
     if (disconnected.length > 0) {
       for (const node of [...disconnected].reverse()) this.#readmit(node, readmits);
       this.#dropInvalid();
+      if (this.mempool.kind === 'cluster') trimClusters(this.mempool);
     }
     this.floor.trim(nowS);
   }

@@ -5,8 +5,15 @@ import type { Sat } from '../../../protocols/units.ts';
 import { WITNESS_COMMITMENT_PREFIX } from '../../bitcoin/chain/witness-commitment.ts';
 import type { ChainState } from './chain-state.ts';
 import { type ChainBlock, describeBlock, encodeCoinbaseHeight } from './consensus/block.ts';
-import { MAX_BLOCK_SIGOPS_COST, MAX_BLOCK_WEIGHT, REGTEST_BITS, blockSubsidySat } from './consensus/params.ts';
+import {
+  MAX_BLOCK_SIGOPS_COST,
+  MAX_BLOCK_WEIGHT,
+  REGTEST_BITS,
+  WITNESS_SCALE_FACTOR,
+  blockSubsidySat,
+} from './consensus/params.ts';
 import type { ChainTransaction } from './consensus/transaction.ts';
+import { chunksOf } from './mempool/chunks.ts';
 import { feeAtRateSat } from './mempool/feerate.ts';
 import { MIN_RELAY_FEERATE_SAT_PER_KVB } from './mempool/floor.ts';
 import { type Mempool, type MempoolEntry, totals } from './mempool/pool.ts';
@@ -24,22 +31,17 @@ export interface BlockContent {
 }
 
 /**
- * Chooses the mempool's transactions that pay a miner most. Each step takes the transaction whose feerate together with
- * its unconfirmed ancestors is the highest, and puts those ancestors before it. It ends when that feerate is below
- * `leastFeerate` (sat per 1,000 vbytes) or the relay fee. So a parent without a fee waits until a child pays for it.
+ * Chooses the mempool's transactions that pay a miner most. Each step takes the best chunk of a cluster mempool, or else
+ * the best transaction with its ancestors. It ends when their feerate is below `leastFeerate` (sat per 1,000 vbytes) or
+ * the relay fee. So a parent without a fee waits until a child pays for it.
  */
 export function selectTransactions(pool: Mempool, leastFeerate = 0n): BlockContent {
   const asked = leastFeerate > MIN_RELAY_FEERATE_SAT_PER_KVB ? leastFeerate : MIN_RELAY_FEERATE_SAT_PER_KVB;
   const chosen = new Set<MempoolEntry>();
-  const queue = new FeerateQueue([...pool.entries()].map((entry) => withAncestors(pool, entry, chosen)));
   let weight = RESERVED_WEIGHT;
   let sigops = RESERVED_SIGOPS_COST;
   let feesSat = 0n;
-  for (let next = queue.take(); next !== undefined; next = queue.take()) {
-    const { entry, missing, feeSat, vsize } = next;
-    // An entry is added to the queue again each time that one of its ancestors was chosen. Older places in the queue
-    // are skipped.
-    if (chosen.has(entry) || missing.some((ancestor) => chosen.has(ancestor))) continue;
+  for (const { missing, feeSat, vsize } of (pool.kind === 'cluster' ? byChunks : byAncestors)(pool, chosen)) {
     if (feeSat < feeAtRateSat(asked, vsize)) break;
     const newWeight = weight + missing.reduce((sum, { transaction }) => sum + transaction.weight, 0);
     const newSigops = sigops + missing.reduce((sum, { sigopsCost }) => sum + sigopsCost, 0);
@@ -48,10 +50,32 @@ export function selectTransactions(pool: Mempool, leastFeerate = 0n): BlockConte
     sigops = newSigops;
     feesSat += feeSat;
     for (const each of missing) chosen.add(each);
-    const affected = new Set(missing.flatMap((each) => [...pool.descendants(each)]));
-    for (const each of affected) if (!chosen.has(each)) queue.add(withAncestors(pool, each, chosen));
   }
   return { transactions: [...chosen].map(({ transaction }) => transaction), feesSat };
+}
+
+/** Yields the chunks, the best first. Once the caller has not chosen a chunk, the rest of that cluster is skipped. */
+function* byChunks(pool: Mempool, chosen: ReadonlySet<MempoolEntry>): Generator<Omit<Package, 'entry'>> {
+  const skipped = new Set<MempoolEntry>();
+  for (const { entries, feeSat, weight } of chunksOf(pool.entries())) {
+    if (entries.some((each) => skipped.has(each))) continue;
+    yield { missing: entries, feeSat, vsize: Math.ceil(weight / WITNESS_SCALE_FACTOR) };
+    if (!entries.some((each) => chosen.has(each))) for (const each of pool.connected(entries)) skipped.add(each);
+  }
+}
+
+/** Yields each transaction with those of its ancestors that the caller has not chosen, the highest feerate first. */
+function* byAncestors(pool: Mempool, chosen: ReadonlySet<MempoolEntry>): Generator<Package> {
+  const queue = new FeerateQueue([...pool.entries()].map((entry) => withAncestors(pool, entry, chosen)));
+  for (let next = queue.take(); next !== undefined; next = queue.take()) {
+    // An entry is added to the queue again each time that one of its ancestors was chosen. Older places in the queue
+    // are skipped.
+    if (next.missing.some((each) => chosen.has(each))) continue;
+    yield next;
+    if (!chosen.has(next.entry)) continue;
+    const affected = new Set(next.missing.flatMap((each) => [...pool.descendants(each)]));
+    for (const each of affected) if (!chosen.has(each)) queue.add(withAncestors(pool, each, chosen));
+  }
 }
 
 /** Makes a block on top of the active chain, with its proof of work. Subsidy and fees are paid to `script`. */

@@ -3,6 +3,7 @@ import { pino, type Logger } from 'pino';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { readableLine } from '../../adapters/process/pino-logger.ts';
 import { systemClock } from '../../common/runtime/clock.ts';
+import type { MempoolKind } from '../cluster/choices.ts';
 import { ChainFolder } from './chain-folder.ts';
 import { type ChainBrokenError, EmbeddedChain } from './embedded-chain.ts';
 import { P2pNode } from './p2p/p2p-node.ts';
@@ -26,6 +27,7 @@ export interface ChainProgramOptions {
   readonly p2pPort?: number;
   readonly blockInterval?: number;
   readonly maxmempool?: number;
+  readonly mempool?: MempoolKind;
 }
 
 /** Resolves once the chain answers. It ends on SIGTERM, SIGINT or the call `stop`. */
@@ -33,12 +35,13 @@ export async function runChainProgram(options: ChainProgramOptions): Promise<voi
   await start(options).catch(fail);
 }
 
-async function start({ datadir, rpcport, p2pPort, blockInterval, maxmempool }: ChainProgramOptions): Promise<void> {
+async function start(options: ChainProgramOptions): Promise<void> {
+  const { datadir, rpcport, p2pPort, blockInterval, maxmempool, mempool } = options;
   const folder = new ChainFolder(datadir);
   const { repairedBytes } = folder;
   if (repairedBytes > 0) log.warn({ repairedBytes }, 'removed an incomplete record from the end of the chain file');
   const limit = maxmempool === undefined ? {} : { maxMempoolBytes: maxmempool * 1_000_000 };
-  const chain = new EmbeddedChain({ clock: systemClock, log: folder, onBroken, ...limit }, folder.history);
+  const chain = new EmbeddedChain({ clock: systemClock, log: folder, mempool, onBroken, ...limit }, folder.history);
   const transactions = chain.loadMempool(folder.loadMempool());
 
   let broken = false;

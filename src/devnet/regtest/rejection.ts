@@ -38,6 +38,17 @@ export class RejectedError extends RunnelError {
   }
 }
 
+/** Returns the `RejectedError` that `run` throws, if any. */
+export function rejectionOf(run: () => void): RejectedError | undefined {
+  try {
+    run();
+    return undefined;
+  } catch (error) {
+    if (error instanceof RejectedError) return error;
+    throw error;
+  }
+}
+
 /** Returns the ids of a transaction in the form of bitcoind's messages. */
 export function idsOf({ txid, wtxid }: { readonly txid: string; readonly wtxid: string }): string {
   return `${txid} (wtxid=${wtxid})`;

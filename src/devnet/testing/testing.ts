@@ -1,7 +1,7 @@
 /** Starts Lightning nodes and their chain for a test: `import { startMesh } from 'runnel/testing'`. */
 import { randomBytes } from 'node:crypto';
 import type { RateOptions } from '../../daemon/config/rate-functions.ts';
-import { chainKinds, type ChainKind } from '../cluster/choices.ts';
+import { chainKinds, mempoolKinds, type ChainKind, type MempoolKind } from '../cluster/choices.ts';
 import { readTopology } from '../topology/file.ts';
 import { topologyOf, type Topology, type TopologyInput } from '../topology/topology.ts';
 import type { HostOptions } from './in-process/host.ts';
@@ -49,6 +49,8 @@ export interface MeshOptions extends TopologyInput {
   readonly processes?: boolean | undefined;
   /** A mesh on processes can run on a real bitcoind: RUNNEL_BITCOIND, or one on the PATH. */
   readonly chain?: ChainKind | undefined;
+  /** With `cluster`, the embedded chain has the mempool rules of Bitcoin Core 31. The default is those of Core 29. */
+  readonly mempool?: MempoolKind | undefined;
 }
 
 /** Starts a mesh, and resolves once its channels can be used and every node knows them. `stop` ends it. */
@@ -59,7 +61,7 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
   checkOptions(options);
   const { unreliable } = options;
   if (unreliable !== undefined) return withFaults(unreliable, () => startMesh({ ...options, unreliable: undefined }));
-  const { from, seed = randomBytes(4).toString('hex') } = options;
+  const { from, mempool, seed = randomBytes(4).toString('hex') } = options;
   assertOneOrigin(options);
   const origin = from === undefined ? await topologyIn(options) : readMeshFile(from);
   checkKind(options);
@@ -70,10 +72,15 @@ export async function startMesh(options: MeshOptions): Promise<MeshWith<never>> 
     const { savedMesh } = await import('../cluster/snapshots/unpack.ts');
     const start = 'chain' in origin ? savedMesh(from ?? '', origin) : origin;
     return withNamedNodes(
-      await startOnProcesses(start, { seed, chain: options.chain, flags: rateFlags(options.rates) }),
+      await startOnProcesses(start, { seed, chain: options.chain, mempool, flags: rateFlags(options.rates) }),
     );
   }
-  const host: HostOptions = { seed, date: dateOf(options), adjust: (node) => ({ rates, ...node }) };
+  const host: HostOptions = {
+    seed,
+    date: dateOf(options),
+    simulation: { mempool },
+    adjust: (node) => ({ rates, ...node }),
+  };
   const { mesh } = await startInProcess(origin, host).catch((error: unknown) => {
     throw from === undefined ? error : loadingError(from, error);
   });
@@ -91,6 +98,7 @@ const OPTIONS: Record<keyof MeshOptions, true> = {
   processes: true,
   chain: true,
   rates: true,
+  mempool: true,
 };
 
 /** Plain JavaScript has no compiler to find a misspelt option. */
@@ -114,11 +122,13 @@ function assertOneOrigin({ from, file, nodes, channels }: MeshOptions): void {
 const topologyIn = async (options: MeshOptions): Promise<Topology> =>
   options.file === undefined ? topologyOf(options) : readTopology(options.file);
 
-function checkKind({ chain = 'embedded', processes, date = 'today' }: MeshOptions): void {
+function checkKind({ chain = 'embedded', mempool, processes, date = 'today' }: MeshOptions): void {
   const refuse = (message: string): never => {
     throw new MeshError('invalid_options', message);
   };
   if (!chainKinds.includes(chain)) refuse(`chain: expected ${chainKinds.join(' or ')}, got ${String(chain)}`);
+  if (mempool !== undefined && !mempoolKinds.includes(mempool))
+    refuse(`mempool: expected ${mempoolKinds.join(' or ')}, got ${String(mempool)}`);
   if (chain === 'bitcoind' && processes !== true) refuse('a bitcoind runs on real time: add { processes: true }');
   if (processes === true && date !== 'today')
     refuse('processes begin today: leave date out, and call warp for a later day');

@@ -15,7 +15,7 @@ export interface History {
   /** The blocks that the chain had when it was first used in this test. */
   readonly base: readonly Uint8Array[];
   readonly steps: Recorded[];
-  /** A mempool that is smaller than bitcoind's may be drops what bitcoind keeps. */
+  /** False if the mempool is smaller than bitcoind's, or has other rules. Only the blocks are compared then. */
   readonly hasUsualMempool: boolean;
 }
 
@@ -35,7 +35,10 @@ export function startRecording(): void {
 export function stopRecording(): History[] {
   const used = [...(histories ?? [])].filter(([, { steps }]) => steps.length > 0);
   histories = undefined;
-  return used.map(([chain, history]) => ({ hasUsualMempool: chain.maxMempoolBytes >= 300_000_000, ...history }));
+  return used.map(([chain, history]) => ({
+    hasUsualMempool: chain.maxMempoolBytes >= 300_000_000 && chain.mempool.kind === 'ancestor',
+    ...history,
+  }));
 }
 
 function record(chain: EmbeddedChain, step: Step, tip: string = chain.state.tip.hash): void {

@@ -19,9 +19,8 @@ import { DATABASE_FILE } from '../../../daemon/data-files.ts';
 import { loadingError } from '../../testing/mesh-file.ts';
 import type { MeshImage, NodeImage } from '../../testing/mesh-image.ts';
 import { withPresentPeers, type Topology } from '../../topology/topology.ts';
-import { ChainProcess, writeWarp } from '../chain-process.ts';
+import { type ChainOptions, ChainProcess, writeWarp } from '../chain-process.ts';
 import { faucetAddress } from '../chain/faucet.ts';
-import type { ChainKind } from '../choices.ts';
 import type { ProcessGroup } from '../process.ts';
 import type { StateFolder } from '../state.ts';
 
@@ -48,11 +47,15 @@ export const nodesOf = ({ image }: SavedMesh): Topology => ({
 /** Throws `MeshError` if a database or a block of the file is damaged. */
 export async function unpack(
   { path, image }: SavedMesh,
-  { group, state, kind }: { readonly group: ProcessGroup; readonly state: StateFolder; readonly kind: ChainKind },
+  {
+    group,
+    state,
+    ...rules
+  }: { readonly group: ProcessGroup; readonly state: StateFolder } & Pick<ChainOptions, 'kind' | 'mempool'>,
 ): Promise<void> {
   mkdirSync(state.chain, { recursive: true, mode: 0o700 });
   writeWarp(state.chain, Math.max(0, Math.ceil((image.timeMs - Date.now()) / 1_000)));
-  const chain = await ChainProcess.start(group, { kind, folder: state.chain, logPath: state.logPath('chain') });
+  const chain = await ChainProcess.start(group, { ...rules, folder: state.chain, logPath: state.logPath('chain') });
   try {
     for (const node of withoutAddresses(image.nodes)) writeNode(node, state.dataDir(node.settings.name));
     await replay(chain.rpc, image.chain);

@@ -6,6 +6,7 @@ import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
 import type { ScriptChecker } from '../consensus/script-checker.ts';
 import { checkTransaction, sigopsCost, type ChainTransaction } from '../consensus/transaction.ts';
 import { RejectedError, type RejectionKind } from '../rejection.ts';
+import { checkClusterLimits } from './cluster-rules.ts';
 import { checkDustSpent, checkDustWithoutFee } from './ephemeral-dust.ts';
 import { feeAtRateSat, feerateSatPerKvb } from './feerate.ts';
 import { MIN_RELAY_FEERATE_SAT_PER_KVB, type MempoolFloor } from './floor.ts';
@@ -73,6 +74,7 @@ export class MempoolAcceptance {
       conflicts.size === 0 && sibling === undefined
         ? new Set<MempoolEntry>()
         : checkReplacement(this.#pool, entry, conflicts, sibling);
+    if (this.#pool.kind === 'cluster' && replaced.size === 0) checkClusterLimits(this.#pool, [entry]);
     this.checkScripts(transaction, coins);
     if (testOnly) return { entry, replaced: [...replaced] };
 
@@ -86,8 +88,8 @@ export class MempoolAcceptance {
   }
 
   /**
-   * Makes every check except the spending of dust, replacement and scripts. `packageCoins` are the outputs of earlier transactions in the
-   * same package. Throws `RejectedError`.
+   * Makes every check except the spending of dust, replacement, cluster limits and scripts. `packageCoins` are the
+   * outputs of earlier transactions in the same package. Throws `RejectedError`.
    */
   check(
     transaction: ChainTransaction,
@@ -124,9 +126,10 @@ export class MempoolAcceptance {
     );
     if (sigops > MAX_STANDARD_SIGOPS_COST) throw new RejectedError('policy', 'bad-txns-too-many-sigops', `${sigops}`);
     checkDustWithoutFee(transaction, feeSat);
-    const vsize = Math.ceil(Math.max(transaction.weight, sigops * BYTES_PER_SIGOP) / WITNESS_SCALE_FACTOR);
+    const weight = Math.max(transaction.weight, sigops * BYTES_PER_SIGOP);
+    const vsize = Math.ceil(weight / WITNESS_SCALE_FACTOR);
     const height = this.#chain.tip.height;
-    const entry: MempoolEntry = { transaction, feeSat, vsize, sigopsCost: sigops, timeS: nowS, height };
+    const entry: MempoolEntry = { transaction, feeSat, vsize, weight, sigopsCost: sigops, timeS: nowS, height };
     if (!isReturning(mode)) this.#checkFee(entry, nowS, mode);
 
     const ancestors = this.#ancestors(transaction, vsize, conflicts, mode);
@@ -178,8 +181,8 @@ export class MempoolAcceptance {
 
   #checkFee({ transaction, feeSat, vsize }: MempoolEntry, nowS: number, mode: AcceptMode): void {
     // A child that pays for its parent may be dropped later, and its parent would stay. So a package can make up for
-    // the relay fee only in version 3.
-    if (!isTruc(transaction)) checkRelayFee(feeSat, vsize, 'policy');
+    // the relay fee only in version 3. A cluster mempool evicts such a parent first, and needs no such rule.
+    if (this.#pool.kind !== 'cluster' && !isTruc(transaction)) checkRelayFee(feeSat, vsize, 'policy');
     if (mode !== 'package') this.checkFeerate(feeSat, vsize, nowS);
   }
 
@@ -189,6 +192,7 @@ export class MempoolAcceptance {
     conflicts: ReadonlySet<MempoolEntry>,
     mode: AcceptMode,
   ): Set<MempoolEntry> {
+    if (this.#pool.kind === 'cluster') return this.#pool.ancestors(transaction);
     if (mode === 'package' || mode === 'test_package') {
       return ancestorsWithin(this.#pool, transaction, vsize, DEFAULT_LIMITS);
     }

@@ -1,3 +1,5 @@
+import { WITNESS_SCALE_FACTOR } from '../consensus/params.ts';
+import { chunksOf } from './chunks.ts';
 import { feerateSatPerKvb } from './feerate.ts';
 import { type Mempool, type MempoolEntry, totals } from './pool.ts';
 
@@ -13,6 +15,13 @@ const EXPIRY_S = 336 * 3_600;
 
 /** As in bitcoind, the floor is computed again only after this time. */
 const UPDATE_INTERVAL_S = 10;
+
+/** These transactions are evicted together, with their descendants. */
+interface Eviction {
+  readonly entries: readonly MempoolEntry[];
+  readonly feerate: bigint;
+  readonly packageFeerate: bigint;
+}
 
 /**
  * Keeps the mempool within its size. When the mempool is too large, the transactions that pay least are dropped, and
@@ -57,9 +66,9 @@ export class MempoolFloor {
     this.#feerate = Number(feerate);
     this.#blockSinceRaise = false;
     const gone: MempoolEntry[] = [];
-    for (let worst = this.#worst(); worst !== undefined; worst = this.#worst()) {
+    for (const worst of this.#evictions()) {
       if (worst.feerate + INCREMENTAL_FEERATE_SAT_PER_KVB >= feerate) break;
-      gone.push(...this.#pool.removeWithDescendants([worst.entry]));
+      gone.push(...this.#pool.removeWithDescendants(worst.entries));
     }
     return gone;
   }
@@ -75,10 +84,11 @@ export class MempoolFloor {
       expired.push(entry);
     }
     const gone = this.#pool.removeWithDescendants(expired);
+    const evictions = this.#evictions();
     while (this.#pool.bytes > this.#maxBytes) {
-      const worst = this.#worst();
+      const worst = evictions.next().value;
       if (worst === undefined) break;
-      gone.push(...this.#pool.removeWithDescendants([worst.entry]));
+      gone.push(...this.#pool.removeWithDescendants(worst.entries));
       const raised = worst.packageFeerate + INCREMENTAL_FEERATE_SAT_PER_KVB;
       if (Number(raised) <= this.#feerate) continue;
       this.#feerate = Number(raised);
@@ -87,18 +97,28 @@ export class MempoolFloor {
     return gone;
   }
 
+  /** Yields the transactions that pay least. The caller must remove them before it asks for more. */
+  *#evictions(): Generator<Eviction, undefined> {
+    if (this.#pool.kind === 'cluster') {
+      for (const { entries, feeSat, weight } of chunksOf(this.#pool.entries()).reverse()) {
+        const feerate = feerateSatPerKvb(feeSat, Math.ceil(weight / WITNESS_SCALE_FACTOR));
+        yield { entries, feerate, packageFeerate: feerate };
+      }
+    } else for (let worst = this.#worst(); worst !== undefined; worst = this.#worst()) yield worst;
+  }
+
   /**
    * Returns the entry with the lowest feerate, and the feerate of the entry with all its descendants. An entry counts
    * with its own feerate or that one, whichever is higher, since a child that pays well keeps its parents.
    */
-  #worst(): { entry: MempoolEntry; feerate: bigint; packageFeerate: bigint } | undefined {
-    let worst: { entry: MempoolEntry; feerate: bigint; packageFeerate: bigint } | undefined;
+  #worst(): Eviction | undefined {
+    let worst: Eviction | undefined;
     for (const entry of this.#pool.entries()) {
       const together = totals(this.#pool.descendants(entry));
       const own = feerateSatPerKvb(entry.feeSat, entry.vsize);
       const packageFeerate = feerateSatPerKvb(together.feeSat, together.vsize);
       const feerate = own > packageFeerate ? own : packageFeerate;
-      if (worst === undefined || feerate < worst.feerate) worst = { entry, feerate, packageFeerate };
+      if (worst === undefined || feerate < worst.feerate) worst = { entries: [entry], feerate, packageFeerate };
     }
     return worst;
   }

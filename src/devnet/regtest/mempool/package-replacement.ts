@@ -1,9 +1,10 @@
-import type { Sat } from '../../../../protocols/units.ts';
 import { RejectedError } from '../rejection.ts';
 import type { Candidate } from './acceptance.ts';
+import { WORSE_DIAGRAM, checkClusterLimits, improvesDiagram } from './cluster-rules.ts';
+import { type Chunk, improves } from './diagram.ts';
 import { feerateSatPerKvb, feerateText } from './feerate.ts';
 import { type Mempool, type MempoolEntry, entryFeerate, inHashOrder, totals } from './pool.ts';
-import { MAX_REPLACED, checkAdditionalFees, tooMany } from './replacement.ts';
+import { checkAdditionalFees, replacedBy } from './replacement.ts';
 
 /**
  * Checks that a parent and its child may together replace the transactions that they conflict with. For example, a
@@ -20,15 +21,8 @@ export function checkPackageReplacement(pool: Mempool, candidates: readonly Cand
     throw failed('new transaction cannot have mempool ancestors');
   }
   const conflicts = new Set(candidates.flatMap((candidate) => [...candidate.conflicts]));
-  const replaced = new Set<MempoolEntry>();
-  let counted = 0;
-  for (const conflict of conflicts) {
-    const descendants = pool.descendants(conflict);
-    counted += descendants.size;
-    for (const each of descendants) replaced.add(each);
-  }
   const { txid } = child.entry.transaction;
-  if (counted > MAX_REPLACED) throw failed('too many potential replacements', tooMany(txid, counted));
+  const replaced = replacedBy(pool, txid, [...conflicts], 'package RBF failed: too many potential replacements');
 
   const both = totals([parent.entry, child.entry]);
   const problem = checkAdditionalFees(txid, both.feeSat, both.vsize, totals(replaced).feeSat);
@@ -42,10 +36,12 @@ export function checkPackageReplacement(pool: Mempool, candidates: readonly Cand
       `package feerate ${feerateText(feerate)} <= parent feerate is ${feerateText(parentFeerate)}`,
     );
   }
-  for (const each of inHashOrder(replaced)) checkCluster(pool, each);
-  if (!improves(chunksAfter(pool, replaced, both), chunksBefore(pool, replaced))) {
-    throw failed('insufficient feerate: does not improve feerate diagram');
+  if (pool.kind === 'cluster') {
+    if (!improvesDiagram(checkClusterLimits(pool, [parent.entry, child.entry], replaced))) throw failed(WORSE_DIAGRAM);
+    return replaced;
   }
+  for (const each of inHashOrder(replaced)) checkCluster(pool, each);
+  if (!improves(chunksAfter(pool, replaced, both), chunksBefore(pool, replaced))) throw failed(WORSE_DIAGRAM);
   return replaced;
 }
 
@@ -90,54 +86,4 @@ function chunksAfter(pool: Mempool, replaced: ReadonlySet<MempoolEntry>, added: 
 
 function failed(problem: string, debug = ''): RejectedError {
   return new RejectedError('policy', `package RBF failed: ${problem}`, debug);
-}
-
-/** Holds the fees and the size of transactions that are mined together. */
-export interface Chunk {
-  readonly feeSat: Sat;
-  readonly vsize: number;
-}
-
-/**
- * Tells whether a miner earns more with `chunks` than with `others`. Both are sorted by feerate and fill the same
- * space. For every size of that space `chunks` must earn no less, and for some size more.
- */
-export function improves(chunks: readonly Chunk[], others: readonly Chunk[]): boolean {
-  const [ours, theirs] = [sorted(chunks), sorted(others)];
-  const differences = [...ends(ours), ...ends(theirs)].map((space) => {
-    const [a, b] = [earned(ours, space), earned(theirs, space)];
-    return a.numerator * b.denominator - b.numerator * a.denominator;
-  });
-  return differences.every((difference) => difference >= 0n) && differences.some((difference) => difference > 0n);
-}
-
-function sorted(chunks: readonly Chunk[]): Chunk[] {
-  return [...chunks].sort((a, b) => {
-    const difference = b.feeSat * BigInt(a.vsize) - a.feeSat * BigInt(b.vsize);
-    return difference < 0n ? -1 : difference > 0n ? 1 : 0;
-  });
-}
-
-/**
- * Returns the sizes at which a chunk ends. Between two of them, the fees grow evenly with the space, so no other sizes
- * need to be compared.
- */
-function ends(chunks: readonly Chunk[]): bigint[] {
-  let size = 0n;
-  return chunks.map(({ vsize }) => (size += BigInt(vsize)));
-}
-
-/**
- * Returns the fees of the best chunks that fill `space`, as a fraction in satoshi. The last chunk may count in part.
- */
-function earned(chunks: readonly Chunk[], space: bigint): { numerator: bigint; denominator: bigint } {
-  let left = space;
-  let feeSat = 0n;
-  for (const chunk of chunks) {
-    const size = BigInt(chunk.vsize);
-    if (left < size) return { numerator: feeSat * size + chunk.feeSat * left, denominator: size };
-    left -= size;
-    feeSat += chunk.feeSat;
-  }
-  return { numerator: feeSat, denominator: 1n };
 }

@@ -1,7 +1,8 @@
 import { type Coin, type CoinView, coinsOf } from '../consensus/coins.ts';
 import type { ChainTransaction } from '../consensus/transaction.ts';
-import { RejectedError } from '../rejection.ts';
+import { RejectedError, rejectionOf } from '../rejection.ts';
 import { type Candidate, type MempoolAcceptance, checkMaxFeerate } from './acceptance.ts';
+import { checkClusterLimits } from './cluster-rules.ts';
 import { checkDustSpent } from './ephemeral-dust.ts';
 import { feerateSatPerKvb } from './feerate.ts';
 import type { MempoolFloor } from './floor.ts';
@@ -38,7 +39,7 @@ export interface PackageResult {
 
 /**
  * Accepts packages, in which a child may pay the mempool's own floor for its parents. As in bitcoind, each transaction
- * must still pay the relay fee itself, unless it is of version 3.
+ * must still pay the relay fee itself, unless it is of version 3 or the mempool is a cluster mempool.
  */
 export class PackageAcceptance {
   readonly #pool: Mempool;
@@ -141,11 +142,13 @@ export class PackageAcceptance {
       if (!passed) return;
     }
     checkPackageTruc(this.#pool, candidates);
-    const { feeSat, vsize } = totals(candidates.map(({ entry }) => entry));
+    const entries = candidates.map(({ entry }) => entry);
+    const { feeSat, vsize } = totals(entries);
     const includes = transactions.map(({ wtxid }) => wtxid);
     if (!testOnly && !passes(includes.at(-1) ?? '', () => this.#acceptance.checkFeerate(feeSat, vsize, nowS))) return;
-    this.#checkLimits(candidates);
     const hasConflicts = candidates.some(({ conflicts }) => conflicts.size > 0);
+    if (this.#pool.kind !== 'cluster') this.#checkLimits(candidates);
+    else if (!hasConflicts) checkClusterLimits(this.#pool, entries);
     const replaced = hasConflicts ? checkPackageReplacement(this.#pool, candidates) : new Set<MempoolEntry>();
     for (const transaction of transactions) {
       if (passes(transaction.wtxid, () => checkDustSpent(this.#pool, transaction, transactions))) continue;
@@ -170,10 +173,10 @@ export class PackageAcceptance {
 
   /**
    * Throws unless every input of the child is confirmed or an output of the package. If the child has other unconfirmed
-   * parents, they must be in the package too.
+   * parents, they must be in the package too. Bitcoin Core 30 has dropped this rule.
    */
   #checkParents(transactions: readonly ChainTransaction[]): void {
-    if (transactions.length === 1) return;
+    if (transactions.length === 1 || this.#pool.kind === 'cluster') return;
     const parents = new Set(transactions.slice(0, -1).map(({ txid }) => txid));
     const spent = transactions.at(-1)?.spends ?? [];
     if (!spent.every((key) => parents.has(txidOf(key)) || this.#chainCoins.get(key) !== undefined)) {
@@ -227,16 +230,6 @@ function accepted(
   includes: readonly string[],
 ): PackageOutcome {
   return { kind: 'accepted', entry, replaced, feerateSatPerKvb: feerate, includes };
-}
-
-function rejectionOf(run: () => void): RejectedError | undefined {
-  try {
-    run();
-    return undefined;
-  } catch (error) {
-    if (error instanceof RejectedError) return error;
-    throw error;
-  }
 }
 
 function txidOf(key: string): string {

@@ -1,5 +1,6 @@
 import { compare } from 'uint8arrays';
 import type { DisplayTxid, Sat } from '../../../../protocols/units.ts';
+import type { MempoolKind } from '../../cluster/choices.ts';
 import { type Coin, type CoinView, coinAt } from '../consensus/coins.ts';
 import { type ChainTransaction, outpointKey } from '../consensus/transaction.ts';
 import { feerateSatPerKvb } from './feerate.ts';
@@ -10,6 +11,8 @@ export interface MempoolEntry {
   readonly feeSat: Sat;
   /** The virtual size by weight or by signature checks, whichever is larger. */
   readonly vsize: number;
+  /** The same size in weight units, which is not rounded. */
+  readonly weight: number;
   readonly sigopsCost: number;
   /** The time when the transaction came, in seconds since 1970. */
   readonly timeS: number;
@@ -29,10 +32,15 @@ export interface PackageTotals {
  * of them. `MempoolAcceptance` decides which transactions may enter.
  */
 export class Mempool {
+  readonly kind: MempoolKind;
   readonly #entries = new Map<string, MempoolEntry>();
   readonly #spenders = new Map<string, MempoolEntry>();
   #bytes = 0;
   #sequence = 1;
+
+  constructor(kind: MempoolKind = 'ancestor') {
+    this.kind = kind;
+  }
 
   get size(): number {
     return this.#entries.size;
@@ -115,6 +123,11 @@ export class Mempool {
     return closure([entry], (each) => this.children(each.transaction));
   }
 
+  /** Returns all members of the clusters of these entries. */
+  connected(entries: Iterable<MempoolEntry>): MempoolEntry[] {
+    return [...closure(entries, ({ transaction }) => [...this.parents(transaction), ...this.children(transaction)])];
+  }
+
   /**
    * Returns the coins of `chain` together with the outputs of this mempool, which count as created at `nextHeight`.
    * Coins that the mempool spends are included, so that a second spend is found as a conflict.
@@ -155,11 +168,8 @@ export function entryFeerate({ feeSat, vsize }: MempoolEntry): bigint {
   return feerateSatPerKvb(feeSat, vsize);
 }
 
-function closure(
-  from: Iterable<MempoolEntry>,
-  next: (entry: MempoolEntry) => Iterable<MempoolEntry>,
-): Set<MempoolEntry> {
-  const found = new Set<MempoolEntry>(from);
+export function closure<T>(from: Iterable<T>, next: (entry: T) => Iterable<T>): Set<T> {
+  const found = new Set(from);
   // A loop over a set follows the order of insertion, and also visits members that are added meanwhile.
   for (const entry of found) for (const other of next(entry)) found.add(other);
   return found;

@@ -1,10 +1,11 @@
 import { satToBtc } from '../../../bitcoin/chain/amounts.ts';
+import type { EmbeddedChain } from '../embedded-chain.ts';
 import { INCREMENTAL_FEERATE_SAT_PER_KVB, MIN_RELAY_FEERATE_SAT_PER_KVB } from '../mempool/floor.ts';
 import type { Json } from './json.ts';
 import type { Methods } from './methods.ts';
 
-/** The embedded chain follows the rules and answers of this release of bitcoind. */
-const BITCOIND_VERSION = 290_000;
+/** The embedded chain reports the release of bitcoind whose mempool rules it follows. */
+const RELEASES = { ancestor: 29, cluster: 32 } as const;
 
 /** Answers the calls about the process itself. `stop` only returns its answer here; the server then ends. */
 export const controlMethods: Methods = {
@@ -19,10 +20,11 @@ export const controlMethods: Methods = {
 };
 
 /** Answers `getnetworkinfo`. The embedded chain has no peers. */
-function networkInfo(): Json {
+function networkInfo({ mempool }: EmbeddedChain): Json {
+  const release = RELEASES[mempool.kind];
   return {
-    version: BITCOIND_VERSION,
-    subversion: '/Runnel-embedded-chain:29.0.0/',
+    version: release * 10_000,
+    subversion: `/Runnel-embedded-chain:${release}.0.0/`,
     protocolversion: 70_016,
     localservices: '0000000000000000',
     localservicesnames: [],

@@ -21,7 +21,7 @@ export const RpcCode = {
   parse: -32700,
 } as const;
 
-type JsonType = 'number' | 'string' | 'bool' | 'array';
+type JsonType = 'number' | 'string' | 'bool' | 'array' | 'object';
 
 /** Describes one parameter of a method by its name and the JSON types that it may have. */
 export interface Parameter {

@@ -181,7 +181,8 @@ function submitPackage(chain: EmbeddedChain, given: Arguments): Json {
   const replaced = new Set<MempoolEntry>();
   for (const { txid, wtxid } of transactions) {
     const outcome = outcomes.get(wtxid);
-    // bitcoind 29 leaves out the transactions that it did not check.
+    // bitcoind 29 leaves out the transactions that it did not check, and later versions list them.
+    if (chain.mempool.kind === 'cluster') results[wtxid] = { txid, error: 'package-not-validated' };
     if (outcome === undefined) continue;
     results[wtxid] = { txid, ...outcomeJson(outcome) };
     if (outcome.kind === 'accepted') for (const entry of outcome.replaced) replaced.add(entry);

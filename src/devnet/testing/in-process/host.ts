@@ -19,7 +19,7 @@ export interface HostOptions {
   /** The clock begins at this time, or keeps up with the system's. */
   readonly date: number | 'today';
   /** These options of the simulation replace those that suit the tests of an app. */
-  readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices'>;
+  readonly simulation?: Pick<MeshOptions, 'minDelayMs' | 'maxDelayMs' | 'isStrict' | 'hasBlockNotices' | 'mempool'>;
   /** Changes what a node's settings cannot. */
   readonly adjust?: (options: MeshNode['options']) => MeshNode['options'];
 }

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { systemClock } from '../../../common/runtime/clock.ts';
 import { createClient } from '../../../sdk/client/client.ts';
 import { NoBitcoindError, findBitcoind } from '../../cluster/bitcoind.ts';
-import type { ChainKind } from '../../cluster/choices.ts';
+import type { ChainKind, MempoolKind } from '../../cluster/choices.ts';
 import { choosePorts, startCluster, type StartedCluster } from '../../cluster/cluster.ts';
 import type { ControlMessage } from '../../cluster/control/contract.ts';
 import type { ClusterControl } from '../../cluster/control/control.ts';
@@ -29,6 +29,7 @@ export interface ProcessOptions {
   readonly seed: string;
   /** The default is the embedded chain, or a bitcoind if another implementation takes part. */
   readonly chain: ChainKind | undefined;
+  readonly mempool?: MempoolKind | undefined;
   /** Further flags for the nodes' daemons. */
   readonly flags?: readonly string[];
 }
@@ -66,10 +67,12 @@ export class ProcessHost {
   /** Resolves once the channels can be used. Nothing is left if it rejects. */
   static async start(origin: Topology | SavedMesh, options: ProcessOptions): Promise<ProcessHost> {
     const chain = chainFor('image' in origin ? [] : implementationsOf(origin.nodes), options.chain);
+    if (chain === 'bitcoind' && options.mempool !== undefined)
+      throw new MeshError('invalid_options', 'a bitcoind has its own mempool rules: leave mempool out');
     if (chain === 'bitcoind' && findBitcoind() === undefined) throw new NoBitcoindError();
     const host = new ProcessHost(options.seed, programPath('janitor'));
     try {
-      await host.#bringUp(origin, chain, options.flags);
+      await host.#bringUp(origin, chain, options);
       return host;
     } catch (error) {
       await host.stop();
@@ -119,15 +122,19 @@ export class ProcessHost {
     return (this.#stopped ??= this.#stop());
   }
 
-  async #bringUp(origin: Topology | SavedMesh, chain: ChainKind, flags: readonly string[] = []): Promise<void> {
+  async #bringUp(
+    origin: Topology | SavedMesh,
+    chain: ChainKind,
+    { flags = [], mempool }: ProcessOptions,
+  ): Promise<void> {
     const { seed, state } = this;
     const group = this.#group;
     const layout = 'image' in origin ? nodesOf(origin) : origin;
     const ports = await choosePorts(layout.nodes.length, []);
     const settings = { nodes: layout.nodes.length, topology: 'mesh', layout, seed, chain, ports } as const;
     state.save(settings);
-    if ('image' in origin) await unpack(origin, { group, state, kind: chain });
-    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags }));
+    if ('image' in origin) await unpack(origin, { group, state, kind: chain, mempool });
+    const cluster = (this.#cluster = await startCluster({ group, state, settings, flags, mempool }));
     const traffic = (this.#traffic = new Traffic(cluster.nodes, new HashSeeded(`${seed} traffic`)));
     traffic.follow(layout);
     const dashboard = (this.#dashboard = await startDashboard({

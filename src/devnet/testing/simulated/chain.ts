@@ -5,6 +5,7 @@ import { displayHash } from '../../../../protocols/hex.ts';
 import type { ChainRpc } from '../../../bitcoin/chain/chain.ts';
 import { segwitAddress } from '../../../bitcoin/wallet/address.ts';
 import { faucetOutput, faucetScript } from '../../cluster/chain/faucet.ts';
+import type { MempoolKind } from '../../cluster/choices.ts';
 import { decodeTransaction, type ChainTransaction } from '../../regtest/consensus/transaction.ts';
 import { EmbeddedChain, type ChainRecord } from '../../regtest/embedded-chain.ts';
 import { embeddedRpc } from '../../regtest/in-process.ts';
@@ -60,13 +61,13 @@ export class MeshChain {
   /** Where the faucet paid. */
   #fundedHeight = 0;
 
-  constructor(clock: VirtualClock, image?: ChainImage) {
+  constructor(clock: VirtualClock, image?: ChainImage, mempool?: MempoolKind) {
     this.#records = [...(image?.records ?? sharedHistory())];
     const log = {
       append: (record: ChainRecord) => void this.#records.push(record),
       sync: () => this.tipListeners.forEach((listener) => listener()),
     };
-    this.#chain = new EmbeddedChain({ clock, log }, this.#records);
+    this.#chain = new EmbeddedChain({ clock, log, mempool }, this.#records);
     const rpc = embeddedRpc(this.#chain);
     this.rpc = { call: (method, params) => this.#estimating(rpc, method, params) };
     if (image === undefined) return;
@@ -105,7 +106,7 @@ export class MeshChain {
   }
 
   get hasUnconfirmed(): boolean {
-    return [...this.#chain.mempool.entries()].length > 0;
+    return this.#chain.mempool.size > 0;
   }
 
   /** Returns the ids of the transactions in the mempool that spend an output which this one spends too. */

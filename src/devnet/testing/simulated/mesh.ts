@@ -5,7 +5,7 @@ import { formatMsat, formatSat } from '../../../common/amounts.ts';
 import type { AlarmCode } from '../../../features/all/contract.ts';
 import type { HoldTerms } from '../../../lightning/payments/receiving/invoice-maker.ts';
 import type { StreamMargins } from '../../../lightning/streams/margins.ts';
-import type { ChainBackend } from '../../cluster/choices.ts';
+import type { ChainBackend, MempoolKind } from '../../cluster/choices.ts';
 import { createMemoryHub, type MemoryHub } from '../network/memory-network.ts';
 import { Seeded } from '../seeded.ts';
 import { MeshChain, START_MS, type ChainImage } from './chain.ts';
@@ -43,6 +43,7 @@ export interface MeshOptions {
   readonly startMs?: number;
   /** The chain begins in this state. */
   readonly chain?: ChainImage | undefined;
+  readonly mempool?: MempoolKind | undefined;
   /** With `p2p`, all programs are light nodes (default `Mesh.usualChainBackend`). */
   readonly chainBackend?: ChainBackend | undefined;
   /** `create` keeps these nodes on bitcoind's RPC, whatever `chainBackend` is. */
@@ -104,6 +105,7 @@ export class Mesh {
     streamMargins = {},
     startMs = START_MS,
     chain,
+    mempool,
     zeroFee = false,
     chainBackend = zeroFee ? 'bitcoind' : Mesh.usualChainBackend,
     isStrict = true,
@@ -122,7 +124,7 @@ export class Mesh {
       maxDelayMs,
       shaping: { lane: (from, to) => this.links.lane(from, to), random: () => shapes.next() },
     });
-    this.chain = new MeshChain(this.clock, chain);
+    this.chain = new MeshChain(this.clock, chain, mempool);
     this.world = {
       clock: this.clock,
       hub: this.hub,

@@ -1,6 +1,6 @@
 import { Transaction } from 'bitcoinjs-lib';
 import { describe, expect, it } from 'vitest';
-import { improves } from '../../../../src/devnet/regtest/mempool/package-replacement.ts';
+import { improves } from '../../../../src/devnet/regtest/mempool/diagram.ts';
 import { TestChain, output, spend } from '../../../harness/chain/fixtures.ts';
 
 const chunk = (feeSat: bigint, vsize: number) => ({ feeSat, vsize });
