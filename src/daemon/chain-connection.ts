@@ -5,8 +5,9 @@ import {
   type HttpRpcOptions,
   type RpcCredentials,
 } from '../adapters/bitcoind/rpc.ts';
+import { CORE_31 } from '../bitcoin/chain/backend-version.ts';
 import { checkBeforeSeed, requireBackend } from '../bitcoin/chain/backend.ts';
-import { watchBroadcasts } from '../bitcoin/chain/broadcast-watch.ts';
+import { hasPrivateBroadcast, NOT_PRIVATE, watchBroadcasts } from '../bitcoin/chain/broadcast-watch.ts';
 import type { Chain } from '../bitcoin/chain/chain.ts';
 import type { WantedChain } from '../bitcoin/chain/identity.ts';
 import { RpcChain } from '../bitcoin/chain/rpc-chain.ts';
@@ -31,6 +32,7 @@ export interface ChainConnection {
   readonly isOld: (readHeight: number) => boolean;
   /** Whether bitcoind relays zero-fee commitments. That is assumed until `ready` has resolved. */
   readonly relaysZeroFee?: () => boolean;
+  readonly hasClusterMempool?: () => boolean;
   /** Asks bitcoind once, for a short time: see `checkBeforeSeed`. */
   checkBeforeSeed(): Promise<void>;
   /**
@@ -76,12 +78,13 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
   });
   const closed = new AbortController();
   let lack: string | undefined;
-  let backend = { relaysZeroFee: true };
+  let backend = { relaysZeroFee: true, version: 0 };
   return {
     chain,
     gossipChain: new RpcChain({ rpc: gossipRpc, clock }),
     isOld: () => isPublic && tipAge.isOld,
     relaysZeroFee: () => backend.relaysZeroFee,
+    hasClusterMempool: () => backend.version >= CORE_31,
     async checkBeforeSeed() {
       const impatient = new HttpChainRpc({ ...options, timeoutMs: FIRST_ANSWER_MS });
       await checkBeforeSeed(impatient, wantedChain(config)).finally(() => impatient.close());
@@ -106,6 +109,7 @@ export function connectChain(config: Config, logger: Logger, alarms: () => Chain
       lack = undefined;
       alarms()?.waiting(undefined);
       if (!isPublic) return;
+      if (await hasPrivateBroadcast(rpc, backend.version)) log.warn(NOT_PRIVATE);
       await tipAge.start();
       await watchBroadcasts({ rpc, clock, signal: closed.signal }, (problem) => alarms()?.cannotBroadcast(problem));
     },

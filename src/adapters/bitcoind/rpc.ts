@@ -193,7 +193,9 @@ export class HttpChainRpc implements ChainRpc {
         if (error instanceof ChainAnswerError) throw error;
         const cause = error instanceof StaleConnectionError ? error.cause : error;
         const reason = cause instanceof Error ? cause.message : String(cause);
-        const advice = 'check that it runs, and that chain.rpc_url is right';
+        // Bitcoin Core 32 disconnects a client that `rpcallowip` does not allow. Earlier versions respond with 403.
+        const hint = isReset(cause) ? '; also check rpcallowip in bitcoin.conf' : '';
+        const advice = `check that it runs, and that chain.rpc_url is right${hint}`;
         const message = `${this.#where} cannot be reached (${reason}): ${advice}`;
         throw new ChainUnavailableError(message, { method }, { cause });
       }
@@ -221,7 +223,7 @@ export class HttpChainRpc implements ChainRpc {
       call.once('close', () => this.#underWay.delete(call));
       call.once('response', (response) => readAnswer(response).then(resolve, reject));
       call.once('error', (error: NodeJS.ErrnoException) => {
-        const stale = call.reusedSocket && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
+        const stale = call.reusedSocket && isReset(error);
         const timedOut = error.name === 'TimeoutError' || error.name === 'AbortError';
         const reported = timedOut ? new Error(`no answer within ${timeoutMs} ms`) : error;
         reject(stale ? new StaleConnectionError(error) : reported);
@@ -285,4 +287,8 @@ async function readAnswer(response: IncomingMessage): Promise<HttpAnswer> {
     parts.push(part);
   }
   return { status: response.statusCode ?? 0, body: Buffer.concat(parts).toString('utf8') };
+}
+
+function isReset(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && (error.code === 'ECONNRESET' || error.code === 'EPIPE');
 }

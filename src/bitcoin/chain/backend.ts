@@ -40,7 +40,9 @@ export interface BackendCheck extends WantedChain {
  *
  * Rejects with `WrongNetworkError`, `OtherChainError` or `BackendTooOldError`.
  */
-export async function requireBackend(check: BackendCheck): Promise<{ readonly relaysZeroFee: boolean }> {
+export async function requireBackend(
+  check: BackendCheck,
+): Promise<{ readonly relaysZeroFee: boolean; readonly version: number }> {
   const { rpc, clock, network, onWaiting, onLack, signal } = check;
   let said: { readonly kind: string; readonly atMs: number } | undefined;
   const wait = async (kind: string, what: string): Promise<void> => {
@@ -56,7 +58,8 @@ export async function requireBackend(check: BackendCheck): Promise<{ readonly re
       const { initialblockdownload, blocks, headers, program } = await checkBackend(rpc, check);
       // Ignore `initialblockdownload` on regtest, which has no network to sync with. On regtest, the flag only means
       // that no block has been mined for a day.
-      if (!initialblockdownload || network === 'regtest') return { relaysZeroFee: await takesZeroFee(rpc, program) };
+      if (!initialblockdownload || network === 'regtest')
+        return { relaysZeroFee: await takesZeroFee(rpc, program), version: program.version };
       const place = `block ${blocks}${headers > blocks ? ` of ${headers}` : ''}`;
       onLack?.(place);
       await wait('behind', `bitcoind is still downloading the chain, and is at ${place}`);

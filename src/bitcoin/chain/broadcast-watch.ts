@@ -4,6 +4,7 @@
  */
 import type { Clock } from '../../common/runtime/clock.ts';
 import { answers, ask } from './answers.ts';
+import { CORE_32 } from './backend-version.ts';
 import type { ChainRpc } from './chain.ts';
 import { ChainForbiddenError, ChainRpcError } from './errors.ts';
 
@@ -35,6 +36,16 @@ export async function broadcastProblemOf(rpc: ChainRpc): Promise<string | undefi
     }
   }
   return undefined;
+}
+
+export const NOT_PRIVATE =
+  "bitcoind's -privatebroadcast does not cover this node's transactions, which must enter bitcoind's own mempool";
+
+/** Returns true if bitcoind is known to run with `-privatebroadcast`. Bitcoin Core 31 does not reveal this setting. */
+export async function hasPrivateBroadcast(rpc: ChainRpc, version: number): Promise<boolean> {
+  if (version < CORE_32) return false;
+  // The call fails if the option is off.
+  return rpc.call('getprivatebroadcastinfo').then(Boolean, () => false);
 }
 
 /**

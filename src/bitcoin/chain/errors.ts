@@ -117,6 +117,12 @@ const MINIMUM_REASONS = ['min relay fee not met', 'mempool min fee not met', 'me
 /** Returns true if a transaction was rejected for paying less than the mempool minimum. */
 export const paysTooLittle = (reason: string): boolean => MINIMUM_REASONS.some((each) => reason.includes(each));
 
+/**
+ * Returns true if a transaction was rejected for paying too little to replace a conflicting one. A cluster mempool says
+ * "insufficient feerate" if the replacement does not improve the feerate diagram.
+ */
+export const isOutbid = (reason: string): boolean => /insufficient fee(rate)?\b/.test(reason);
+
 /** Thrown when the backend does not accept a transaction. `reason` is the backend's own text. */
 export class BroadcastRejectedError extends RunnelError {
   readonly txid: DisplayTxid;

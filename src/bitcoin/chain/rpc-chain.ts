@@ -5,15 +5,17 @@ import type { DisplayTxid } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { btcToSat } from './amounts.ts';
 import { answers, ask, type TxOut } from './answers.ts';
+import { backendVersion, CORE_31, CORE_32 } from './backend-version.ts';
 import type { BlockRef, Chain, ChainEvent, ChainRpc, UnspentOutput } from './chain.ts';
 import {
   BroadcastRejectedError,
   ChainAnswerError,
+  ChainForbiddenError,
   ChainRpcError,
   FeeEstimateUnavailableError,
-  paysTooLittle,
 } from './errors.ts';
 import { followChain, type BlockNotices, type Following } from './follower.ts';
+import { causeOf, MISSING_INPUTS, type Refusal, UNEVALUATED } from './package-refusal.ts';
 
 export const DEFAULT_MAX_FEERATE_PER_KW = 250_000;
 const DEFAULT_POLL_INTERVAL_MS = 500;
@@ -31,16 +33,6 @@ const TRANSACTION_ERROR = -25;
 const TRANSACTION_REJECTED = -26;
 const ALREADY_IN_UTXO_SET = -27;
 const ALREADY_THERE = ['txn-already-in-mempool', 'txn-already-known'];
-const MISSING_INPUTS = 'bad-txns-inputs-missingorspent';
-/**
- * The error strings that bitcoind returns when it has skipped one of a package's transactions. bitcoind skips a
- * transaction after rejecting the whole package or another transaction in it. The actual reason is then in
- * `package_msg`. Newer versions of Bitcoin Core say `package-not-validated` instead of `unevaluated`.
- */
-const UNEVALUATED = 'unevaluated';
-const NOT_JUDGED: ReadonlySet<string> = new Set([UNEVALUATED, 'package-not-validated']);
-/** `package_msg` begins with this text if the package fails to replace conflicting transactions in the mempool. */
-const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
 /**
  * Passing this value as `maxfeerate` turns off bitcoind's feerate limit. We enforce our own fee limits when we build a
  * transaction.
@@ -50,6 +42,11 @@ const PACKAGE_REPLACEMENT_FAILED = 'package RBF failed';
  * feerate.
  */
 const ANY_FEERATE = 0;
+/**
+ * These arguments of `estimatesmartfee` give the same estimate as before Bitcoin Core 32. By default, Core 32 lowers the
+ * estimate whenever its mempool is nearly empty. Our reserves, fee limits and deadlines must hold for many blocks.
+ */
+const FROM_BLOCKS_ONLY = ['economical', { fee_rate_estimator: 'block_policy' }];
 
 export interface RpcChainOptions {
   readonly rpc: ChainRpc;
@@ -80,9 +77,11 @@ export class RpcChain implements Chain {
   /** Caches the txids of recently requested blocks, since gossip validation looks up many outputs in the same block. */
   readonly #blockTxids = new Map<string, Promise<readonly string[]>>();
   readonly #followings = new Set<Following>();
+  readonly #version: () => Promise<number>;
 
   constructor(options: RpcChainOptions) {
     this.#options = options;
+    this.#version = backendVersion(options.rpc, options.clock);
   }
 
   async network(): Promise<string> {
@@ -125,6 +124,7 @@ export class RpcChain implements Chain {
   }
 
   async broadcast(transaction: Transaction): Promise<void> {
+    if ((await this.#version()) >= CORE_31 && (await this.#submitAlone(transaction))) return;
     const txid = transaction.getId();
     try {
       await this.#options.rpc.call('sendrawtransaction', [transaction.toHex(), ANY_FEERATE]);
@@ -145,6 +145,8 @@ export class RpcChain implements Chain {
     if (first === undefined) return;
     // Before version 29, bitcoind rejects a package that has only one transaction.
     if (transactions.length === 1) return this.broadcast(first);
+    // Wait as long as `broadcast` does, so that transactions reach bitcoind in the order of the calls.
+    await this.#version();
     const { message, refusals } = await this.#submit(transactions);
     if (refusals.size === 0) return;
     // If the child is in the mempool or confirmed, then so are its parents, and we are done. Checking the parents would
@@ -158,13 +160,12 @@ export class RpcChain implements Chain {
     // bitcoind treats a confirmed parent as a double spend and rejects the whole package. So resubmit without that
     // parent.
     if (rest.length < transactions.length) return this.submitPackage(rest);
-    const reasons = rest.map((transaction) => [transaction, refusals.get(transaction.getId()) ?? UNEVALUATED] as const);
-    const [refused, reason] = reasons.find(([, text]) => !NOT_JUDGED.has(text)) ?? [first, message];
-    // A package may pay enough to enter the mempool, but fail to replace a conflicting transaction. bitcoind then gives
-    // a misleading reason for the parent, namely that its fee is too low. We report the error for the whole package
-    // instead.
-    const hasRival = paysTooLittle(reason) && message.startsWith(PACKAGE_REPLACEMENT_FAILED);
-    throw new BroadcastRejectedError(refused.getId(), hasRival ? message : reason);
+    const refusalOf = (transaction: Transaction): Refusal => {
+      const txid = transaction.getId();
+      return { txid, reason: refusals.get(txid) ?? UNEVALUATED };
+    };
+    const { txid, reason } = causeOf(message, rest.slice(0, -1).map(refusalOf), refusalOf(child));
+    throw new BroadcastRejectedError(txid, reason);
   }
 
   async outputAt(
@@ -194,7 +195,9 @@ export class RpcChain implements Chain {
     if (outputs.length === 0) return [];
     const { rpc } = this.#options;
     const named = outputs.map(({ txid, outputIndex }) => ({ txid, vout: outputIndex }));
-    const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named]);
+    // With `-txospenderindex`, bitcoind would also return confirmed spends, or fail while it builds the index.
+    const options = (await this.#version()) >= CORE_31 ? [{ mempool_only: true }] : [];
+    const spenders = await ask(rpc, answers.spenders, 'gettxspendingprevout', [named, ...options]);
     const transactions: Transaction[] = [];
     for (const txid of new Set(spenders.flatMap(({ spendingtxid }) => spendingtxid ?? []))) {
       // The transaction may have left the mempool since we called `gettxspendingprevout`. If bitcoind no longer finds
@@ -207,7 +210,8 @@ export class RpcChain implements Chain {
 
   async feeratePerKw(targetBlocks: number): Promise<number> {
     const { rpc, maxFeeratePerKw = DEFAULT_MAX_FEERATE_PER_KW } = this.#options;
-    const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks]);
+    const options = (await this.#version()) >= CORE_32 ? FROM_BLOCKS_ONLY : [];
+    const { feerate } = await ask(rpc, answers.smartFee, 'estimatesmartfee', [targetBlocks, ...options]);
     const estimate = feerate === undefined ? await this.#fallback(targetBlocks) : perKw(feerate);
     // Raise the estimate to the mempool minimum, since the backend would reject a transaction that pays less.
     return Math.max(
@@ -234,6 +238,28 @@ export class RpcChain implements Chain {
     // we throw instead, because the mempool minimum does not tell us what feerate will confirm.
     if (network !== 'main') return this.floorFeeratePerKw();
     throw new FeeEstimateUnavailableError(targetBlocks);
+  }
+
+  /**
+   * Submits a transaction as a package of one, which `-privatebroadcast` does not affect. With that option,
+   * `sendrawtransaction` fails while Tor is down. It also skips bitcoind's own mempool, so that bitcoind would reject the
+   * transaction's children.
+   *
+   * Returns false if `sendrawtransaction` must decide: either `submitpackage` is forbidden, or the transaction may be
+   * confirmed already, which only `sendrawtransaction` checks against the whole UTXO set.
+   */
+  async #submitAlone(transaction: Transaction): Promise<boolean> {
+    try {
+      const txid = transaction.getId();
+      const { message, refusals } = await this.#submit([transaction]);
+      const reason = refusals.get(txid);
+      if (reason === undefined || saysAlreadyThere(reason)) return true;
+      if (reason.startsWith(MISSING_INPUTS)) return false;
+      throw new BroadcastRejectedError(txid, causeOf(message, [], { txid, reason }).reason);
+    } catch (error) {
+      if (error instanceof ChainForbiddenError) return false;
+      throw error;
+    }
   }
 
   /**

@@ -1,7 +1,13 @@
 import type { Transaction } from 'bitcoinjs-lib';
 import type { Logger } from '../../common/logging.ts';
 import type { Chain, LightBackend } from '../chain/chain.ts';
-import { BroadcastRejectedError, ChainUnavailableError, paysTooLittle, WithheldError } from '../chain/errors.ts';
+import {
+  BroadcastRejectedError,
+  ChainUnavailableError,
+  isOutbid,
+  paysTooLittle,
+  WithheldError,
+} from '../chain/errors.ts';
 
 /** Describes why the chain backend last rejected a transaction. */
 export interface Rejection {
@@ -27,9 +33,10 @@ export interface Rejection {
   readonly sinceHeight: number;
 }
 
-/** bitcoind's rejection reason when a transaction pays too little to replace a conflicting one. */
-const REPLACEMENT_REASON = 'insufficient fee';
-/** bitcoind's rejection reason when an RBF replacement adds a new unconfirmed input (BIP 125, rule 2). */
+/**
+ * bitcoind's rejection reason when an RBF replacement adds a new unconfirmed input (BIP 125, rule 2). A cluster mempool
+ * lacks this rule, so there we outbid the conflicting transaction like any other.
+ */
 const NEW_INPUT_REASON = 'replacement-adds-unconfirmed';
 
 /** A transaction to broadcast. */
@@ -152,14 +159,14 @@ export class Broadcaster {
     // If a transaction failed to replace a conflicting one, we blame the fee only if the rejected transaction is our
     // CPFP transaction. If instead our commitment failed to replace the peer's commitment, a higher CPFP fee would not
     // help.
-    const isRival = refused === cpfp && reason.includes(REPLACEMENT_REASON);
+    const isRival = refused === cpfp && isOutbid(reason);
     const kind = isRival || paysTooLittle(reason) ? 'fee' : 'other';
     const name = (kind === 'fee' ? cpfp : refused)?.name ?? '';
     // If the commitment was rejected this time, forget any earlier rejection of its CPFP transaction. That stale
     // rejection would make us keep raising the fee.
     if (cpfp !== undefined && cpfp.name !== name) this.#rejections.delete(cpfp.name);
-    const isOutbid = kind === 'fee' && reason.includes(REPLACEMENT_REASON);
-    this.#note(name, txid, { kind, isOutbid, hasUtxoConflict: reason.includes(NEW_INPUT_REASON), reason }, height);
+    const hasUtxoConflict = reason.includes(NEW_INPUT_REASON);
+    this.#note(name, txid, { kind, isOutbid: isRival, hasUtxoConflict, reason }, height);
   }
 
   #note(name: string, txid: string | undefined, rejection: Omit<Rejection, 'sinceHeight'>, height: number): void {

@@ -10,7 +10,7 @@ import { seedFileState } from '../../adapters/files/seed-file.ts';
 import { shellWord } from '../../adapters/process/shell.ts';
 import type { Check } from '../../api/contract/doctor.ts';
 import { checkBackend } from '../../bitcoin/chain/backend.ts';
-import { broadcastProblemOf } from '../../bitcoin/chain/broadcast-watch.ts';
+import { broadcastProblemOf, hasPrivateBroadcast, NOT_PRIVATE } from '../../bitcoin/chain/broadcast-watch.ts';
 import type { ChainRpc } from '../../bitcoin/chain/chain.ts';
 import { wantedChain } from '../chain-connection.ts';
 import { CONFIG_FILE, ConfigError, loadConfig, type Config } from '../config/config.ts';
@@ -114,7 +114,7 @@ async function isInUse(address: string): Promise<boolean> {
 }
 
 async function checkBitcoind(rpc: ChainRpc, config: Config): Promise<Finding> {
-  const { blocks, headers, initialblockdownload } = await checkBackend(rpc, wantedChain(config));
+  const { blocks, headers, initialblockdownload, program } = await checkBackend(rpc, wantedChain(config));
   const at = `bitcoind is at block ${blocks} of ${config.network}`;
   if (config.network === 'regtest') return ok(at);
   if (initialblockdownload)
@@ -123,6 +123,8 @@ async function checkBitcoind(rpc: ChainRpc, config: Config): Promise<Finding> {
       'keep it running: the node waits for it',
     );
   const problem = await broadcastProblemOf(rpc);
+  if (problem === undefined && (await hasPrivateBroadcast(rpc, program.version)))
+    return warning(NOT_PRIVATE, 'to hide your IP address, set onlynet=onion in bitcoin.conf');
   if (problem === undefined) return ok(at);
   return failed(
     `no penalty could be broadcast: ${problem}`,

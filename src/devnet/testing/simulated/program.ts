@@ -303,6 +303,8 @@ export abstract class MeshProgram<Running> {
         for (const transaction of transactions) this.broadcasts.add(transaction.getId());
         const [kept] = transactions.filter((transaction) => this.keepsBack(transaction));
         if (kept !== undefined && method === 'sendrawtransaction') return kept.getId();
+        if (kept !== undefined && transactions.length === 1)
+          return { package_msg: 'success', 'tx-results': { [kept.getId()]: { txid: kept.getId() } } };
         const answer = rpc.call(method, parameters);
         if (transactions.length > 0)
           void answer.then(describe, String).then((text) => this.answered(transactions, text));

@@ -70,7 +70,7 @@ describe('a backend', () => {
     [280_100, false],
     [290_000, true],
   ])('of version %i relays zero-fee commitments: %s', async (version, relaysZeroFee) => {
-    expect((await check('main', [{}], { version })).found()).toEqual({ relaysZeroFee });
+    expect((await check('main', [{}], { version })).found()).toEqual({ relaysZeroFee, version });
   });
 
   it.each([
@@ -80,7 +80,7 @@ describe('a backend', () => {
   ])('of Knots with truc_policy %s that says %s relays them: %s', async (policy, reason, relaysZeroFee) => {
     const answers = { getmempoolinfo: { truc_policy: policy }, testmempoolaccept: [{ 'reject-reason': reason }] };
     const { found } = await check('regtest', [{}], { subversion: '/Satoshi:29.5.1/Knots:20260508/', answers });
-    expect(found()).toEqual({ relaysZeroFee });
+    expect(found()).toMatchObject({ relaysZeroFee });
   });
 
   it('that is ready is taken at once', async () => {

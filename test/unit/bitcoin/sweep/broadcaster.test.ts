@@ -34,6 +34,8 @@ describe('a refusal of a package', () => {
     ['child', 'insufficient fee', 'child', { kind: 'fee', isOutbid: true, hasUtxoConflict: false }],
     ['parent', 'insufficient fee', 'parent', { kind: 'other', isOutbid: false }],
     ['parent', 'mempool min fee not met', 'child', { kind: 'fee', isOutbid: false }],
+    ['child', 'replacement-failed, insufficient feerate', 'child', { kind: 'fee', isOutbid: true }],
+    ['child', 'too-large-cluster', 'child', { kind: 'other', isOutbid: false }],
     ['child', 'replacement-adds-unconfirmed', 'child', { kind: 'other', hasUtxoConflict: true }],
   ])('that names the %s with "%s" is held against the %s', async (refused, reason, name, rejection) => {
     const { broadcaster, refuse, kinds } = broadcasting();
