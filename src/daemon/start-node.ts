@@ -153,6 +153,7 @@ async function startWith(
       gossipChain: connection.gossipChain,
       isChainOld: () => connection.isOld(node?.feed.height ?? 0),
       relaysZeroFee: connection.relaysZeroFee,
+      hasClusterMempool: connection.hasClusterMempool,
       lostAddress: () => addressWatch.lostAddress(),
       chainName: config.network,
       chainHash,

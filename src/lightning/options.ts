@@ -40,6 +40,8 @@ export interface LightningOptions extends FeatureTerms {
   readonly isChainOld?: () => boolean;
   /** Whether the full node backend relays zero-fee commitments (see `relaysZeroFee`). Default: true. */
   readonly relaysZeroFee?: (() => boolean) | undefined;
+  /** Whether a regtest backend has a cluster mempool. On other networks, we assume that miners do. Default: false. */
+  readonly hasClusterMempool?: (() => boolean) | undefined;
   /** Returns a local address that has disappeared, which signals a network change (see `SleepWatch`). Default: none. */
   readonly lostAddress?: () => string | undefined;
   /** The chain's name as bitcoind spells it, and the hash of its first block as BOLT 7 uses it. */

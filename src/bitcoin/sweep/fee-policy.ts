@@ -4,7 +4,7 @@
  */
 
 import { FLOOR_FEERATE_PER_KW, INCREMENTAL_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import type { Sat } from '../../../protocols/units.ts';
+import { maxOf, type Sat } from '../../../protocols/units.ts';
 
 /** The highest feerate that we pay, 1,000 sat/vB. We assume that any higher estimate is wrong. */
 export const MAX_FEERATE_PER_KW = 250_000;
@@ -123,7 +123,9 @@ export function budgetSat(valueSat: Sat, isPenalty: boolean): Sat {
 export function replacementFee(old: { readonly feeSat: Sat; readonly weight: number }, weight: number): Sat {
   const byFee = old.feeSat + feeOf(weight, INCREMENTAL_FEERATE_PER_KW);
   const byFeerate = feeOf(weight, feerateOf(old.feeSat, old.weight) + 1);
-  return byFee > byFeerate ? byFee : byFeerate;
+  // A cluster mempool compares feerates by weight, without rounding up to virtual bytes.
+  const byWeight = (old.feeSat * BigInt(weight)) / BigInt(old.weight) + 1n;
+  return maxOf(byFee, maxOf(byFeerate, byWeight));
 }
 
 /**

@@ -5,6 +5,7 @@ import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
+import { attachEarlyCpfps } from './early-cpfp.ts';
 import type { EmptyCloses } from './empty-closes.ts';
 import { BudgetExceededError, FeeTooLowError } from './errors.ts';
 import {
@@ -59,6 +60,8 @@ export interface SweepPlannerOptions {
    * `outpointKey` of its first claim.
    */
   readonly rejectionOf: RejectionOf;
+  /** Returns true if miners may lack the CPFP carve-out: see `attachEarlyCpfps`. Default: false. */
+  readonly lacksCarveOut?: (() => boolean) | undefined;
   readonly alarms: RoundAlarms;
   readonly logger: Logger;
 }
@@ -174,6 +177,8 @@ export class SweepPlanner {
     this.#options.supply?.provide([...this.#shortages.values()], round, (sweep, perKw) =>
       this.#bumpSweep(sweep, perKw, round),
     );
+    if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
+      attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
   }
 

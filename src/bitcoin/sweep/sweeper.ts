@@ -20,13 +20,13 @@ import { type Round, roundOf } from './round.ts';
 import { StrategyChooser } from './strategy-chooser.ts';
 import { SweepBook } from './sweep-book.ts';
 import { SweepBuilder, type SweepBuilderOptions } from './sweep-builder.ts';
-import { type RaiseEstimate, SweepPlanner } from './sweep-planner.ts';
+import { type RaiseEstimate, SweepPlanner, type SweepPlannerOptions } from './sweep-planner.ts';
 import { outpointKey, type ChannelBump, type RaisedFee, type SweepRequest } from './sweep.ts';
 import { UtxoSupply } from './utxo-supply.ts';
 
 export type { ChannelBump, ChannelClaim, FundingBump, SweepRequest } from './sweep.ts';
 
-export interface SweeperOptions extends SweepBuilderOptions {
+export interface SweeperOptions extends SweepBuilderOptions, Pick<SweepPlannerOptions, 'lacksCarveOut'> {
   readonly database: Database;
   readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw' | 'mempoolSpends'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -91,7 +91,7 @@ export class Sweeper {
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor({ database, chain, wallet, sign, alarms, logger }: SweeperOptions) {
+  constructor({ database, chain, wallet, sign, lacksCarveOut, alarms, logger }: SweeperOptions) {
     this.#logger = logger;
     this.#chain = chain;
     this.#fees = new FeeSource(chain, logger);
@@ -107,6 +107,7 @@ export class Sweeper {
       builder: new SweepBuilder({ wallet, sign, book: this.#book }),
       supply: wallet && new UtxoSupply({ book: this.#book, wallet, logger }),
       emptyCloses: wallet && new EmptyCloses(database, this.#book, wallet),
+      lacksCarveOut,
       rejectionOf: (name) => this.#broadcaster.rejectionOf(name),
       alarms: this.#alarms,
       logger,

@@ -72,7 +72,8 @@ export function createChain(
     feed,
     watchedScripts: watchedScripts({ wallet, channels, streams, slots }),
   });
-  const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), alarms, logger });
+  const lacksCarveOut = (): boolean => chainName !== 'regtest' || options.hasClusterMempool?.() === true;
+  const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), lacksCarveOut, alarms, logger });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
     dispatcher.submit({ to: 'channel', channelIndex, event });
   const { irrevocableDepth } = options.channelPolicy;

@@ -155,6 +155,7 @@ export class MeshNode extends MeshProgram<Node> {
       database,
       signer: this.#signer,
       chain: this.chainOf(process, database, (reason) => node.chainAlarms.away(reason?.message)),
+      hasClusterMempool: () => this.#world.chain.embedded.mempool.kind === 'cluster',
       chainName: 'regtest',
       chainHash: Buffer.from(CHAIN_HASHES.regtest, 'hex'),
       network: process.network(this.#traced(hub.network(this.nodeId))),

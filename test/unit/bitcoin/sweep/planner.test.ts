@@ -87,6 +87,27 @@ it.each([
   expect([bumpSweep(book.active()[0], askedPerKw), book.active()[0]!.feeratePerKw]).toEqual([canConfirm, paidPerKw]);
 });
 
+describe('a commitment that pays enough', () => {
+  const anchor = { ...commitmentOf(1).anchor, witness: { kind: 'anchor' } };
+  const atStake = { anchor, feeSat: 1_500n, valueAtStakeSat: 200_000n, deadline: 500 };
+
+  it.each([
+    ['gets a CPFP transaction at its own feerate if miners lack the carve-out', true, {}, false, ['1 at 1500']],
+    ['gets none with the carve-out', false, {}, false, []],
+    ['gets none for more than 1 % of its HTLCs', true, { valueAtStakeSat: 90_000n }, false, []],
+    ["gets none if it is the peer's", true, { ownTxid: 'another' }, false, []],
+    ['gets none for a shared anchor', true, { anchor: commitmentOf(1).anchor }, false, []],
+    ['gets none, and raises no alarm, without a free UTXO', true, {}, true, []],
+  ])('%s', (_name, lacksCarveOut, members, isWalletEmpty, sweeps) => {
+    const rig = planning();
+    rig.world.refuse = () => isWalletEmpty && NO_UTXOS;
+    const planner = new SweepPlanner(fake({ ...rig, lacksCarveOut: () => lacksCarveOut }));
+    for (const height of [100, 101])
+      expect(rig.plan([], height, [commitmentOf(1, { ...atStake, ...members })], planner)).toEqual(sweeps);
+    expect([rig.numBuilt(), rig.codes()]).toEqual([sweeps.length, []]);
+  });
+});
+
 describe('a refused transaction', () => {
   const contested = [claimOf(1, { isContested: true }), claimOf(2, { isContested: true })];
 

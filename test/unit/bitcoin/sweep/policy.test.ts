@@ -102,6 +102,7 @@ describe('the fee policy', () => {
           const [size, oldSize] = [Math.ceil(weight / 4), Math.ceil(oldWeight / 4)].map(BigInt) as [bigint, bigint];
           expect(fee).toBeGreaterThanOrEqual(feeSat + size);
           expect(fee * oldSize).toBeGreaterThan(feeSat * size);
+          expect(fee * BigInt(oldWeight)).toBeGreaterThan(feeSat * BigInt(weight));
         },
       ),
     );
