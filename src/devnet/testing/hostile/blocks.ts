@@ -5,8 +5,9 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import type { Sat } from '../../../../protocols/units.ts';
 import { decodeTransaction, outpointKey, type ChainTransaction } from '../../regtest/consensus/transaction.ts';
 import type { EmbeddedChain } from '../../regtest/embedded-chain.ts';
+import { roomInCluster } from '../../regtest/mempool/cluster-rules.ts';
 import { totals } from '../../regtest/mempool/pool.ts';
-import { RejectedError } from '../../regtest/rejection.ts';
+import { rejectionOf } from '../../regtest/rejection.ts';
 import type { MeshChain } from '../simulated/chain.ts';
 import { ELSEWHERE } from '../simulated/splices.ts';
 
@@ -74,13 +75,13 @@ export class Blocks {
 
   /** Tells whether the next block can hold a transaction, beside those that are favoured. */
   isMinable(transaction: Transaction): boolean {
-    try {
-      this.#chain.generateBlock([...this.#favoured, decodeTransaction(transaction.toBuffer())], ELSEWHERE, false);
-      return true;
-    } catch (error) {
-      if (!(error instanceof RejectedError)) throw error;
-      return false;
-    }
+    const all = [...this.#favoured, decodeTransaction(transaction.toBuffer())];
+    return rejectionOf(() => this.#chain.generateBlock(all, ELSEWHERE, false)) === undefined;
+  }
+
+  /** Returns the weight of the largest child for which a transaction's cluster has room. */
+  roomBelow({ txid }: Pick<Outpoint, 'txid'>): number {
+    return roomInCluster(this.#chain.mempool, displayTxid(txid));
   }
 
   isWaiting(transaction: Transaction): boolean {
@@ -106,12 +107,9 @@ export class Blocks {
   /** Offers a transaction, or a parent with its child, to the mempool. Tells whether the last one is there now. */
   offer(...transactions: readonly Transaction[]): boolean {
     const decoded = transactions.map((each) => decodeTransaction(each.toBuffer()));
-    try {
-      if (decoded.length > 1) this.#chain.submitPackage(decoded, undefined);
-      else for (const each of decoded) if (!this.#chain.mempool.get(each.txid)) this.#chain.accept(each);
-    } catch (error) {
-      if (!(error instanceof RejectedError)) throw error;
-    }
+    if (decoded.length > 1) this.#chain.submitPackage(decoded, undefined);
+    else
+      for (const each of decoded) if (!this.#chain.mempool.get(each.txid)) rejectionOf(() => this.#chain.accept(each));
     return this.#chain.mempool.get(decoded.at(-1)?.txid ?? '') !== undefined;
   }
 

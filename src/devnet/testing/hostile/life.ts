@@ -56,6 +56,7 @@ export async function playLife(
     seed: `life ${plan.seed}`,
     nodes: members.map(({ name }) => name),
     chain: opening.chain,
+    mempool: plan.mempool,
     startMs: opening.timeMs,
     chainBackend: members.some(({ isLight }) => isLight) ? 'p2p' : 'bitcoind',
     isStrict: false,

@@ -55,8 +55,9 @@ const input = z.union([oneOf('coin'), oneOf('coin', 'unconfirmed', 'madeUp', 'vi
 /** A move on chain is tried again before each of so many blocks. If it `isEarly`, that is before the victim acts. */
 const again = { repeats: maybe(whole(1, 200, 20, 200), 65), isEarly: flag(25) };
 /** A transaction is made large by so many outputs. With 19, a child of a zero-fee commitment has its 1,000 vB. */
-const weight = { ballast: maybe(whole(1, 2_300, 19, 230), 50), percent: maybe(percent, 70) };
-const descendants = { count: mostly(whole(1, 25, 2, 24), 1, 1, 2, 24), ...weight, ...again };
+const weight = { ballast: maybe(whole(1, 2_300, 19, 230, 2_300), 50), percent: maybe(percent, 70) };
+/** A cluster is full with 63 descendants, or with 24 and the most ballast. */
+const descendants = { count: mostly(whole(1, 63, 2, 24), 1, 1, 2, 24, 63), ...weight, ...again };
 const to = oneOf('miner', 'mempool', 'mempool');
 
 const timing = {

@@ -21,6 +21,8 @@ import type { Weight } from './moves.ts';
 export const PURSE_SCRIPT = Uint8Array.of(opcodes.OP_2);
 export const PURSE_OUTPUT = p2wsh(PURSE_SCRIPT);
 const COIN_WEIGHT = 172;
+/** The weight of a descendant without its ballast. The ballast is cut so that it just fills the cluster. */
+const LINK_WEIGHT = 389;
 /** An output that only makes its transaction large has this amount. */
 const BALLAST_SAT = 330n;
 const LEAST_COIN_SAT = 10_000_000n;
@@ -52,14 +54,8 @@ export interface Spending {
 }
 
 /** Returns a signed transaction. Its last output has what is left. */
-export function spend({
-  claim,
-  coin,
-  payments = [],
-  feeratePerKw = 0,
-  leastFeeSat = 0n,
-  ballast = 0,
-}: Spending): Transaction {
+export function spend(spending: Spending): Transaction {
+  const { claim, coin, payments = [], feeratePerKw = 0, leastFeeSat = 0n, ballast = 0 } = spending;
   const claims = claim === undefined ? [] : [claim.claim];
   const outputs = [
     ...pairedOutputs(claims),
@@ -133,12 +129,8 @@ export class Purse {
   }
 
   /** Returns the size and the fee of a transaction that the mempool takes, together with a parent and in place of a rival. */
-  termsOf(
-    { ballast: wanted = 0, percent = 0 }: Weight,
-    version?: number,
-    parent?: Transaction,
-    rival?: Waiting,
-  ): Spending {
+  termsOf(size: Weight, version?: number, parent?: Transaction, rival?: Waiting): Spending {
+    const { ballast: wanted = 0, percent = 0 } = size;
     const ballast = Math.min(wanted, version === 3 ? MAX_TRUC_BALLAST : Math.max(this.#ballastLeft, MAX_TRUC_BALLAST));
     this.#ballastLeft -= ballast;
     const weight = BASE_WEIGHT + ballast * BALLAST_WEIGHT + (parent?.weight() ?? 0);
@@ -152,7 +144,9 @@ export class Purse {
   descend(coin: Coin, length: number, weight: Weight): number {
     if (length <= 0) return 0;
     const old = this.#blocks.waiting(coin)?.transaction.transaction;
-    const child = old ?? spend({ coin, ...this.termsOf(length === 1 ? weight : { percent: weight.percent }) });
+    const fitting = Math.max(0, Math.floor((this.#blocks.roomBelow(coin) - LINK_WEIGHT) / BALLAST_WEIGHT));
+    const ballast = length === 1 ? Math.min(weight.ballast ?? 0, fitting) : 0;
+    const child = old ?? spend({ coin, ...this.termsOf({ ballast, percent: weight.percent }) });
     if (old === undefined && (child.outs.length === 0 || !this.#blocks.offer(child))) return 0;
     return Number(old === undefined) + this.descend(restOf(child), length - 1, weight);
   }

@@ -1,5 +1,6 @@
 /** A sequence is all that decides one run: the circumstances, and the moves. This module draws and varies it. */
 import { z } from 'zod';
+import { mempoolKinds } from '../../cluster/choices.ts';
 import type { Dice, Role } from '../scenarios/fields.ts';
 import { draw, drawnBy, escalated, flag, maybe, oneOf, recast, roles, varied, whole } from '../scenarios/fields.ts';
 import { sequenceText, type Guidance } from '../scenarios/guided.ts';
@@ -40,13 +41,7 @@ const circumstances = z.strictObject({
   /** The seed decides the delays of messages and the noise of the fee market. */
   seed: whole(1, 1_000_000_000),
   // Each layout takes seconds to open, so only three are drawn: no, two or all neighbours have opened their channels.
-  layout: drawnBy(
-    z
-      .int()
-      .min(0)
-      .max(NUM_LAYOUTS - 1),
-    ({ random }) => random.pick([0, 5, 7, 7]),
-  ),
+  layout: drawnBy(whole(0, NUM_LAYOUTS - 1).clone(), ({ random }) => random.pick([0, 5, 7, 7])),
   zeroFee: maybe(
     drawnBy(names.readonly(), ({ random }) => NEIGHBOURS.slice(0, random.pick([2, 3, 3]))),
     45,
@@ -79,6 +74,8 @@ const circumstances = z.strictObject({
 
 const schemas = MOVES.map(({ schema }) => schema) as unknown as [z.ZodObject, ...z.ZodObject[]];
 export const sequenceSchema = circumstances.extend({
+  /** Even seeds draw a sequence with a cluster mempool, and its variations keep that. */
+  mempool: z.enum(mempoolKinds).optional(),
   moves: z
     .array(z.discriminatedUnion('kind', schemas, 'expected a move of hostile/moves.ts') as unknown as z.ZodType<Move>)
     .max(MAX_MOVES)
@@ -203,7 +200,8 @@ export function sequenceOf(seed: number, others: readonly Feature[], fixed: read
   const features = [...fixed, ...others.filter((each) => random.chance(hasMost ? 85 : (USUAL_PERCENT[each] ?? 4)))];
   const dice: Dice = { random, cast: () => [], nearby: [] };
   const drawn = { ...draw(circumstances.omit({ members: true }), dice), ...walletOf(dice) };
-  let sequence: Sequence = { ...drawn, seed, members: membersOf(new Set(features), dice), moves: [] };
+  const rules = seed % 2 === 0 && ({ mempool: 'cluster' } as const);
+  let sequence: Sequence = { ...drawn, ...rules, seed, members: membersOf(new Set(features), dice), moves: [] };
   const add = adderOf(features, random);
   for (const opening of features.flatMap((feature) => OPENED_BY[feature] ?? []))
     sequence = add(sequence, -1, ({ kind }) => kind === opening);
@@ -279,10 +277,8 @@ export function variationOf(
     ])();
   };
   for (;;) {
-    let next = withMoves(
-      sequence,
-      sequence.moves.filter(({ kind }) => `effect ${kind}` in reached || random.chance(25)),
-    );
+    const kept = sequence.moves.filter(({ kind }) => `effect ${kind}` in reached || random.chance(25));
+    let next = withMoves(sequence, kept);
     for (let count = random.pick([1, 2, 2, 3, 4, 6]); count > 0; count--) next = changed(next);
     const parsed = sequenceSchema.safeParse({ ...next, moves: next.moves.filter((move) => isPossible(next, move)) });
     if (parsed.success && sequenceText(parsed.data) !== sequenceText(sequence)) return parsed.data;

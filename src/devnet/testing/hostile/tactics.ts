@@ -8,7 +8,7 @@ import { GRACE_BLOCKS } from '../../../../machines/channel/resolution/deadlines.
 import type { HtlcOutput } from '../../../../machines/commitment/commitment-transaction.ts';
 import type { Claim, Outpoint } from '../../../../machines/onchain/claim.ts';
 import { txidOf } from '../../../../protocols/hex.ts';
-import { maxOf, type Sat } from '../../../../protocols/units.ts';
+import { maxOf, toSatFloor, type Sat } from '../../../../protocols/units.ts';
 import { claimSignerOf, type ClaimSigner } from '../../../bitcoin/sweep/claim-signer.ts';
 import type { Mined } from './blocks.ts';
 import { chosen, type Commitment } from './commitment.ts';
@@ -17,6 +17,7 @@ import type { Neighbour } from './neighbour.ts';
 import { isJunk, type Payment } from './payments.ts';
 import { restOf, spend, type Coin, type Spending } from './purse.ts';
 import { Splices } from './splices.ts';
+import { CHILD_WEIGHT } from './verdict/bounds.ts';
 import type { Row } from './verdict/rows.ts';
 import type { World } from './world.ts';
 
@@ -72,9 +73,7 @@ export class Tactics {
   /** Tells whether a commitment is confirmed, and either side can take one of its HTLCs now. */
   get isBusy(): boolean {
     const { closing } = this;
-    return (
-      closing !== undefined && this.#unspentHtlcs().some(({ htlc }) => closing.isRevoked || this.#isLive(closing, htlc))
-    );
+    return this.#unspentHtlcs().some(({ htlc }) => closing && (closing.isRevoked || this.#isLive(closing, htlc)));
   }
 
   /** Tells whether the neighbour would take the HTLC of this payment that the victim offered. */
@@ -135,9 +134,8 @@ export class Tactics {
     const child = anchor && blocks.waiting(anchor.outpoint)?.transaction.txid;
     const isFree = anchor !== undefined && (child === undefined || isVictims(child));
     const isLast = count === 1 || anchor?.witness.kind === 'shared_anchor';
-    let numAdded = Number(
-      isFree && this.#offer(anchor, isLast ? weight : { percent: weight.percent }, first?.transaction),
-    );
+    const size = isLast ? weight : { percent: weight.percent };
+    let numAdded = Number(isFree && this.#offer(anchor, size, first?.transaction));
     for (const { outpoint } of anchor ? [anchor] : this.#claims().slice(0, MAX_CLAIMS)) {
       const own = blocks.waiting(outpoint)?.transaction;
       if (own && !isVictims(own.txid))
@@ -203,14 +201,23 @@ export class Tactics {
     const txid = blocks.waiting(this.splices.funding)?.transaction.txid ?? '';
     if (this.peer.splices.has(txid)) return 'pinned splice';
     const commitment = txid === '' ? undefined : this.#commitmentOf(txid);
-    if (commitment && this.#isRevoked(commitment)) {
-      const hasAnchor = commitment.built.outputs.some(
-        ({ kind }) => kind === 'remote_anchor' || kind === 'shared_anchor',
-      );
-      if (isVictimLight || !hasAnchor) return 'pinned revoked commitment';
-    }
+    const canBump = commitment?.built.outputs.some(({ kind }) => kind === 'remote_anchor' || kind === 'shared_anchor');
+    if (commitment && this.#isRevoked(commitment) && (isVictimLight || !canBump)) return 'pinned revoked commitment';
+    if (commitment && this.#isBehindFullCluster(commitment)) return 'full cluster';
     const rivals = isVictimLight ? this.#claims().map(({ outpoint }) => blocks.waiting(outpoint)) : [];
     return rivals.some((each) => each && !isVictims(each.transaction.txid)) ? 'unseen preimage' : undefined;
+  }
+
+  /** The victim must keep bidding with a child that it has, and must outbid the neighbour's commitment if that is cheap. */
+  #isBehindFullCluster({ built, isVictims: isOwn }: Commitment): boolean {
+    const { blocks, victim, isVictims } = this.#world;
+    const [room, pin] = [blocks.roomBelow(built), blocks.waiting(this.splices.funding)];
+    if (pin === undefined || room >= CHILD_WEIGHT) return false;
+    // A cluster that is full by weight keeps the victim's child from gaining an input.
+    if (pin.feeSatBeside(isVictims) < pin.feeSat) return room > 0;
+    const stakesSat = built.htlcs.flatMap(({ htlc }) => (isJunk(htlc) ? [] : toSatFloor(htlc.amountMsat)));
+    const isExpensive = [victim.node.wallet.reserve.availableSat(), ...stakesSat].some((sat) => sat < 4n * pin.feeSat);
+    return isOwn || isExpensive || victim.member.isLight === true;
   }
 
   /** Tells whether an HTLC makes it worth the neighbour's while to have a commitment in the next block. */
@@ -309,10 +316,9 @@ export class Tactics {
   }
 
   #commitmentOf(txid: string): Commitment | undefined {
+    if (this.peer.splices.has(txid)) return undefined;
     const wanted = txidOf(txid);
-    return this.peer.splices.has(txid)
-      ? undefined
-      : this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
+    return this.peer.commitments.findLast(({ built }) => equals(built.txid, wanted));
   }
 
   #spend(claim: Claim, terms: Omit<Spending, 'claim'> = {}): Transaction {

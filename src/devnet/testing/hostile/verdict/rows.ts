@@ -14,6 +14,7 @@ export const ROWS = {
   cycled: 'HTLCs behind a pin or replacement cycling',
   'unseen preimage': 'HTLCs behind a pin or replacement cycling',
   'pinned revoked commitment': 'HTLCs behind a pin or replacement cycling',
+  'full cluster': 'HTLCs behind a pin or replacement cycling',
   'force close': 'fees of a force close',
   'cooperative close': 'the fee of a cooperative close',
   'empty channels': 'fees for empty zero-fee channels',
