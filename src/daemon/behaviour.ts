@@ -18,6 +18,8 @@ export function behaviourOf(config: Config, { isLight = false } = {}) {
     towerMinGainSat: config.tower.minGainSat,
     channelPolicy: channelPolicy(config, isLight),
     maxUnbackedSat: config.channel.maxUnbackedSat,
+    minReserveSat: config.channel.feeReserveSat,
+    maxUnfunded: { total: config.channel.maxPending, perPeer: config.channel.maxPendingPerPeer },
     maxPeerRiskSat: config.channel.maxPeerRiskSat,
     maxRiskSat: config.channel.maxRiskSat,
     opensPrivately: config.channel.private,

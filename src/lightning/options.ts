@@ -71,6 +71,10 @@ export interface LightningOptions extends FeatureTerms {
   readonly channelPolicy: ChannelPolicy;
   /** The maximum value of HTLCs in flight whose on-chain claims the wallet could not pay for. See `FeeReserve`. */
   readonly maxUnbackedSat?: Sat;
+  /** The fee reserve while no HTLC is in flight (default: see `FeeReserve.neededSat`). */
+  readonly minReserveSat?: Sat | undefined;
+  /** The limits on unconfirmed inbound channels (default: see `ChannelAccepter`). */
+  readonly maxUnfunded?: { readonly total: number; readonly perPeer: number };
   /** The limits on the money at risk with one peer, and with all (default: see `riskLimits`). */
   readonly maxPeerRiskSat?: Sat | undefined;
   readonly maxRiskSat?: Sat | undefined;

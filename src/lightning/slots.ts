@@ -31,8 +31,11 @@ export interface Slots {
     leaseWarning(channel: LiveChannel): string | undefined;
     /** Returns why automatic rules must not move funds out of a channel: it is leased, or its fee is still unpaid. */
     reasonToKeep(channel: LiveChannel): string | undefined;
-    /** Returns whether our LSP budget allows the additional dust exposure `changeMsat` in a channel. */
-    mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean;
+    /**
+     * Returns whether our LSP budget allows the additional dust exposure `changeMsat` in a channel. `changed` has the
+     * indexes of any other channels for which `changeMsat` is not zero.
+     */
+    mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat, changed?: Iterable<number>): boolean;
   };
   /** Tracks the inputs of externally funded channels. It runs within each block's database transaction. */
   readonly outsideCoins: { handleChainEvent(event: ChainEvent): void; watchedScripts(): Uint8Array[] };

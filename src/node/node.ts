@@ -72,7 +72,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
     blockHeight: () => chain.feed.height,
     accepted,
     purchases: () => slots.purchases.stakes(),
-    mayCarryDust: (channel, changeMsat) => slots.soldChannels.mayCarryDust(channel, changeMsat),
+    mayCarryDust: (...request) => slots.soldChannels.mayCarryDust(...request),
   });
   const isJit: Slots['jit']['expects'] = (peer, message) => slots.jit.expects(peer, message);
   const isOwnLsp: Slots['jit']['isOwnLsp'] = (peer) => slots.jit.isOwnLsp(peer);

@@ -1,4 +1,5 @@
 /** Small stand-ins for the parts around a module, so that a test states only the facts that its rule depends on. */
+import { channelLookups } from './channel-lookups.ts';
 
 // oxlint-disable-next-line typescript/no-explicit-any
 export type Fake = any;
@@ -92,6 +93,7 @@ export function fakeChannel(index: number, { data, value, rows = [], ...rest }: 
 export const fakeChannels = (list: Fake[]): Fake =>
   fake({
     all: () => list,
+    ...channelLookups(() => list),
     get: (index) => list.find((each) => each.index === index),
     ofPeer: (nodeId) => list.filter((each) => each.nodeId === nodeId),
   });

@@ -155,6 +155,7 @@ describe('the link to an own tower', () => {
         all: () => [real, { index: 99, data: twin } as LiveChannel].values(),
         get: (index) => channels.get(index),
         known: () => [],
+        watch: () => channels.watch(),
       },
       signer: bob.node.options.signer,
       penaltyScript: () => real.data.localShutdownScript,

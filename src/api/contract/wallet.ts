@@ -206,7 +206,7 @@ export const walletMethods = {
     summary: 'Send bitcoin from the on-chain wallet to an address',
     description:
       'Give an amount, or --all for the whole confirmed balance less the fee. The wallet keeps a fee reserve for ' +
-      'closing channels: 10\u202f000 sat per channel up to 100\u202f000 sat, or more while HTLCs are in flight. With ' +
+      'closing channels: channel.fee_reserve_sat, or more while HTLCs are in flight. With ' +
       '--all, the reserve returns to the wallet as change, and is available again once it confirms. On the command ' +
       'line, the amount may be `all`, or come from a `bitcoin:` link.',
     http: { method: 'POST', path: '/v1/wallet/withdraw', onlyReads: false, needsChain: true },

@@ -92,7 +92,7 @@ export function reserveError(reserveSat: Sat, sendableSat: Sat, hasChange = fals
     : 'deposit more';
   return new WalletError(
     'fee_reserve',
-    `the wallet keeps ${formatSat(reserveSat)} to pay fees when channels close (${formatSat(RESERVE_PER_CHANNEL_SAT)} per channel up to ${formatSat(MAX_RESERVE_SAT)}, or more if the HTLCs in flight need it): ` +
+    `the wallet keeps ${formatSat(reserveSat)} to pay fees when channels close (channel.fee_reserve_sat, or more if the HTLCs in flight need it): ` +
       `${sendableSat > 0n ? `at most ${formatSat(sendableSat)}` : 'nothing'} can be sent now; ${advice} to send more`,
     { reserveSat, sendableSat },
   );

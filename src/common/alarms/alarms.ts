@@ -32,9 +32,9 @@ export interface AlarmsOptions {
 
 /**
  * The maximum number of active alarms per code. The limit is per code so that alarms which an attacker can trigger
- * cannot crowd out alarms about funds.
+ * cannot crowd out alarms about funds. It leaves room for one alarm on each channel of a large hub.
  */
-const MAX_ALARMS = 1_000;
+const MAX_ALARMS = 10_000;
 
 /**
  * Keeps the problems that the node cannot solve by itself and that its owner must know. They are kept in memory only:

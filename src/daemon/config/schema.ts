@@ -34,6 +34,7 @@ import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/netwo
 import { postgresSettings } from './postgres-settings.ts';
 import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
+import { riskSettings } from './risk-settings.ts';
 import { torSettings } from './tor-settings.ts';
 
 const trustAnchor = z
@@ -316,25 +317,7 @@ export const configSchema = z.strictObject({
           'Maximum number of HTLCs that the peer of a new channel may have in flight; a lower limit needs a smaller ' +
             'fee reserve',
         ),
-      maxUnbackedSat: amount(0n, MAX_SATOSHIS)
-        .default(250_000n)
-        .describe(
-          'Limit on HTLCs in flight that the node could not enforce on chain against a dishonest peer, in sat. This ' +
-            'applies when the wallet lacks UTXOs for fees, and during a splice',
-        ),
-      maxPeerRiskSat: amount(0n, MAX_SATOSHIS)
-        .optional()
-        .describe(
-          'Limit on the money at risk with one peer, in sat; ordinary HTLCs do not count (default: 100000 plus the ' +
-            'largest of channel.max_unbacked_sat, liquidity.max_trusted_sat and liquidity.max_price_sat. The default ' +
-            'exempts one zero-conf channel that you allowed)',
-        ),
-      maxRiskSat: amount(0n, MAX_SATOSHIS)
-        .optional()
-        .describe(
-          'Limit on the money at risk with all peers together, in sat (default: ten times channel.max_peer_risk_sat, ' +
-            "but at least ten times that setting's default)",
-        ),
+      ...riskSettings,
       toSelfDelay: integer(6, 2_016)
         .optional()
         .describe(

@@ -102,7 +102,9 @@ export class Inbound {
   /** Says why the channels take no payment of this amount now. Without an amount, the payer chooses it. */
   obstacleTo(amountMsat: Msat | undefined, remedy: string = BUY, hinted?: ReadonlySet<bigint>): Obstacle | undefined {
     const wantedMsat = amountMsat ?? 1n;
-    const room = this.#rooms.find(wantedMsat, hinted);
+    const isEnough = ({ nowMsat, leastMsat }: Room): boolean =>
+      nowMsat >= wantedMsat && leastMsat <= (amountMsat ?? MAX_MSAT);
+    const room = this.#rooms.find(wantedMsat, hinted, isEnough);
     if (room.soonMsat < wantedMsat) return lacking(room, remedy);
     if (room.nowMsat < wantedMsat) return hindered(this.#parts, room, this.#trust.leftMsat());
     if ((amountMsat ?? MAX_MSAT) < room.leastMsat) return tooSmall(room);

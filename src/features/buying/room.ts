@@ -5,15 +5,16 @@ import { negotiated } from '../../../machines/channel/context.ts';
 import { isOpen } from '../../../machines/channel/lifecycle.ts';
 import { receivableMsat } from '../../../machines/channel/splice/peer-reserve.ts';
 import { isNearExposureLimit } from '../../../machines/channel/updates/fee-exposure.ts';
-import { HtlcTable } from '../../../machines/htlc/htlc-table.ts';
 import { MAX_MSAT, maxOf, minOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { hasFunding } from '../../lightning/chain/zero-conf-watch.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
 import { awaitsSplice, exposureMsat } from '../../lightning/channels/splicing/splice-exposure.ts';
+import { hasHtlcs } from '../../lightning/fees/htlcs-at-stake.ts';
 import { hintedAmong } from '../../lightning/payments/receiving/route-hints.ts';
 import type { BuyerParts } from './parts.ts';
 import type { Providers } from './providers.ts';
 import type { Purchases } from './purchases.ts';
+import { idleReceivableMsat, Shortlists } from './shortlist.ts';
 import type { Trust } from './trust.ts';
 
 /** The node counts on an open channel for so long after it has stopped taking payments. */
@@ -26,8 +27,6 @@ const STRANGERS_BLOCKS = 144;
 const MAX_LOOKS = 4;
 /** Open invoices count as at most so many further payments of the same amount, since a visitor can cause any number. */
 const PAYMENTS_AHEAD = 2n;
-
-const NO_HTLCS = new HtlcTable();
 
 /** These keep a channel from receiving what its peer holds. */
 export type Hindrance = 'chain' | 'offline' | 'new' | 'busy' | 'splice' | 'trust' | 'risk';
@@ -57,6 +56,7 @@ export class Rooms {
   readonly #purchases: Purchases;
   readonly #providers: Providers;
   readonly #trust: Trust;
+  readonly #shortlists: Shortlists;
   /** At this height the node last began to wait for a stranger's funding. */
   #strangersHeight = -Infinity;
 
@@ -65,15 +65,25 @@ export class Rooms {
     this.#purchases = purchases;
     this.#providers = providers;
     this.#trust = trust;
+    this.#shortlists = new Shortlists(parts);
   }
 
   /**
-   * Returns the room for a payment. It stops looking once one announced channel takes `wantedMsat`. An unannounced channel
-   * counts for `nowMsat` only if the invoice names it: by one of the ids `hinted`, or as a new invoice would.
+   * Returns the room for a payment. It stops looking once the room `isEnough`, so the node may have more. An unannounced
+   * channel counts for `nowMsat` only if the invoice names it: by one of the ids `hinted`, or as a new invoice would.
    */
-  find(wantedMsat: Msat = MAX_MSAT, hinted?: ReadonlySet<bigint>): Room {
+  find(
+    wantedMsat: Msat = MAX_MSAT,
+    hinted?: ReadonlySet<bigint>,
+    isEnough: (room: Room) => boolean = ({ nowMsat }) => nowMsat >= wantedMsat,
+  ): Room {
+    const named = hinted === undefined ? [] : [...hinted].flatMap((id) => this.#parts.channels.withKey(hintIdsOf, id));
+    return this.#shortlists.examine((best) => this.#roomIn(new Set([...best, ...named]), wantedMsat, hinted), isEnough);
+  }
+
+  #roomIn(channels: Iterable<LiveChannel>, wantedMsat: Msat, hinted: ReadonlySet<bigint> | undefined): Room {
     const shares: Share[] = [];
-    for (const channel of this.#parts.channels.all()) {
+    for (const channel of channels) {
       if (!this.#isOpen(channel)) continue;
       const share = this.#shareOf(channel);
       const isEnough = share.nowMsat >= wantedMsat && share.leastMsat <= wantedMsat;
@@ -101,9 +111,11 @@ export class Rooms {
    * choose the channel: the payer does, or a peer that has several. And a payer may give up after the payee's refusal.
    */
   refusalOf(amountMsat: Msat): Refusal | undefined {
-    const parts = [...this.#parts.channels.all()]
-      .filter(({ lifecycle, value }) => lifecycle === 'normal' && value.connection === 'online')
-      .map((channel) => ({ channel, amountMsat: minOf(amountMsat, this.#idleMsat(channel)) }));
+    const partsIn = (channels: LiveChannel[]): { channel: LiveChannel; amountMsat: Msat }[] =>
+      channels
+        .filter(({ lifecycle, value }) => lifecycle === 'normal' && value.connection === 'online')
+        .map((channel) => ({ channel, amountMsat: minOf(amountMsat, this.#idleMsat(channel)) }));
+    const parts = this.#shortlists.examine(partsIn, (all) => sumOf(all.map((part) => part.amountMsat)) >= amountMsat);
     for (const part of parts) {
       const refusal = this.#refusalBy(part.channel, part.amountMsat);
       if (refusal !== undefined) return refusal;
@@ -113,8 +125,8 @@ export class Rooms {
 
   /** Tells whether a peer has offered an HTLC with this hash, on which the node has not decided yet. */
   isArriving(paymentHash: Uint8Array): boolean {
-    for (const { htlcs, lifecycle } of this.#parts.channels.all()) {
-      if (htlcs.size === 0 || lifecycle !== 'normal') continue;
+    for (const { htlcs, lifecycle } of this.#parts.channels.where(hasHtlcs)) {
+      if (lifecycle !== 'normal') continue;
       for (const { details, removal } of htlcs.rows())
         if (details.direction === 'received' && removal === undefined && equals(details.paymentHash, paymentHash))
           return true;
@@ -134,8 +146,9 @@ export class Rooms {
   /** Returns how much of an amount the channels could not receive if the open invoices, other than `own`, were paid first. */
   overbookedMsat(amountMsat: Msat, own?: Uint8Array): Msat {
     const aheadMsat = PAYMENTS_AHEAD * amountMsat;
-    const { soonMsat } = this.find(amountMsat + aheadMsat);
-    if (soonMsat >= amountMsat + aheadMsat) return 0n;
+    const wantedMsat = amountMsat + aheadMsat;
+    const { soonMsat } = this.find(wantedMsat, undefined, (room) => room.soonMsat >= wantedMsat);
+    if (soonMsat >= wantedMsat) return 0n;
     const openMsat = this.#parts.payments.openInvoicesMsat(soonMsat, own);
     return maxOf(0n, amountMsat + minOf(openMsat, aheadMsat) - soonMsat);
   }
@@ -146,9 +159,7 @@ export class Rooms {
     const isPatient = (): boolean => feed.height < this.#strangersHeight + WAITING_BLOCKS;
     const mayWait = isPatient() || feed.height >= this.#strangersHeight + STRANGERS_BLOCKS;
     if (chain.light !== undefined || !mayWait) return 0n;
-    const waiting = [...channels.all()].filter(
-      (each) => each.lifecycle === 'confirming' && this.#isStrangers(each) && this.#isRecent(each),
-    );
+    const waiting = channels.where(isConfirming).filter((each) => this.#isStrangers(each) && this.#isRecent(each));
     const rooms = waiting
       .slice(-MAX_LOOKS)
       .map(async (each) => ((await hasFunding(chain, each).catch(() => false)) ? this.#idleMsat(each) : 0n));
@@ -198,8 +209,8 @@ export class Rooms {
     return nowMsat < partMsat && (hindrance === 'splice' || hindrance === 'risk') ? hindrance : undefined;
   }
 
-  #idleMsat({ data }: LiveChannel): Msat {
-    return receivableMsat(negotiated(data), NO_HTLCS, this.#parts.channelPolicy);
+  #idleMsat(channel: LiveChannel): Msat {
+    return idleReceivableMsat(channel, this.#parts.channelPolicy);
   }
 
   /** Tells whether the node still counts on a channel that takes no payment now. */
@@ -237,4 +248,6 @@ export class Rooms {
   }
 }
 
+const hintIdsOf = (channel: LiveChannel): (bigint | undefined)[] => [inboundIdOf(channel)];
+const isConfirming = ({ lifecycle }: LiveChannel): boolean => lifecycle === 'confirming';
 const isAnnounced = ({ value }: LiveChannel): boolean => value.announcement === 'announced';

@@ -97,8 +97,9 @@ export class Trust implements JitGate {
     const { channels, clock } = this.#parts;
     const risks = new Map<number | undefined, Msat>();
     for (const { channelIndex, atRiskMsat, changedMs } of this.#purchases.watched())
-      if (changedMs > clock.now() - MONTH_MS) risks.set(channelIndex, atRiskMsat);
-    for (const channel of channels.all())
+      if (changedMs > clock.now() - MONTH_MS && channels.get(channelIndex ?? -1) === undefined)
+        risks.set(channelIndex, atRiskMsat);
+    for (const channel of channels.where(isJit))
       risks.set(channel.index, this.atRiskMsat(channel, channel.index === upTo?.channelIndex ? upTo.id : undefined));
     return sumOf([...risks.values()]);
   }
@@ -220,6 +221,8 @@ export class Trust implements JitGate {
       });
   }
 }
+
+const isJit = ({ data }: LiveChannel): boolean => data.isJit === true;
 
 const priceFor = ({ priceMsat, feePpm = 0 }: Purchase, totalMsat: Msat): Msat =>
   openingFeeMsat({ min_fee_msat: priceMsat, proportional: feePpm }, totalMsat) ?? priceMsat;

@@ -3,6 +3,7 @@ import { BUDGET_PERIOD_MS } from '../../../machines/liquidity/sale.ts';
 import { maxOf, minOf, sumOf, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import { RESERVE_PER_CHANNEL_SAT } from '../../bitcoin/wallet/fee-reserve.ts';
 import type { LiveChannel } from '../../lightning/channels/live-channel.ts';
+import { hasHtlcs } from '../../lightning/fees/htlcs-at-stake.ts';
 import { dustMsat } from '../../lightning/risk/dust.ts';
 import type { ProviderParts } from './context.ts';
 import { exposureSinceSat } from './exposure.ts';
@@ -88,11 +89,15 @@ export class Capital {
    * Tells whether a channel may carry more dust. A sold one may always carry as much as its price, so that no buyer can
    * stop the micropayments of another. The dust that pays for a channel is in its `riskSat` already.
    */
-  mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean {
+  mayCarryDust(
+    channel: LiveChannel,
+    changeMsat: (channel: LiveChannel) => Msat,
+    changed: Iterable<number> = [],
+  ): boolean {
     const sale = this.#sales.ofChannel(channel.index);
     if (sale?.paidAtMs === undefined || this.#dustSat(channel, changeMsat(channel)) <= toSatFloor(sale.feeMsat))
       return true;
-    const { paidSat, unpaidSat, dustSat } = this.#budgetUse(changeMsat);
+    const { paidSat, unpaidSat, dustSat } = this.#budgetUse(changeMsat, [channel.index, ...changed]);
     return this.#hasRoom(paidSat + dustSat, unpaidSat);
   }
 
@@ -128,12 +133,14 @@ export class Capital {
     return ownSat + minOf(othersSat, unpaidBudgetSat / 2n) <= unpaidBudgetSat;
   }
 
-  /** `changeMsat` returns how much more dust a channel is to count with. */
-  #budgetUse(changeMsat: (channel: LiveChannel) => Msat = () => 0n): BudgetUse {
+  /** `changeMsat` returns how much more dust a channel is to count with. It is 0 for idle channels outside `changed`. */
+  #budgetUse(changeMsat: (channel: LiveChannel) => Msat = () => 0n, changed: Iterable<number> = []): BudgetUse {
     const { channels, options } = this.#parts;
     const sinceMs = options.clock.now() - BUDGET_PERIOD_MS;
     const use = { paidSat: 0n, unpaidSat: 0n, dustSat: 0n };
-    for (const sale of this.#sales.recent(sinceMs)) {
+    const busy = [...channels.where(hasHtlcs).map(({ index }) => index), ...changed];
+    const withDust = busy.flatMap((index) => this.#sales.ofChannel(index) ?? []);
+    for (const sale of new Set([...this.#sales.recent(sinceMs), ...withDust])) {
       const usedSat = exposureSinceSat(sale, sinceMs);
       use[sale.paidAtMs === undefined ? 'unpaidSat' : 'paidSat'] += usedSat;
       const channel = channels.get(sale.channelIndex ?? -1);

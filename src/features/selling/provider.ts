@@ -129,8 +129,8 @@ export class Provider {
     return isForSale ? 'the channel was opened for a buyer, who may still pay for it' : this.leaseWarning(channel);
   }
 
-  mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat): boolean {
-    return this.capital.mayCarryDust(channel, changeMsat);
+  mayCarryDust(channel: LiveChannel, changeMsat: (channel: LiveChannel) => Msat, changed?: Iterable<number>): boolean {
+    return this.capital.mayCarryDust(channel, changeMsat, changed);
   }
 
   persist(): void {

@@ -4,6 +4,7 @@ import { BUDGET_PERIOD_MS, type SaleEffect, type SaleInput } from '../../../mach
 import { stepOnce } from '../../../machines/payment/stepping.ts';
 import { sumOf, type NodeId, type Sat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { exposureSat } from './exposure.ts';
 import type { Counts, Sale, SaleState, SaleStore } from './sale-store.ts';
 
 /** Runs the charts of the sales. Unpaid orders and sales that ended over a day ago are on disk alone. */
@@ -13,6 +14,8 @@ export class ChannelSales {
   readonly #perform: (sale: Sale, effect: SaleEffect) => void;
   readonly #live = new Map<string, Sale>();
   readonly #byChannel = new Map<number, Sale>();
+  /** The live sales that have brought a loss, or may. Most of an LSP's sales have not. */
+  readonly #exposed = new Map<string, Sale>();
   readonly #closed = new Map<string, Sale>();
   readonly #changed = new Map<string, Sale>();
 
@@ -51,9 +54,9 @@ export class ChannelSales {
     return sumOf([...this.#byChannel.values()].map(({ capacitySat }) => capacitySat));
   }
 
-  /** Returns the sales that may count against the budget: the live ones, and those that closed after `sinceMs`. */
+  /** Returns the sales that may count against the budget without dust in flight, unless they closed by `sinceMs`. */
   *recent(sinceMs: number): Iterable<Sale> {
-    yield* this.#live.values();
+    yield* this.#exposed.values();
     for (const sale of this.#closed.values())
       if ((sale.endedAtMs ?? 0) >= sinceMs) yield sale;
       else this.#closed.delete(sale.id);
@@ -82,7 +85,7 @@ export class ChannelSales {
   }
 
   reset(): void {
-    for (const map of [this.#changed, this.#live, this.#byChannel, this.#closed]) map.clear();
+    for (const map of [this.#changed, this.#live, this.#byChannel, this.#exposed, this.#closed]) map.clear();
     const closed = this.store.closedSince(this.#clock.now() - BUDGET_PERIOD_MS);
     for (const sale of [...closed, ...this.store.live()]) this.#index(sale);
   }
@@ -90,10 +93,12 @@ export class ChannelSales {
   #index(sale: Sale): void {
     const { id, state, endedAtMs, channelIndex } = sale;
     this.#byChannel.delete(this.#live.get(id)?.channelIndex ?? -1);
+    this.#exposed.delete(id);
     if (state === 'closed') this.#closed.set(id, sale);
     if (endedAtMs !== undefined || state === 'awaitingPayment' || state === 'expired')
       return void this.#live.delete(id);
     this.#live.set(id, sale);
+    if (exposureSat(sale, sale.costs?.at(-1)) > 0n) this.#exposed.set(id, sale);
     if (channelIndex !== undefined) this.#byChannel.set(channelIndex, sale);
   }
 }

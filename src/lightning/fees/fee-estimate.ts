@@ -3,13 +3,13 @@ import { isForceable } from '../../../machines/channel/lifecycle.ts';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { estimateOf, nextEstimate, USUAL_FEERATE_PER_KW } from '../../../machines/channel/updates/fee-exposure.ts';
 import type { Logger } from '../../common/logging.ts';
-import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import { DueChannels, type WatchedChannels } from './due-channels.ts';
 import { boundingEstimate, isNear, type FeeChain } from './feerates.ts';
 
 export interface FeeEstimateOptions {
   readonly chain: FeeChain;
-  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly channels: WatchedChannels;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
   readonly logger: Pick<Logger, 'debug'>;
 }
@@ -20,12 +20,14 @@ export interface FeeEstimateOptions {
  */
 export class FeeEstimate {
   readonly #options: FeeEstimateOptions;
+  readonly #due: DueChannels;
   #feeratePerKw = USUAL_FEERATE_PER_KW;
   #isAsking = false;
   #isDue = false;
 
   constructor(options: FeeEstimateOptions) {
     this.#options = options;
+    this.#due = new DueChannels(options.channels);
   }
 
   /** The current fee estimate. A new channel takes this value as its initial estimate. */
@@ -43,13 +45,13 @@ export class FeeEstimate {
   }
 
   async #ask(): Promise<void> {
-    const { chain, channels, logger } = this.#options;
+    const { chain, logger } = this.#options;
     this.#isAsking = true;
     while (this.#isDue) {
       this.#isDue = false;
       try {
         this.#feeratePerKw = await boundingEstimate(chain);
-        for (const channel of channels.all()) this.#notify(channel);
+        for (const channel of this.#due.take(this.#feeratePerKw)) this.#notify(channel);
       } catch (error) {
         logger.debug({ err: error }, 'no fee estimate is available: the feerate limits of the channels are unchanged');
       }
@@ -64,6 +66,7 @@ export class FeeEstimate {
     // Do not lower the channel's estimate while the peer is offline. After reconnecting, the peer may retransmit an
     // `update_fee` that was based on the higher estimate.
     if (!isForceable(lifecycle) || isNear(next, known) || (next < known && value.connection !== 'online')) return;
+    this.#due.keep(index);
     this.#options.submit(index, { type: 'feeEstimate', feeratePerKw });
   }
 }

@@ -1,8 +1,7 @@
-import { formatOf, formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
+import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { FORMATS } from '../../../machines/commitment/formats.ts';
 import type { HtlcLocation, OutgoingHtlc } from '../../../machines/forwarding/circuit.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
-import { totalSat } from '../../../machines/interactive/construction.ts';
 import { maxOf, minOf, sumOf, toMsat, toSatCeil, toSatFloor, type Msat, type Sat } from '../../../protocols/units.ts';
 import type { Chain } from '../../bitcoin/chain/chain.ts';
 import {
@@ -17,29 +16,30 @@ import {
 } from '../../bitcoin/sweep/enforcement.ts';
 import { feeOf } from '../../bitcoin/sweep/fee-policy.ts';
 import { INPUT_WEIGHT } from '../../bitcoin/wallet/coin-selection.ts';
-import {
-  feeReserveSat,
-  feeReserveWarning,
-  maxFeeInputs,
-  RESERVE_PER_CHANNEL_SAT,
-  worthForFees,
-} from '../../bitcoin/wallet/fee-reserve.ts';
+import { feeReserveSat, feeReserveWarning, maxFeeInputs, worthForFees } from '../../bitcoin/wallet/fee-reserve.ts';
 import { paysSingles } from '../../bitcoin/wallet/singles.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import { ChannelRanking } from '../channels/channel-ranking.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { unconfirmedPart } from '../channels/opening/awaited-change.ts';
 import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../payments/switch/htlc-key.ts';
-import { allHtlcs, channelOutputs, countOutputs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
+import { allHtlcs, channelOutputs, countOutputs, hasHtlcs, hasOutput, htlcsAtStake } from './htlcs-at-stake.ts';
+import { reserveRankOf, type ReserveGroup } from './reserve-groups.ts';
 
 /**
  * The default limit on the total amount of unbacked HTLCs. An HTLC is unbacked if the wallet could not afford to
  * enforce it on chain against a dishonest peer.
  */
 export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
+
+/**
+ * `feeReserveSat` stops growing at ten channels, which leaves a hub too little to close channels or back forwards. This
+ * amount pays for force closing a third of the channels at once, each with one HTLC, at about 10 sat/vB.
+ */
+const HUB_RESERVE_PER_CHANNEL_SAT: Sat = 2_500n;
 
 /**
  * The wallet's fee reserve assumes a feerate of `FEERATE_MULTIPLE` times the estimate for this confirmation target, and
@@ -73,12 +73,14 @@ const MAX_TRIED_CHANNELS = 16;
 type Need = Pick<Enforcement, 'neededSat' | 'singlesSat'>;
 
 export interface FeeReserveOptions {
-  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly channels: Pick<ChannelManager, 'get' | 'where' | 'watch'>;
   readonly accepted: () => readonly AcceptedHtlc[];
   readonly wallet: () => Pick<Wallet, 'feeReserve' | 'availableForFeesSat' | 'reserve' | 'ownChange'>;
   readonly chain: Pick<Chain, 'feeratePerKw'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly maxUnbackedSat: Sat;
+  /** The reserve while no HTLC is in flight. By default, it depends on the number of channels. */
+  readonly minReserveSat?: Sat | undefined;
 }
 
 /**
@@ -89,6 +91,7 @@ export interface FeeReserveOptions {
  */
 export class FeeReserve {
   readonly #options: FeeReserveOptions;
+  readonly #groups: ChannelRanking<ReserveGroup>;
   #feeratePerKw = MIN_FEERATE_PER_KW;
   #wasShort = false;
   /**
@@ -102,6 +105,7 @@ export class FeeReserve {
 
   constructor(options: FeeReserveOptions) {
     this.#options = options;
+    this.#groups = new ChannelRanking(options.channels, reserveRankOf);
   }
 
   get feeratePerKw(): number {
@@ -112,24 +116,17 @@ export class FeeReserve {
     return this.#options.maxUnbackedSat;
   }
 
-  /**
-   * Returns the fee reserve: a fixed amount per channel, or the cost of enforcing the HTLCs in flight if that is
-   * higher. These channels need no reserve:
-   * - An inbound channel that is still being negotiated, since neither side is committed yet.
-   * - A channel restored from a backup, since we have no commitment to fee-bump.
-   * - An unconfirmed dual-funded channel, if our change output in the funding transaction covers the reserve. That
-   *   output becomes available as soon as the channel confirms.
-   */
+  /** Returns the fee reserve: a minimum for idle channels, or the cost of enforcing the HTLCs in flight if higher. */
   neededSat(): Sat {
-    const binding = [...this.#options.channels.all()].filter(
-      ({ lifecycle, data }) => !data.isRecovered && (lifecycle !== 'opening' || data.isOpener) && !bringsReserve(data),
-    );
-    return maxOf(feeReserveSat(binding.length), this.enforcement().neededSat);
+    const count = this.#groups.count('needsReserve');
+    const hubSat = HUB_RESERVE_PER_CHANNEL_SAT * BigInt(this.#groups.count('funded'));
+    const { minReserveSat = maxOf(feeReserveSat(count), hubSat) } = this.#options;
+    return maxOf(count === 0 ? 0n : minReserveSat, this.enforcement().neededSat);
   }
 
   /** Tells whether any channel has an HTLC above the dust limit. This is much faster than `enforcement`. */
   get hasHtlcOutputs(): boolean {
-    for (const channel of this.#options.channels.all()) {
+    for (const channel of this.#options.channels.where(hasHtlcs)) {
       const { offered, received } = countOutputs(channel);
       if (offered + received > 0) return true;
     }
@@ -200,7 +197,7 @@ export class FeeReserve {
 
   /** Returns how many wallet inputs a CPFP transaction may have, using the strictest limit among our channels. */
   maxFeeInputs(): number {
-    return maxFeeInputs(Array.from(this.#options.channels.all(), ({ data }) => formatOf(data)));
+    return maxFeeInputs(this.#groups.count('zeroFee') > 0 ? ['zero_fee'] : []);
   }
 
   /** Returns the total of the accepted HTLCs that we may have to enforce on chain. */
@@ -222,12 +219,9 @@ export class FeeReserve {
    * because this class does not fetch fee estimates while the node has no channels.
    */
   couldCloseAnotherZeroFee(estimatePerKw: number): boolean {
-    const { channels, wallet } = this.#options;
-    const others = [...channels.all()].filter(
-      ({ data }) => formatOf(data) === 'zero_fee' && data.fundingSpend === undefined,
-    );
+    const { wallet } = this.#options;
     const feeratePerKw = Math.max(this.#feeratePerKw, estimatePerKw * FEERATE_MULTIPLE);
-    const feeSat = feeOf((others.length + 1) * forceCloseWeight('zero_fee', 0, 0), feeratePerKw);
+    const feeSat = feeOf((this.#groups.count('unspentZeroFee') + 1) * forceCloseWeight('zero_fee', 0, 0), feeratePerKw);
     const availableSat = worthForFees(wallet().reserve.utxos(), feeratePerKw, maxFeeInputs(['zero_fee']));
     return feeSat + this.enforcement().neededSat <= availableSat;
   }
@@ -307,8 +301,8 @@ export class FeeReserve {
 
   /** Refreshes the fee estimate, and raises or clears the alarm `fee_reserve_low`. */
   async update(): Promise<void> {
-    const { chain, channels, alarms, wallet } = this.#options;
-    if (this.neededSat() > 0n) {
+    const { chain, alarms, wallet } = this.#options;
+    if (this.#groups.count('needsReserve') > 0 || this.neededSat() > 0n) {
       // If the backend has no estimate, keep the previous value.
       const estimate = await chain.feeratePerKw(TARGET_BLOCKS).catch(() => this.#feeratePerKw / FEERATE_MULTIPLE);
       this.#feeratePerKw = Math.max(MIN_FEERATE_PER_KW, estimate * FEERATE_MULTIPLE);
@@ -328,11 +322,11 @@ export class FeeReserve {
     }
     // The alarm is always serious if the node has public channels. Such a node is expected to forward payments, and
     // cannot do so without a fee reserve.
-    const isMild = !isAtRisk && ![...channels.all()].some(({ data }) => data.announce);
+    const isMild = !isAtRisk && this.#groups.count('public') === 0;
     const effect = isMild
       ? `the node accepts at most ${formatSat(this.maxUnbackedSat)} at a time, and could lose a payment that stays in flight`
       : 'a force close may not confirm in time, and the node rejects HTLCs beyond channel.max_unbacked_sat';
-    const hasZeroFee = [...channels.all()].some(({ data }) => !formatRulesOf(data).hasFeerate);
+    const hasZeroFee = this.#groups.count('zeroFee') > 0;
     const more = hasZeroFee ? '; without UTXOs it cannot force close a channel with zero-fee commitments' : '';
     alarms.raise('fee_reserve_low', 'wallet', { message: `${warning}: ${effect}${more}`, isMild });
   }
@@ -383,15 +377,10 @@ export class FeeReserve {
    */
   #withPayment(amountMsat: Msat, htlcs: readonly HtlcAtStake[] = this.#atStake()): Enforcement[] {
     const [busiest] = this.#enforcement(htlcs).shares.keys();
-    const open = [...this.#options.channels.all()]
-      .filter(({ lifecycle }) => lifecycle === 'normal')
-      .map((each) => channelOutputs(each));
-    const [cheapest = UNKNOWN_CHANNEL] = open.toSorted((a, b) => (a.outputs?.max ?? 0) - (b.outputs?.max ?? 0));
-    return [cheapest, ...open.filter(({ channelIndex }) => channelIndex === busiest)].map((channel) =>
-      this.#enforcement([...htlcs, { amountMsat, channels: [channel] }]),
-    );
+    const [cheapest] = this.#groups.of('normal');
+    const tried = [cheapest === undefined ? UNKNOWN_CHANNEL : channelOutputs(cheapest)];
+    const busy = this.#options.channels.get(busiest ?? -1);
+    if (busy?.lifecycle === 'normal') tried.push(channelOutputs(busy));
+    return tried.map((channel) => this.#enforcement([...htlcs, { amountMsat, channels: [channel] }]));
   }
 }
-
-const bringsReserve = (data: LiveChannel['data']): boolean =>
-  totalSat(unconfirmedPart(data)?.outputs ?? []) >= RESERVE_PER_CHANNEL_SAT;

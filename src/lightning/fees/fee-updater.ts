@@ -8,8 +8,9 @@ import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { nameOf } from '../chain/onchain-resolver.ts';
-import type { ChannelManager } from '../channels/channel-manager.ts';
+import { ChannelRanking } from '../channels/channel-ranking.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import { DueChannels, type WatchedChannels } from './due-channels.ts';
 import {
   CLOSING_TARGET_BLOCKS,
   COMMITMENT_TARGET_BLOCKS,
@@ -25,9 +26,11 @@ import {
  */
 const PATIENCE_BLOCKS = 36;
 
+const paysFees = ({ data, lifecycle }: LiveChannel): boolean => namesClosingFee(data) && isForceable(lifecycle);
+
 export interface FeeUpdaterOptions {
   readonly chain: Pick<Chain, 'feeratePerKw' | 'floorFeeratePerKw'>;
-  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly channels: WatchedChannels;
   readonly dispatcher: Pick<Dispatcher, 'submit'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
 }
@@ -41,6 +44,8 @@ export interface FeeUpdaterOptions {
  */
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
+  readonly #due: DueChannels;
+  readonly #paid: ChannelRanking<'paid'>;
   readonly #alarms: RoundAlarms;
   /**
    * When a peer rejects our feerate, we wait before proposing the feerate again. This map holds the height at which
@@ -50,6 +55,11 @@ export class FeeUpdater {
 
   constructor(options: FeeUpdaterOptions) {
     this.#options = options;
+    this.#due = new DueChannels(options.channels);
+    this.#paid = new ChannelRanking(options.channels, (each) => ({
+      groups: paysFees(each) ? ['paid'] : [],
+      score: 0n,
+    }));
     this.#alarms = new RoundAlarms(options.alarms);
   }
 
@@ -58,13 +68,12 @@ export class FeeUpdater {
    * estimate, we raise a feerate only to keep up with the mempool minimum.
    */
   async update(height: number): Promise<void> {
-    const { chain, channels } = this.#options;
-    const paid = [...channels.all()].filter(({ data, lifecycle }) => namesClosingFee(data) && isForceable(lifecycle));
-    if (paid.length > 0) {
+    const { chain } = this.#options;
+    if (this.#paid.count('paid') > 0) {
       const commitment = await estimateFor(chain, COMMITMENT_TARGET_BLOCKS);
       const closing = await estimateFor(chain, CLOSING_TARGET_BLOCKS);
       const floor = await chain.floorFeeratePerKw();
-      for (const channel of paid) {
+      for (const channel of this.#due.take(commitment, closing, floor).filter(paysFees)) {
         const { data } = channel;
         if (data.isOpener && formatRulesOf(data).hasFeerate)
           this.#updateCommitment(channel, commitmentFeerateAt(commitment ?? data.feeratePerKw, floor), height);
@@ -85,6 +94,7 @@ export class FeeUpdater {
     const isWanted = !isNear(wanted, feeratePerKw);
     const isRefused = isWanted && refusedFeeratePerKw !== undefined && isNear(wanted, refusedFeeratePerKw);
     if (isRefused) {
+      this.#due.keep(index);
       const message = `channel ${nameOf(channel)}: the peer rejects ${perVbyte(refusedFeeratePerKw)} for its commitments, which stay at ${perVbyte(feeratePerKw)}`;
       this.#alarms.raise('feerate_refused', index, message);
     }
@@ -105,6 +115,7 @@ export class FeeUpdater {
     const wanted = Math.min(todays, Math.max(highestClosingFeerate(channel.data), isBegun ? feeratePerKw : 0));
     const isRefused = feeratePerKw === refusedFeeratePerKw;
     if (isRefused) {
+      this.#due.keep(index);
       this.#alarms.raise(
         'closing_fee_refused',
         index,
@@ -117,6 +128,7 @@ export class FeeUpdater {
   }
 
   #submit({ index: channelIndex }: LiveChannel, type: 'setFeerate' | 'closingFeerate', feeratePerKw: number): void {
+    this.#due.keep(channelIndex);
     this.#options.dispatcher.submit({ to: 'channel', channelIndex, event: { type, feeratePerKw } });
   }
 

@@ -12,6 +12,8 @@ import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 
 type Direction = 'offered' | 'received';
 
+export const hasHtlcs = ({ htlcs }: LiveChannel): boolean => htlcs.size > 0;
+
 /**
  * Returns true if an HTLC of this amount has an output in our commitment. The peer's dust limit does not matter, since
  * we need wallet funds only to claim HTLCs from our own commitment.
@@ -83,10 +85,13 @@ export function htlcsAtStake(channels: Pick<ChannelManager, 'get'>, accepted: re
  * Returns one entry per channel, with the total of its non-dust HTLCs. The totals include `asked`, the forwards that we
  * are about to offer.
  */
-export function allHtlcs(channels: Pick<ChannelManager, 'all' | 'get'>, asked: readonly OutgoingHtlc[]): HtlcAtStake[] {
+export function allHtlcs(
+  channels: Pick<ChannelManager, 'where' | 'get'>,
+  asked: readonly OutgoingHtlc[],
+): HtlcAtStake[] {
   const unoffered = unofferedByChannel(channels, asked);
   const all: HtlcAtStake[] = [];
-  for (const channel of channels.all()) {
+  for (const channel of new Set([...channels.where(hasHtlcs), ...unoffered.keys()])) {
     const added = unoffered.get(channel);
     const { offered, received, amountMsat } = countOutputs(channel);
     const count = offered + received + (added?.count ?? 0);

@@ -128,19 +128,22 @@ export class Sender {
     const mayPass = (nodeId: NodeId): boolean => !avoided.has(nodeId) && around.takesMessages(nodeId) === true;
     // Anybody can connect to the nodes that they suspect. Only the hidden one would answer over that connection.
     const isSafe = (peer: NodeId): boolean => hiddenBehind === undefined || peer === hiddenBehind || hasChannel(peer);
-    const all = around
-      .peers()
-      .filter((peer) => around.isConnected(peer) && isSafe(peer) && !(avoidsDirect && peer === target));
+    const mayBegin = (peer: NodeId): boolean =>
+      around.isConnected(peer) && around.acceptsOurs(peer) && isSafe(peer) && !(avoidsDirect && peer === target);
     const [high = 0, low = 0] = randomBytes(2);
     const from = (peers: readonly NodeId[]): NodeId[] | undefined => {
       if (hide || !peers.includes(target)) spend?.(SEARCH_WORK);
       return findWay({ graph, target, peers: new Set(peers), mayPass, hide, chance: high * 256 + low });
     };
-    const sure = all.filter((peer) => hasChannel(peer) || peer === target);
+    if (!hide && mayBegin(target)) return [];
     // An answer leaves by the peer that brought the message. The shortest way to a reply path may lead through its maker,
     // and lnd sends no message back where it came from.
-    const bringer = sure.includes(target) ? undefined : all.find((peer) => peer === hiddenBehind);
-    const hops = (bringer === undefined ? undefined : from([bringer])) ?? from(sure);
+    const back =
+      hiddenBehind !== undefined && !mayBegin(target) && mayBegin(hiddenBehind) ? from([hiddenBehind]) : undefined;
+    if (back !== undefined) return back;
+    const all = around.peers().filter(mayBegin);
+    const sure = all.filter((peer) => hasChannel(peer) || peer === target);
+    const hops = from(sure);
     const isGood = hops !== undefined && (!hide || hops.length > 0);
     const best = isGood || sure.length === all.length ? hops : from(all);
     // eclair demands a channel only for messages that it is to pass on, so a link to the target is a last resort.

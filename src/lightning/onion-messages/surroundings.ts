@@ -86,7 +86,11 @@ export class Surroundings {
       .list()
       .filter(({ nodeId, isConnected, isApart }) => !isApart && (isConnected || peers.isWanted(nodeId)))
       .map(({ nodeId }) => nodeId)
-      .filter((nodeId) => this.takesMessages(nodeId) === true && !this.demandsChannel(nodeId));
+      .filter((nodeId) => this.acceptsOurs(nodeId));
+  }
+
+  acceptsOurs(nodeId: NodeId): boolean {
+    return this.takesMessages(nodeId) === true && !this.demandsChannel(nodeId);
   }
 
   /** Returns the node that a hop's data names as the next one. */

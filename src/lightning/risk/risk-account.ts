@@ -38,14 +38,8 @@ import {
   type RiskLimits,
 } from './limits.ts';
 import { channelStakes, type Channels, type Stake, type Threat } from './stakes.ts';
-import {
-  isChosenFunding,
-  limitedBoundMsat,
-  partOfHtlc,
-  RISK_PARTS,
-  type Conditions,
-  type RiskPart,
-} from './threats.ts';
+import { riskSum, stakesByPeer, type RiskSum } from './sums.ts';
+import { isChosenFunding, limitedBoundMsat, mayBeAtRisk, partOfHtlc, type Conditions } from './threats.ts';
 
 const OVER_BUDGET = 'provider.unpaid_budget_sat has no room for more dust in a sold channel';
 const UNRELAYABLE = 'the chain backend cannot relay the zero-fee commitment of the channel';
@@ -187,11 +181,11 @@ export class RiskAccount {
     // limits.
     if (partOfHtlc(data, MAX_MSAT, this.#conditionsIfBacked()) === 'htlcs') return MAX_MSAT;
     const conditions = this.#conditions();
-    const stakes = this.#stakes(conditions);
+    const stakes = once(() => this.#stakes(conditions));
     const leftOf = (limit: RiskLimit, of?: NodeId): Msat =>
       limit.isDefault && isChosenFunding(data, conditions)
         ? MAX_MSAT
-        : toMsat(limit.maxSat) - countedMsat(stakes, limit, of);
+        : toMsat(limit.maxSat) - countedMsat(stakes(), limit, of);
     return minOf(leftOf(this.#limits.peer, peer), leftOf(this.#limits.node));
   }
 
@@ -214,7 +208,7 @@ export class RiskAccount {
     }
     if (amountMsat < dustLimitMsat(channel.data)) {
       const addedDust = dustByChannel(this.#parts.channels, added);
-      if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n))
+      if (!this.#parts.mayCarryDust(channel, ({ index }) => addedDust.get(index) ?? 0n, addedDust.keys()))
         return this.#refuse(amountMsat, OVER_BUDGET);
     }
     const unlistedMsat = sumOf(added.map((each) => each.amountMsat));
@@ -314,7 +308,7 @@ export class RiskAccount {
     if (reserve.hasHtlcOutputs) peerMsat += toMsat(limits.peer.maxUnbackedSat);
     let nodeMsat = peerMsat;
     const exempt = new Map<NodeId, Msat>();
-    for (const channel of channels.all()) {
+    for (const channel of channels.where(mayBeAtRisk)) {
       const { nodeId, data } = channel;
       const boundMsat = limitedBoundMsat(channel, conditions);
       if (boundMsat === 0n) continue;
@@ -371,39 +365,4 @@ export class RiskAccount {
     this.#refusedAtHeight = height;
     return false;
   }
-}
-
-export interface RiskSum {
-  readonly totalSat: Sat;
-  /** The exposure in each risk category, rounded up to whole satoshis. These amounts add up to `totalSat`. */
-  readonly partsSat: Readonly<Record<RiskPart, Sat>>;
-}
-
-/** Sums the exposure to one peer, or to all peers. */
-function riskSum(stakes: readonly Stake[], peer?: NodeId): RiskSum {
-  const sums = new Map<RiskPart | undefined, Msat>();
-  for (const { amountMsat, threats } of stakes) {
-    const own = peer === undefined ? threats : threats.filter((threat) => threat.peer === peer);
-    const part = RISK_PARTS.find((each) => own.some((threat) => threat.part === each));
-    sums.set(part, (sums.get(part) ?? 0n) + amountMsat);
-  }
-  const parts = RISK_PARTS.map((part) => [part, toSatCeil(sums.get(part) ?? 0n)] as const);
-  return {
-    totalSat: parts.reduce((totalSat, [, amountSat]) => totalSat + amountSat, 0n),
-    partsSat: Object.fromEntries(parts) as Record<RiskPart, Sat>,
-  };
-}
-
-/** Groups the amounts at risk by peer. A forward is listed under both its incoming and its outgoing peer. */
-function stakesByPeer(stakes: readonly Stake[]): Map<NodeId, Stake[]> {
-  const byPeer = new Map<NodeId, Stake[]>();
-  for (const stake of stakes) {
-    if (stake.amountMsat === 0n) continue;
-    for (const { peer } of stake.threats) {
-      const own = byPeer.get(peer);
-      if (own === undefined) byPeer.set(peer, [stake]);
-      else if (own.at(-1) !== stake) own.push(stake);
-    }
-  }
-  return byPeer;
 }

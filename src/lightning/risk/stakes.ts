@@ -6,7 +6,14 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import type { AcceptedHtlc } from '../payments/switch/accepted-htlcs.ts';
 import { htlcKey } from '../payments/switch/htlc-key.ts';
 import { dustLimitMsat } from './dust.ts';
-import { isBalanceAtRisk, isChosenFunding, partOfHtlc, type Conditions, type RiskPart } from './threats.ts';
+import {
+  isBalanceAtRisk,
+  isChosenFunding,
+  mayBeAtRisk,
+  partOfHtlc,
+  type Conditions,
+  type RiskPart,
+} from './threats.ts';
 
 /** A threat to our funds. `peer` is the node that could steal the funds, and `part` is the category of the risk. */
 export interface Threat {
@@ -29,7 +36,7 @@ export interface Stake {
   readonly threats: readonly Threat[];
 }
 
-export type Channels = Pick<ChannelManager, 'all' | 'get'>;
+export type Channels = Pick<ChannelManager, 'where' | 'get'>;
 
 const threatIn = ({ nodeId, index, data }: LiveChannel, part: RiskPart, conditions: Conditions): Threat => ({
   peer: nodeId,
@@ -57,7 +64,7 @@ export function channelStakes(channels: Channels, accepted: readonly AcceptedHtl
   const forwarded = new Set<string>();
   for (const { outgoing: { channelIndex, id } = {} } of accepted)
     if (channelIndex !== undefined && id !== undefined) forwarded.add(htlcKey({ channelIndex, id }));
-  for (const channel of channels.all()) {
+  for (const channel of channels.where(mayBeAtRisk)) {
     const { data, index, htlcs } = channel;
     const isUndoable = isBalanceAtRisk(data, conditions);
     if (htlcs.size === 0 && !isUndoable) continue;

@@ -2,7 +2,7 @@
 import { htlcSums } from '../../../machines/channel/commitments/balances.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { dependsOnPeer } from '../../../machines/channel/lifecycle.ts';
-import { minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/policy.ts';
+import { defaultPolicy, minimumDepthFor, type ChannelPolicy } from '../../../machines/channel/policy.ts';
 import { maxOf, type Msat } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { awaitsSplice } from '../channels/splicing/splice-exposure.ts';
@@ -68,6 +68,10 @@ function isFundingUnsafe(data: ChannelData, { height, policy }: Conditions): boo
  */
 export const isBalanceAtRisk = (data: ChannelData, conditions: Conditions): boolean =>
   isFundingUnsafe(data, conditions) && (!data.isOpener || (data.dualFunding ?? data.formerFundings) !== undefined);
+
+/** Returns false if the channel has no money at risk, whatever the conditions. Most of a hub's channels have none. */
+export const mayBeAtRisk = ({ data, htlcs }: LiveChannel): boolean =>
+  htlcs.size > 0 || isBalanceAtRisk(data, { height: -Infinity, policy: defaultPolicy, isUnbacked: () => false });
 
 /**
  * Returns true if the channel's funding transaction is unsafe (see `isFundingUnsafe`) and the node's owner has accepted

@@ -25,7 +25,7 @@ export interface TowerClientOptions {
   readonly logger: Logger;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   /** Read the channels only between turns. During a turn, they may contain changes that are not on disk yet. */
-  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known'>;
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'known' | 'watch'>;
   readonly dispatcher: Pick<Dispatcher, 'submit'>;
   /**
    * Recognizes our own scripts. Here, `owns` returns true for cold storage addresses as well as for the wallet's

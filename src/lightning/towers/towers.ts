@@ -101,7 +101,7 @@ export class Towers {
   /** Must be called after a change to the channel has been committed to disk. */
   changed(channel: LiveChannel): void {
     for (const { link } of this.#linked.values()) link.changed(channel);
-    if (channel.isEnded) this.revoked.tidy();
+    if (channel.isEnded) this.revoked.tidy([channel.index]);
   }
 
   list(): TowerStanding[] {

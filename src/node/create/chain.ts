@@ -46,8 +46,16 @@ export function createChain(
       events.publish(alarmEvent(alarm, isRaised, channel, clock.now()));
     },
   });
-  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT } = options;
-  const reserve = new FeeReserve({ channels, accepted, wallet: () => wallet, chain, alarms, maxUnbackedSat });
+  const { maxUnbackedSat = DEFAULT_MAX_UNBACKED_SAT, minReserveSat } = options;
+  const reserve = new FeeReserve({
+    channels,
+    accepted,
+    wallet: () => wallet,
+    chain,
+    alarms,
+    maxUnbackedSat,
+    minReserveSat,
+  });
   const wallet: Wallet = new Wallet({
     database,
     signer: signer.onchain,

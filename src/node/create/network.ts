@@ -162,6 +162,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     accepter: new ChannelAccepter({
       ...opening,
       isJit: earlier.isJit,
+      maxUnfunded: options.maxUnfunded,
       fundsTogether: (nodeId) => peers.fundsTogether(nodeId),
       zeroFeeRefusal: (nodeId) =>
         zeroFeeRefusal(options, { isOwnLsp: earlier.isOwnLsp, couldCloseAnother, peerLog: log }, nodeId),

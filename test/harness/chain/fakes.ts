@@ -1,4 +1,3 @@
-/** Small stand-ins for tests of one part that watches the chain. Nothing here is signed or valid on a chain. */
 import { Transaction } from 'bitcoinjs-lib';
 import { fundingScript, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -6,6 +5,8 @@ import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import { Alarms } from '../../../src/common/alarms/alarms.ts';
 import type { Logger } from '../../../src/common/logging.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
+/** Small stand-ins for tests of one part that watches the chain. Nothing here is signed or valid on a chain. */
+import { channelLookups } from '../channel-lookups.ts';
 
 /** Stands for a value of which a test needs only these members. */
 export const fake = <T>(members: object): T => members as T;
@@ -123,6 +124,7 @@ export function fakeChannel(data: object = {}, members: object = {}): LiveChanne
 
 export const channelsOf = (all: readonly LiveChannel[]) => ({
   all: () => all,
+  ...channelLookups(() => all),
   get: (index: number) => all.find((channel) => channel.index === index),
 });
 

@@ -254,6 +254,8 @@ export class FakeNode {
       mayForward: () => true,
       slots: () => 483,
       freeMsat: () => 1_000_000_000n,
+      inboundCandidates: (fits) =>
+        [...this.channels.ends.values()].map(ownChannel).filter((each) => !each.isDisabled && fits(each)),
       channelsInto: (nodeId) => channelsInto(this.net.graph, nodeId),
       channels: () => [...this.channels.ends.values()].map(ownChannel),
       channelUpdate: (index, shortChannelId) => {

@@ -28,6 +28,7 @@ export interface ChannelAccepterOptions {
   /** Returns a new wallet script that will receive our balance in a mutual close. */
   readonly newScript: () => Uint8Array;
   readonly newAlias: () => bigint;
+  readonly maxUnfunded?: Readonly<typeof MAX_UNFUNDED> | undefined;
   /** The peers from which we accept zero-conf channels. */
   readonly zeroConfPeers: readonly NodeId[];
   /**
@@ -47,14 +48,13 @@ export interface ChannelAccepterOptions {
 }
 
 /**
- * Limits on the number of unconfirmed inbound channels, per peer and in total. The total limit does not apply to a peer
+ * The default limits on the number of unconfirmed inbound channels, per peer and in total. The total limit does not apply to a peer
  * that already has a confirmed channel with us.
  *
  * We need limits because we must remember each unconfirmed channel for two weeks. Opening such a channel costs the peer
  * nothing, since the funding transaction does not have to exist.
  */
-const MAX_UNFUNDED_PER_PEER = 4;
-const MAX_UNFUNDED = 100;
+const MAX_UNFUNDED = { perPeer: 4, total: 100 };
 
 const OVER_RISK =
   'the accepter has too much money at risk for a zero-conf channel: try again later, or open an ordinary channel';
@@ -168,11 +168,11 @@ export class ChannelAccepter {
     // Reject the all-zero id, because an `error` with that id would refer to all channels (BOLT 1).
     if (equals(temporaryChannelId, ALL_CHANNELS)) return 'expected a temporary_channel_id other than zero';
     const theirs = this.#options.channels.ofPeer(nodeId);
-    if (!hasRoom(theirs, MAX_UNFUNDED_PER_PEER, turn))
-      return `at most ${MAX_UNFUNDED_PER_PEER} channels may be pending at once`;
+    const { perPeer, total } = this.#options.maxUnfunded ?? MAX_UNFUNDED;
+    if (!hasRoom(theirs, perPeer, turn)) return `at most ${perPeer} channels may be pending at once`;
     if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
     const all = [...this.#options.channels.all()];
-    return hasRoom(all, MAX_UNFUNDED, turn) ? undefined : 'too many pending channels: try again later';
+    return hasRoom(all, total, turn) ? undefined : 'too many pending channels: try again later';
   }
 }
 

@@ -3,6 +3,7 @@
  * paths provide.
  */
 import { minOf, sumOf, type Msat, type NodeId } from '../../../../protocols/units.ts';
+import { isInGossip } from '../receiving/route-hints.ts';
 import type { ChannelDirectory, InboundChannel, OwnChannel } from '../switch/directory.ts';
 
 /** The channels of one blinded path, in order from the introduction node to our own node. */
@@ -33,7 +34,7 @@ export interface PathRequest {
  */
 export type Hiding = 'required' | 'wanted' | 'useless';
 
-type Directory = Pick<ChannelDirectory, 'channels' | 'channelsInto' | 'hasRouteBlinding'>;
+type Directory = Pick<ChannelDirectory, 'inboundCandidates' | 'channelsInto' | 'hasRouteBlinding'>;
 
 interface LastHop {
   readonly channel: InboundChannel;
@@ -73,14 +74,11 @@ export function chooseInboundRoutes(directory: Directory, request: PathRequest):
   // If we have no announced channel, avoid a path that starts at this node. Only our direct peers could reach such a
   // path. An lnd payer that is not our peer would be unable to pay at all, because lnd ignores all other paths when one
   // path starts at the payee.
-  const isUnreachable = ![...directory.channels()].some((own) => isInGossip(own) && !own.isDisabled);
+  const isUnreachable = !directory.inboundCandidates(() => true).some(isInGossip);
   if (hiding === 'wanted' && isUnreachable && all.length > 0)
     return routesOver(directory, all.slice(0, MAX_PATHS), request);
   return [{ channels: [], receivableMsat: undefined }, ...routesOver(directory, unannounced, request)];
 }
-
-/** Returns whether gossip shows the channel as usable for payments to us. */
-const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
 
 /**
  * Returns the inbound liquidity of our announced channels. This is the most that we can receive over a blinded path
@@ -126,12 +124,13 @@ function routesOver(directory: Directory, lastHops: readonly LastHop[], request:
  * Within each group, the channel with the most inbound liquidity comes first.
  */
 function lastHops(directory: Directory, amountMsat: Msat | undefined): LastHop[] {
-  const all = [...directory.channels()].flatMap((own): LastHop[] => {
-    const { peer, inbound, inboundLimits, isDisabled } = own;
-    if (isDisabled || inbound === undefined || inboundLimits === undefined) return [];
+  const asLastHop = (own: OwnChannel): LastHop[] => {
+    const { peer, inbound, inboundLimits } = own;
+    if (inbound === undefined || inboundLimits === undefined) return [];
     const channel = { from: peer, ...inbound, ...inboundLimits };
     return isFit(channel, PEER_LIMITS, amountMsat) && directory.hasRouteBlinding(peer) ? [{ own, channel }] : [];
-  });
+  };
+  const all = directory.inboundCandidates((own) => asLastHop(own).length > 0, amountMsat).flatMap(asLastHop);
   const liquid = all.filter(({ own, channel }) => own.receivableMsat > channel.htlcMinimumMsat);
   return (liquid.length > 0 ? liquid : all).sort(
     ({ own: a }, { own: b }) => Number(b.isUsable) - Number(a.isUsable) || Number(b.receivableMsat - a.receivableMsat),

@@ -9,8 +9,11 @@ import type { ChannelDirectory, OwnChannel } from '../switch/directory.ts';
  */
 const MAX_ROUTE_HINTS = 4;
 
+/** Returns whether gossip shows the channel as usable for payments to us. */
+export const isInGossip = (own: OwnChannel): boolean => own.isAnnounced && own.isDisabledByPeer !== true;
+
 export function routeHints(directory: ChannelDirectory): RouteHint[] {
-  const open = [...directory.channels()].filter(({ isDisabled, inbound }) => !isDisabled && inbound !== undefined);
+  const open = directory.inboundCandidates((own) => isInGossip(own) || own.inbound !== undefined);
   const unannounced = open.filter(({ isAnnounced }) => !isAnnounced);
   // Also add hints for announced channels that the peer has disabled in gossip. After a reconnect, lnd forwards over a
   // channel immediately, but takes about 20 minutes to re-enable the channel in gossip.

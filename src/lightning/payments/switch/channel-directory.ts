@@ -6,6 +6,7 @@ import { lossOf } from '../../../../machines/channel/resolution/lost-htlcs.ts';
 import { breaksPeerReserve, receivableMsat } from '../../../../machines/channel/splice/peer-reserve.ts';
 import { exceedsDustExposure } from '../../../../machines/channel/updates/dust.ts';
 import { isNearExposureLimit } from '../../../../machines/channel/updates/fee-exposure.ts';
+import { once } from '../../../../protocols/once.ts';
 import { toMsat, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
@@ -14,6 +15,7 @@ import type { ChannelUpdates } from '../../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
 import type { RiskAccount } from '../../risk/risk-account.ts';
 import { channelsInto, type ChannelGraph } from '../../routing/graph/channel-graph.ts';
+import { inboundCandidates } from '../receiving/inbound-candidates.ts';
 import type { ChannelDirectory, OwnChannel } from './directory.ts';
 
 export interface DirectoryOptions {
@@ -91,7 +93,9 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       .ofPeer(peer)
       .filter(({ takesPayments }) => takesPayments)
       .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
+  const candidates = once(() => inboundCandidates(channels, options.graph, (channel) => view(channel)[0]));
   return {
+    inboundCandidates: (fits, amountMsat) => candidates()(fits, amountMsat),
     blockHeight,
     isChainOld,
     currentHeight: options.currentHeight,

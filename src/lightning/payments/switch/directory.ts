@@ -77,6 +77,11 @@ export interface ChannelDirectory {
   /** Returns the announced channels that can currently carry payments to the given node. */
   channelsInto(nodeId: NodeId): InboundChannel[];
   channels(): Iterable<OwnChannel>;
+  /**
+   * Returns the few channels that are worth naming in an invoice: of each kind, those with the most inbound liquidity
+   * that pass `fits`. If `amountMsat` takes more channels, the result has more. Disabled channels are left out.
+   */
+  inboundCandidates(fits: (channel: OwnChannel) => boolean, amountMsat?: Msat): OwnChannel[];
   /** Returns the peer of a channel, unless the channel is closed. */
   peerOf(channelIndex: number): NodeId | undefined;
   /**

@@ -26,7 +26,7 @@ import type { LinkStatus, TowerClient } from '../tower-client.ts';
 import type { TowerCheck } from '../tower-store.ts';
 import { drillCommitment, drillFailure, LAG_BLOCKS } from './drill.ts';
 import { addStandings, helloOf, nodeKeyOf } from './handshake.ts';
-import { isWatchable, TowerKnowledge, type Batch } from './tower-knowledge.ts';
+import { TowerKnowledge, type Batch } from './tower-knowledge.ts';
 
 const NOT_OWN =
   'this tower URI is for third-party watchtower clients: add it without --own, or get an owner URI with `runnel tower invite --own`';
@@ -221,19 +221,14 @@ export class OwnTowerClient implements TowerClient {
     const lag =
       height < blockHeight() - LAG_BLOCKS ? `it is at block ${height}, and this node at ${blockHeight()}` : undefined;
     this.#covered = { atMs: clock.now(), lag };
-    this.#send({ type: 'covered', hasRevocation: this.#toDrill().length > 0 });
+    this.#send({ type: 'covered', hasRevocation: this.#knowledge.punishable().next().done !== true });
     if (this.#knowledge.lacksAny) this.#send({ type: 'changed' });
-  }
-
-  #toDrill(): LiveChannel[] {
-    const all = [...this.#options.channels.all()];
-    return all.filter((channel) => this.#knowledge.revocationsOf(channel) > 0 && isWatchable(channel.data));
   }
 
   async #runDrill(): Promise<TowerCheck> {
     const { clock, store, tower, logger } = this.#options;
     const attempt = this.#attempt;
-    const channels = this.#toDrill();
+    const channels = [...this.#knowledge.punishable()];
     let failure: string | undefined;
     for (const channel of channels) failure ??= await this.#drillOne(attempt, channel).catch(messageOf);
     const isBroken = this.#attempt !== attempt;

@@ -59,6 +59,8 @@ export class TowerKnowledge {
    * secrets to punish a breach, even after we consider the channel closed.
    */
   #ahead = new Set<number>();
+  /** The channels for which the tower may need a message. See `#unsettled`. */
+  #changed: Set<number> | undefined;
 
   constructor(options: KnowledgeOptions) {
     this.#options = options;
@@ -82,6 +84,8 @@ export class TowerKnowledge {
       else if (standing.isOpen) unknown.push(standing.funding);
     }
     for (const index of this.#ahead) this.#known.delete(index);
+    for (const { index } of channels.all()) this.#changed?.add(index);
+    for (const index of this.#known.keys()) this.#changed?.add(index);
     const agreed = [...channels.all()].filter((each) => this.#known.has(each.index) && !this.lacks(each));
     return { outdated: [...this.#ahead].flatMap((index) => channels.get(index) ?? []), agreed, unknown };
   }
@@ -93,7 +97,11 @@ export class TowerKnowledge {
 
   get lacksAny(): boolean {
     const { channels } = this.#options;
-    return this.#needless().length > 0 || [...channels.all()].some((channel) => this.lacks(channel));
+    const unsettled = this.#unsettled();
+    return (
+      this.#needless(unsettled).length > 0 ||
+      unsettled.flatMap((index) => channels.get(index) ?? []).some((channel) => this.lacks(channel))
+    );
   }
 
   /**
@@ -107,15 +115,24 @@ export class TowerKnowledge {
     return counts.length === 0 ? 0 : Math.min(...counts);
   }
 
+  /** Yields the channels in which the tower could punish a breach. */
+  *punishable(): Generator<LiveChannel, void> {
+    for (const index of this.#known.keys()) {
+      const channel = this.#options.channels.get(index);
+      if (channel !== undefined && this.revocationsOf(channel) > 0 && isWatchable(channel.data)) yield channel;
+    }
+  }
+
   /**
    * Builds the messages that bring the tower up to date. Must be called between turns, so that we send only data that
    * is already committed to the database.
    */
   batch(): Batch {
-    const needless = this.#needless();
+    const unsettled = this.#unsettled();
+    const needless = this.#needless(unsettled);
     const messages = needless.map(([, funding]): OwnMessage => ({ type: 'forget', funding }));
     const covers: [number, ChannelCover][] = [];
-    for (const channel of this.#options.channels.all()) {
+    for (const channel of unsettled.flatMap((index) => this.#options.channels.get(index) ?? [])) {
       const { index, data } = channel;
       for (const funding of this.#lacking(channel)) {
         const known = this.#find(index, funding);
@@ -128,6 +145,7 @@ export class TowerKnowledge {
     return {
       messages: [...messages, ...coverMessages(covers.map(([, cover]) => cover))],
       confirm: () => {
+        for (const index of unsettled) this.#changed?.add(index);
         for (const [index, funding] of needless) this.#drop(index, funding);
         for (const [index, cover] of covers) this.#note(index, cover);
       },
@@ -153,6 +171,24 @@ export class TowerKnowledge {
     return this.#known.get(index)?.map(({ funding }) => funding) ?? [];
   }
 
+  /**
+   * Returns the indexes of the channels for which the tower needs a message, or will once a splice is deep enough. Any
+   * other channel is not examined again until it changes, so a payment costs the same with any number of channels.
+   */
+  #unsettled(): number[] {
+    const { channels } = this.#options;
+    if (this.#changed === undefined) {
+      this.#changed = channels.watch();
+      for (const index of this.#known.keys()) this.#changed.add(index);
+    }
+    for (const index of this.#changed) {
+      const channel = channels.get(index);
+      const isDue = channel !== undefined && (this.lacks(channel) || this.#fundingOutputsOf(channel).length > 1);
+      if (!isDue && this.#needless([index]).length === 0) this.#changed.delete(index);
+    }
+    return [...this.#changed].sort((a, b) => a - b);
+  }
+
   #lacking(channel: LiveChannel): Funding[] {
     const { index, data } = channel;
     if (this.#ahead.has(index)) return [];
@@ -163,8 +199,9 @@ export class TowerKnowledge {
   }
 
   /** Returns the funding outputs that the tower may forget, each with the index of its channel. */
-  #needless(): [number, Funding][] {
-    return [...this.#known].flatMap(([index, known]) => {
+  #needless(indexes: readonly number[]): [number, Funding][] {
+    return indexes.flatMap((index) => {
+      const known = this.#known.get(index) ?? [];
       const channel = this.#options.channels.get(index);
       const wanted = channel === undefined ? [] : this.#fundingOutputsOf(channel);
       return known

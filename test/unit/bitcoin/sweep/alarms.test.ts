@@ -35,13 +35,13 @@ describe('alarms', () => {
 
   it('are of a bounded number', () => {
     const { alarms } = fresh();
-    for (let i = 0; i < 2_000; i++) alarms.raise('broadcast_rejected', `${i}`, { message: 'refused' });
-    expect(alarms.list()).toHaveLength(1_000);
+    for (let i = 0; i < 11_000; i++) alarms.raise('broadcast_rejected', `${i}`, { message: 'refused' });
+    expect(alarms.list()).toHaveLength(10_000);
   });
 
   it('of one code leave room for those of others, and for their own once one has ended', () => {
     const { alarms } = fresh();
-    for (let i = 0; i < 2_000; i++) alarms.raise('channel_jammed', `${i}`, { message: 'jammed' });
+    for (let i = 0; i < 11_000; i++) alarms.raise('channel_jammed', `${i}`, { message: 'jammed' });
     alarms.raise('money_lost', 'forward', { message: 'lost' });
     alarms.clear('channel_jammed', '0');
     for (const key of ['next', 'one too many']) alarms.raise('channel_jammed', key, { message: 'jammed' });

@@ -324,6 +324,16 @@ describe('the restore from peer storage', () => {
     expect([states(), scans.length]).toEqual([['failed', 'done', 'done', 'scanning'], 3]);
   });
 
+  it('needs no rescan for backups that a larger one covers', async () => {
+    const { take, scans, states } = setUp();
+    const more = [6, 7, 8].map((index) => backupChannel('alice', index));
+    await take('a');
+    for (const count of [1, 2, 3]) await take(`b${count}`, { ...content, channels: more.slice(0, count) });
+    await scans[0].reach(500);
+    await scans[1].reach(500);
+    expect([states(), scans.length]).toEqual([['done', 'done', 'done', 'done'], 2]);
+  });
+
   it('ends without an alarm when the node stops, and goes on after the next start', async () => {
     const { take, scans, restorer, alarms, options } = setUp();
     await take();

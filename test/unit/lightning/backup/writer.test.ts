@@ -108,6 +108,20 @@ describe('the backup is written', () => {
     expect(turn()).toBe(0);
   });
 
+  it('five times for a burst of new addresses, and with the next block for the rest', () => {
+    const { channels, turn, content, addresses, writer } = setUp();
+    channels.push(new FakeChannel(0));
+    writer.start(() => true);
+    const writes = [1, 2, 3, 4, 5, 6, 7].map((port) => {
+      addresses[0] = `/ip4/5.6.7.8/tcp/${port}`;
+      writer.notePeer(bob);
+      return turn();
+    });
+    addresses.push('/ip4/9.9.9.9/tcp/9735');
+    writer.retry();
+    expect([writes.join(''), content().channels[0]?.addresses]).toEqual(['1111100', addresses]);
+  });
+
   it('from the first block that can matter: the wallet’s first, or that of the oldest channel', () => {
     const { channels, content, writer } = setUp();
     writer.start(() => true);

@@ -295,7 +295,10 @@ describe('the alarm about the fee reserve', () => {
     [{ announce: true }, false, /max_unbacked_sat$/],
     [ZERO_FEE, true, /zero-fee commitments$/],
   ])('says what each kind of channel risks, until a deposit ends it (%#)', async (data, isMild, words) => {
-    const { reserve, alarms, world, codes } = reserveOf([fakeChannel(), fakeChannel(data)], 19_999n);
+    const { reserve, alarms, world, codes } = reserveOf(
+      [fakeChannel({ channelIndex: 2 }, { index: 2 }), fakeChannel(data)],
+      19_999n,
+    );
     await reserve.update();
     expect(alarms.list().map((alarm) => [alarm.isMild === true, alarm.message])).toEqual([
       [isMild, expect.stringMatching(words)],

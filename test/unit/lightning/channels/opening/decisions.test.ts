@@ -90,6 +90,8 @@ describe("a peer's open_channel", () => {
   const dual = { type: 'open_channel2' };
   it.each<Fake[]>([
     ['ordinary', {}, {}],
+    ['at most 0 channels', {}, { maxUnfunded: { perPeer: 0, total: 1 } }],
+    ['too many pending', {}, { maxUnfunded: { perPeer: 1, total: 0 } }],
     ['ordinary', {}, { zeroConfPeers: [peer] }],
     ['ordinary', {}, { ...trusted, hasRoom: false }],
     ['ordinary', dual, { ...trusted, ...jit }],

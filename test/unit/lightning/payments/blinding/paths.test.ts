@@ -44,6 +44,7 @@ function make({ own, graph = {}, withoutBlinding = [] }: World, request: Invoice
         inboundLimits: { htlcMinimumMsat, htlcMaximumMsat },
         ...channel,
       })),
+    inboundCandidates: (fits) => [...directory.channels!()].filter((each) => !each.isDisabled && fits(each)),
     channelsInto: (nodeId) =>
       Object.entries(graph).flatMap(([ends, channel], index) => {
         const [from = '', to = ''] = ends.split('>').map(idOf);

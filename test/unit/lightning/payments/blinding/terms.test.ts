@@ -27,7 +27,11 @@ function chosen(channels: Fake[], { into, ...wish }: Fake = {}) {
       shortChannelId: 5n,
       ...each,
     }));
-  const directory = fake({ channels: () => channels, hasRouteBlinding: () => true, channelsInto });
+  const directory = fake({
+    inboundCandidates: (fits) => channels.filter((each) => !each.isDisabled && fits(each)),
+    hasRouteBlinding: () => true,
+    channelsInto,
+  });
   return chooseInboundRoutes(directory, { self: 'self', amountMsat: 1_000n, hiding: 'wanted', ...wish }).map(
     (each) => each.channels.map(({ from }) => from).join('>') || 'self',
   );
