@@ -1,3 +1,5 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
+
 import { Transaction } from 'bitcoinjs-lib';
 import { pino } from 'pino';
 import { onTestFinished } from 'vitest';
@@ -9,7 +11,6 @@ import { openDatabase } from '../../../src/adapters/sqlite/sqlite-database.ts';
 import { Seeded } from '../../../src/devnet/testing/seeded.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../src/devnet/testing/virtual-clock.ts';
-// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { channelLookups } from '../channel-lookups.ts';
 /** The surroundings of a watchtower client, without a node: real channel data, and connections that a test answers. */
 import { addHtlc, ChannelPair, reachNormal, REGTEST_CHAIN_HASH } from '../channel/pair.ts';
