@@ -8,6 +8,7 @@ import { build, type Plugin } from 'esbuild';
 import { programSources } from '../src/devnet/cluster/programs.ts';
 import { bitcoreInterpreter } from './bundling/bitcore-interpreter.ts';
 import { recordInputs } from './bundling/bundled-packages.ts';
+import { keyChecks } from './bundling/key-checks.ts';
 import { lazyHttp } from './bundling/lazy-http.ts';
 import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
@@ -91,7 +92,7 @@ async function bundle(sources: Readonly<Record<string, string>>): Promise<string
     minifyWhitespace: true,
     lineLimit: 120,
     legalComments: 'none',
-    plugins: [ownUrls, sharedErrors, leftOut, oneCopy, bitcoreInterpreter, lazyHttp],
+    plugins: [ownUrls, sharedErrors, leftOut, oneCopy, keyChecks, bitcoreInterpreter, lazyHttp],
     metafile: true,
     logLevel: 'warning',
   });

@@ -38,6 +38,7 @@ import { FIXED } from '../lightning/rates/rate.ts';
 import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
 import { ConfigError, type Config } from './config/config.ts';
+import { networkLimitsOf } from './config/connection-settings.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { dialableOf, discoveryOf } from './discovery.ts';
@@ -115,7 +116,7 @@ async function startWith(
       announce: config.announce,
       bootstrap: config.bootstrap,
       relay: config.relay,
-      limits: { relayBytesPerSecond: config.relay.bytesPerSecond },
+      limits: networkLimitsOf(config),
       chainHash,
     });
     const { lightning } = config;
@@ -132,7 +133,7 @@ async function startWith(
           const hasChannel = node.channels.ofPeer(nodeId).some(({ isFunded }) => isFunded);
           return dialableOf(config, dialer, announcedAddresses(node.gossip.store, nodeId), hasChannel);
         },
-        limits: { gossipFlushMs: lightning.gossipFlushMs },
+        limits: { ...networkLimitsOf(config), gossipFlushMs: lightning.gossipFlushMs },
       }),
     );
     const events = lent?.events ?? loggedEvents(logger);

@@ -30,7 +30,8 @@ import {
 } from '../../api/setting-values.ts';
 import { featureSettings } from '../../features/all/contract.ts';
 import { defaultJournalLimits } from '../../lightning/channels/journal.ts';
-import { DEFAULT_RELAY_COUNT, defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { defaultNetworkLimits } from '../../lightning/network/limits.ts';
+import { connectionSettings, relaySettings } from './connection-settings.ts';
 import { postgresSettings } from './postgres-settings.ts';
 import { publicSettings } from './public-settings.ts';
 import { rateSettings } from './rate-settings.ts';
@@ -69,7 +70,7 @@ export const configSchema = z.strictObject({
     .describe('Mesh addresses to announce to other nodes (default: the addresses listened on)'),
   bootstrap: list(peer, 256, `<node id>@${MESH_EXAMPLE}`)
     .default([])
-    .describe('Mesh peers to connect to first: <node id>@<multiaddr>'),
+    .describe('Mesh peers to stay connected to, for the graph and for finding other nodes: <node id>@<multiaddr>'),
   detoursFile: file
     .optional()
     .describe("For test clusters: file that redirects this node's peer connections through a proxy"),
@@ -100,28 +101,8 @@ export const configSchema = z.strictObject({
     })
     .describe('Lightning peers'),
   tor: torSettings,
-  relay: z
-    .strictObject({
-      disabled: toggle.describe(
-        'Do not relay connections (default: relay on request for peers that have a confirmed channel)',
-      ),
-      for: list(nodeId, defaultNetworkLimits.maxReservations, '<node id>')
-        .default([])
-        .describe('Node ids of additional peers that may use this node as a relay without a channel'),
-      bytesPerSecond: integer(100_000, 10_000_000_000)
-        .default(defaultNetworkLimits.relayBytesPerSecond)
-        .describe('Maximum bytes per second that this node relays; a single peer may use half of this'),
-      count: integer(0, 4)
-        .default(DEFAULT_RELAY_COUNT)
-        .describe('Number of relays to use while this node has no public address; 0 uses none'),
-      via: list(peer, 4, `<node id>@${MESH_EXAMPLE}`)
-        .default([])
-        .describe(
-          'Relays to use even if they are in a private network or this node seems publicly reachable: <node ' +
-            'id>@<multiaddr>',
-        ),
-    })
-    .describe('Relays for nodes behind a NAT'),
+  connections: connectionSettings,
+  relay: relaySettings,
   legacyClose: toggle.describe(
     'Do not offer option_simple_close: cooperative closes use closing_signed, and the channel opener pays the fee',
   ),

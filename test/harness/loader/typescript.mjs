@@ -8,7 +8,15 @@ import { transform, version } from 'esbuild';
 const cache = join(import.meta.dirname, '../../../node_modules/.cache/typescript');
 mkdirSync(cache, { recursive: true });
 
+/** libp2p gets the key checks that it has in the bundled programs. */
+async function withKeyChecks(loading) {
+  const checks = JSON.stringify(new URL('../../../src/adapters/libp2p/patches/key-checks.ts', import.meta.url));
+  const loaded = await loading;
+  return { ...loaded, source: String(loaded.source).replace('"./utils.js"', checks) };
+}
+
 export async function load(url, context, nextLoad) {
+  if (url.endsWith('/@libp2p/crypto/dist/src/keys/secp256k1/secp256k1.js')) return withKeyChecks(nextLoad(url, context));
   if (!/^file:[^?]*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
   const path = fileURLToPath(url);
   const text = readFileSync(path, 'utf8');

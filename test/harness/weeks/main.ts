@@ -14,7 +14,9 @@ const realMinutes = parseArgs({ options: { 'real-minutes': { type: 'string' } } 
 const isReal = realMinutes !== undefined;
 const dayMs = isReal ? (Number(realMinutes) * 60_000) / DAYS : 24 * 60 * 60_000;
 // A refresh of all nodes takes some 400 handshakes, which is too costly for each leap.
-const world = isReal ? new World(realTime(), {}) : new World(acceleratedTime(), { dhtRefreshMs: 5 * dayMs });
+const world = isReal ? new World(realTime(), {}) : new World(acceleratedTime(), { dhtRefreshMs: 7 * dayMs });
+// libp2p makes errors for every stream that it closes, and mapping their stack traces is slow.
+process.setSourceMapsEnabled(false);
 const members = Array.from({ length: NODES + 3 }, (_, index) => new Member(world, `n${index}`));
 const n = (index: number): Member => members[index]!;
 const channels: Member[][] = [];

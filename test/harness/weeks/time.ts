@@ -28,6 +28,11 @@ class Timer {
     this.refresh();
   }
 
+  /** libp2p's queues and locks wait a millisecond between two jobs, which is part of their work. */
+  get isShort(): boolean {
+    return this.#delayMs <= 1;
+  }
+
   refresh(): void {
     this.close();
     this.dueMs = Date.now() + this.#delayMs;
@@ -65,6 +70,8 @@ function replaceTimers(isReal: boolean): void {
   });
 }
 
+const isBusy = (): boolean => process.getActiveResourcesInfo().some((name) => /Immediate|Req|ConnectWrap/.test(name));
+
 /** Only counts the timers. */
 export function realTime(): Time {
   replaceTimers(true);
@@ -93,13 +100,12 @@ export function acceleratedTime(): Time {
     return emit.apply(this, parameters);
   });
   const rest = async (): Promise<void> => {
-    for (quietRounds = 0; quietRounds < 4; quietRounds++) {
-      await (quietRounds < 3 ? nextRound() : sleep(1));
-      if (quietRounds < 3) continue;
-      const due = [...timers].filter(({ dueMs }) => dueMs <= nowMs).sort((a, b) => a.dueMs - b.dueMs);
-      for (const timer of due) timer.fire();
-      const isBusy = process.getActiveResourcesInfo().some((name) => /Immediate|Req|ConnectWrap/.test(name));
-      if (due.length > 0 || isBusy) quietRounds = 0;
+    for (quietRounds = 0; quietRounds < 3; quietRounds++) {
+      await (quietRounds < 2 ? nextRound() : sleep(1));
+      if (quietRounds === 0) continue;
+      const due = [...timers].filter(({ dueMs, isShort }) => isShort || dueMs <= nowMs);
+      for (const timer of due.sort((a, b) => a.dueMs - b.dueMs)) timer.fire();
+      if (due.length > 0 || isBusy()) quietRounds = -1;
     }
   };
   return {
