@@ -154,7 +154,7 @@ function channelChanged(
     parts.dispatcher.submit({ to: 'channel', channelIndex: channel.index, event: { type: 'giveAlias', alias } });
   }
   if (channel.isEnded) {
-    updates.prune();
+    updates.forget(channel);
     releasePeer(parts, nodeId);
   }
   for (const event of parts.channelEvents.of(channel, before, htlcs, clock.now())) events.publish(event);
@@ -363,7 +363,7 @@ const both = (one: Promise<void> | undefined, other: Promise<void> | undefined):
  */
 function keepsMisbehavingPeer({ gossip, channels, peerLog }: NodeParts, nodeId: NodeId): boolean {
   gossip.peerDistrusted(nodeId);
-  const isKept = [...channels.all()].some(({ data }) => hexOf(data.remoteNodeId) === nodeId);
+  const isKept = channels.ofPeer(nodeId).length > 0;
   if (!isKept) peerLog(nodeId)?.warn({ nodeId }, 'closing the connection to a peer that sent forged gossip');
   return isKept;
 }

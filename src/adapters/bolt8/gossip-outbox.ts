@@ -2,6 +2,7 @@ import { equals } from 'uint8arrays/equals';
 import { isGossip, type Gossip } from '../../../protocols/gossip/gossip-message.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { MessageOf } from '../../../protocols/wire/messages.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { GossipNews, Introduction } from '../../lightning/network/network.ts';
 
 /** The number of messages that may wait for one peer. The peer gets the others when it asks. */
@@ -124,7 +125,7 @@ export class GossipOutbox {
 
 const updateSubject = (shortChannelId: bigint, direction: number): string => `update ${shortChannelId} ${direction}`;
 
-function subjectOf({ message }: Gossip): string {
+const subjectOf = memoized(({ message }: Gossip): string => {
   switch (message.type) {
     case 'channel_announcement':
       return `channel ${message.shortChannelId}`;
@@ -133,4 +134,4 @@ function subjectOf({ message }: Gossip): string {
     case 'node_announcement':
       return `node ${hexOf(message.nodeId)}`;
   }
-}
+});

@@ -4,6 +4,7 @@ import { decodeGossip, isBroadcast } from '../../../protocols/gossip/gossip-mess
 import { isReadable } from '../../../protocols/gossip/readable.ts';
 import { ALL_CHANNELS } from '../../../protocols/wire/bolt1.ts';
 import { encodeMessage, MESSAGE_TYPE_NUMBERS, readMessage } from '../../../protocols/wire/messages.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { sleep } from '../../common/runtime/tasks.ts';
 import { withResolvers } from '../../common/runtime/with-resolvers.ts';
@@ -41,6 +42,8 @@ const MAX_REQUESTS = 4;
 const MAX_WARNING_BYTES = 1_000;
 /** In this time a busy peer handles an announcement that it has made itself. */
 const HOLD_MS = 3_000;
+
+const mayBeSent = memoized((message: Uint8Array) => isReadable(decodeGossip(message)));
 
 const types = MESSAGE_TYPE_NUMBERS;
 const replies = new Set<number>([types.reply_channel_range, types.reply_short_channel_ids_end]);
@@ -131,9 +134,10 @@ export class GossipPartner {
     ]);
   }
 
-  /** Tells the peer the news with the next flush, if its filter lets them pass. */
-  tellLater(news: GossipNews): void {
-    this.#outbox.add(news);
+  /** Tells the peer the news with the next flush, if its filter lets them pass or they are our own. */
+  tellLater(news: GossipNews, isOwn = false): void {
+    if (isOwn) this.#outbox.addOwn(news);
+    else this.#outbox.add(news);
   }
 
   /**
@@ -207,7 +211,7 @@ export class GossipPartner {
     for await (const message of messages) {
       if (this.#isGone) return;
       // A stranger may have signed a message that some nodes cannot read. It must not cost us this link.
-      if (isBroadcast(message) && !isReadable(decodeGossip(message))) continue;
+      if (isBroadcast(message) && !mayBeSent(message)) continue;
       batch.push(message);
       bytes += message.length;
       if (bytes < BATCH_BYTES) continue;

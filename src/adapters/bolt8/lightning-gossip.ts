@@ -19,6 +19,13 @@ export interface LightningGossipOptions {
 
 /** So many news may wait for all strangers together. Each has an equal part. */
 const MAX_WAITING_FOR_STRANGERS = 300_000;
+/**
+ * This many peers get our own gossip at once, which is enough to spread it. The other peers get it with the next flush,
+ * so that a hub does not write to thousands of sockets for each update.
+ */
+export const MAX_PROMPT_PEERS = 50;
+/** The limit on other nodes' messages in the batch. Peers find any further messages when they sync. */
+const MAX_BATCH = 10_000;
 
 /**
  * Gossip over Lightning links (BOLT 7): filters and queries in both directions, and news that are passed on in flushes.
@@ -26,6 +33,9 @@ const MAX_WAITING_FOR_STRANGERS = 300_000;
 export class LightningGossip {
   readonly #options: LightningGossipOptions;
   readonly #partners = new Map<NodeId, GossipPartner>();
+  readonly #prompt = new Map<NodeId, GossipPartner>();
+  /** The gossip for all peers outside `#prompt`. It is stored once, and filtered for each peer during the flush. */
+  readonly #batch: GossipNews[] = [];
   readonly #turns: Turns;
   #cancelFlush: (() => void) | undefined;
 
@@ -51,6 +61,7 @@ export class LightningGossip {
       answer: (request) => handlers.onSyncRequest(nodeId, request),
     });
     this.#partners.set(nodeId, partner);
+    if (this.#prompt.size < MAX_PROMPT_PEERS || this.#prompt.has(nodeId)) this.#prompt.set(nodeId, partner);
     if (sinceSeconds !== undefined) partner.follow(sinceSeconds);
     this.#scheduleFlush();
   }
@@ -63,6 +74,7 @@ export class LightningGossip {
   end(nodeId: NodeId): void {
     this.#partners.get(nodeId)?.end();
     this.#partners.delete(nodeId);
+    this.#prompt.delete(nodeId);
   }
 
   stop(): void {
@@ -80,10 +92,18 @@ export class LightningGossip {
    * in which it became true.
    */
   tell(news: GossipNews): void {
-    for (const [nodeId, partner] of this.#partners) {
-      if (news.from === this.#options.self) partner.tellOwn(news, { isUrgent: !isAnnouncementOf(nodeId, news) });
-      else if (nodeId !== news.from) partner.tellLater(news);
+    const isOwn = news.from === this.#options.self;
+    const hasOthers = this.#partners.size > this.#prompt.size;
+    if (hasOthers && (isOwn || this.#batch.length < MAX_BATCH)) this.#batch.push(news);
+    if (!isOwn) {
+      for (const [nodeId, partner] of this.#prompt) if (nodeId !== news.from) partner.tellLater(news);
+      return;
     }
+    const ends = news.isFirst || hasOthers ? endsOf(news) : [];
+    // The channel's peer creates the announcement itself. Eclair loses the channel's updates if the announcement also
+    // reaches it from outside at that moment.
+    for (const nodeId of new Set([...this.#prompt.keys(), ...ends]))
+      this.#partners.get(nodeId)?.tellOwn(news, { isUrgent: !(news.isFirst && ends.includes(nodeId)) });
   }
 
   /** @throws NetworkError `not_connected`, `stream_failed` */
@@ -100,21 +120,28 @@ export class LightningGossip {
 
   /** BOLT 7, "Rebroadcasting": flushes come at regular times, whenever the news arrived. */
   #scheduleFlush(): void {
-    this.#cancelFlush ??= this.#options.clock.setTimer(this.#options.limits.gossipFlushMs, () => {
-      this.#cancelFlush = undefined;
-      for (const partner of this.#partners.values()) partner.flush();
-      if (this.#partners.size > 0) this.#scheduleFlush();
-    });
+    this.#cancelFlush ??= this.#options.clock.setTimer(this.#options.limits.gossipFlushMs, () => void this.#flush());
+  }
+
+  async #flush(): Promise<void> {
+    const batch = this.#batch.splice(0);
+    for (const partner of this.#prompt.values()) partner.flush();
+    for (const [nodeId, partner] of [...this.#partners].filter(([each]) => !this.#prompt.has(each))) {
+      if (batch.length > 0) await this.#turns.next();
+      if (this.#partners.get(nodeId) !== partner) continue;
+      for (const news of batch) if (news.from !== nodeId) partner.tellLater(news, news.from === this.#options.self);
+      partner.flush();
+      if (this.#prompt.size < MAX_PROMPT_PEERS && this.#batch.length === 0) this.#prompt.set(nodeId, partner);
+    }
+    this.#cancelFlush = undefined;
+    if (this.#partners.size > 0) this.#scheduleFlush();
   }
 }
 
-/**
- * Whether these news announce a channel to the node at its other end, which makes the announcement itself. Eclair loses
- * the channel's updates if the announcement reaches it from outside at that moment.
- */
-function isAnnouncementOf(nodeId: NodeId, { isFirst, introduction }: GossipNews): boolean {
-  const announcement = isFirst ? introduction()?.announcement.message : undefined;
-  return announcement !== undefined && [announcement.nodeId1, announcement.nodeId2].some((id) => hexOf(id) === nodeId);
+/** Returns the two nodes of an update's channel. */
+function endsOf({ introduction }: GossipNews): NodeId[] {
+  const announcement = introduction()?.announcement.message;
+  return announcement === undefined ? [] : [hexOf(announcement.nodeId1), hexOf(announcement.nodeId2)];
 }
 
 const INTERVAL_MS = 1;

@@ -1,8 +1,6 @@
 import type { Transaction } from 'bitcoinjs-lib';
-import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules.ts';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-openings.ts';
-import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/resolution/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
 import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
@@ -16,6 +14,7 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { walletEntry, type MoneyFeed } from '../feed/money-feed.ts';
 import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
+import { channelsAffectedBy, isDeepEnough } from './affected-channels.ts';
 import { BlockWatch } from './block-watch.ts';
 import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 
@@ -91,7 +90,7 @@ export class ChainFeed {
    * blocks in one turn.
    */
   get isIdle(): boolean {
-    return this.#streams.all().length === 0 && ![...this.#channels.all()].some(isConcerned);
+    return this.#streams.all().length === 0 && this.#channels.count(isConcerned) === 0;
   }
 
   /**
@@ -123,9 +122,8 @@ export class ChainFeed {
    */
   checkDeadlines(turn: Turn): void {
     if (this.#tip === undefined) return;
-    for (const channel of this.#channels.all()) {
-      if (isConcerned(channel))
-        notify(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
+    for (const channel of this.#channels.where(isConcerned)) {
+      notify(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
     }
   }
 
@@ -253,7 +251,12 @@ export class ChainFeed {
   #connected(block: Block, isBuried: boolean, turn: Turn): void {
     const { height, hash } = block;
     this.#tip = { height, hash };
-    this.tellChannels([...this.#channels.all()], { height, isBuried }, block.transactions.entries(), turn);
+    this.tellChannels(
+      channelsAffectedBy(block.transactions, this.#channels),
+      { height, isBuried },
+      block.transactions.entries(),
+      turn,
+    );
     this.#streams.blockConnected(block);
     turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height } });
   }
@@ -302,8 +305,7 @@ export class ChainFeed {
       this.#timeOut(channel, height, turn);
       return;
     }
-    const needed = Math.max(depthNeeded(channel.data), ANNOUNCEMENT_DEPTH);
-    if (confirmation.blockHeight >= height || confirmation.depth >= needed) return;
+    if (confirmation.blockHeight >= height || isDeepEnough(channel.data)) return;
     notify(channel, { ...confirmation, type: 'fundingDepth', depth: height - confirmation.blockHeight + 1 }, turn);
   }
 

@@ -16,6 +16,7 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import { hasPendingDualFunding } from '../channels/channel-tests.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { reservesUtxos, spliceReference } from '../channels/splicing/own-utxos.ts';
 import { SIGNING_MINUTES } from '../channels/splicing/splicer.ts';
@@ -45,7 +46,7 @@ const PHASES = [
 ] as const;
 
 export interface DualFundingWatchOptions {
-  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly channels: Pick<ChannelManager, 'where' | 'get'>;
   readonly wallet: Wallet;
   readonly chain: Chain;
   readonly funding: Pick<Funding, 'broadcast'>;
@@ -98,7 +99,7 @@ export class DualFundingWatch {
 
   /** Must be called when all blocks up to `height` are processed. */
   async watch(height: number): Promise<void> {
-    for (const channel of [...this.#options.channels.all()].filter(({ data }) => isDualFundingPending(data))) {
+    for (const channel of this.#options.channels.where(hasPendingDualFunding)) {
       this.#follow(channel);
       if (reservesUtxos(channel)) await this.#poll(channel, height);
       else if (!channel.isConfirmed && isDualFundingPending(channel.data)) this.#giveUp(channel, height);
@@ -224,8 +225,10 @@ const hasPeerInputs = ({ transaction, contribution }: Splice): boolean =>
   Transaction.fromBuffer(transaction).ins.length > contribution.inputs.length;
 
 /** Returns the UTXOs that we contributed to dual-funded opens whose funding transaction may still confirm. */
-export const contestedUtxos = (channels: Pick<ChannelManager, 'all'>): Outpoint[] =>
-  [...channels.all()].flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
+export const contestedUtxos = (channels: Pick<ChannelManager, 'where'>): Outpoint[] =>
+  channels
+    .where(hasPendingDualFunding)
+    .flatMap(({ data, isConfirmed }) => (isConfirmed ? [] : signedOpenings(data).flatMap(utxosIn)));
 
 /** Returns the UTXOs that we contributed to a funding attempt, largest first. */
 const utxosIn = ({ contribution: { inputs } }: Splice): Outpoint[] =>

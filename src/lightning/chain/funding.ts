@@ -14,6 +14,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import { ungrouped } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import { awaitsClosingTransaction, hasPendingDualFunding, isUnconfirmed } from '../channels/channel-tests.ts';
 import { reservesUtxos, spliceReference } from '../channels/splicing/own-utxos.ts';
 import { UnconfirmedWatch } from './unconfirmed.ts';
 import { UnrelayedWatch } from './unrelayed.ts';
@@ -21,7 +22,7 @@ import { UnrelayedWatch } from './unrelayed.ts';
 export interface FundingOptions {
   readonly wallet: Wallet;
   readonly chain: Chain;
-  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly channels: Pick<ChannelManager, 'all' | 'get' | 'where'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
   readonly submit: (channelIndex: number, event: ExternalChannelEvent) => void;
@@ -65,9 +66,11 @@ const channelsOf = (reference: string): number[] =>
 
 /** Returns the txids of our unconfirmed zero-conf funding transactions, on which HTLCs may depend. */
 export const zeroConfFundingTxids = (channels: FundingOptions['channels']): DisplayTxid[] =>
-  [...channels.all()].flatMap(({ data: { isOpener, isZeroConf, funding }, isConfirmed }) =>
-    isOpener && isZeroConf === true && !isConfirmed && funding !== undefined ? displayTxid(funding.txid) : [],
-  );
+  channels
+    .where(isUnconfirmed)
+    .flatMap(({ data: { isOpener, isZeroConf, funding } }) =>
+      isOpener && isZeroConf === true && funding !== undefined ? displayTxid(funding.txid) : [],
+    );
 
 /** Builds funding transactions, and rebroadcasts channel and wallet transactions until they confirm. */
 export class Funding {
@@ -97,7 +100,7 @@ export class Funding {
       const { transaction, outputIndexes } = wallet.fundTransaction({
         outputs,
         feeratePerKw: Math.max(...outputs.map(({ feeratePerKw }) => feeratePerKw)),
-        needsChange: [...channels.all()].some(({ index, data }) => requests.has(index) && data.isZeroConf === true),
+        needsChange: [...requests.keys()].some((index) => channels.get(index)?.data.isZeroConf === true),
         reference: referenceOf(requests.keys()),
       });
       const made = { type: 'fundingReady', transaction: transaction.toBuffer(), txid: transaction.getHash() } as const;
@@ -276,7 +279,9 @@ export class Funding {
       isPayable && !isSplice && !isOnSplice(transaction) ? transaction : [],
     );
     // Track every pending force close, even if its commitment was rejected because it conflicts with a splice.
-    const closes = [...this.#options.channels.all()].flatMap(({ index, bump }) => (bump ? { index, ...bump } : []));
+    const closes = this.#options.channels
+      .where(awaitsClosingTransaction)
+      .flatMap(({ index, bump }) => (bump ? { index, ...bump } : []));
     for (const transaction of [...payable, ...closes.map(({ commitment }) => commitment)])
       newest.set(transaction.ins.map(outpointOf).join(), transaction);
     const commitments = new Map(closes.map(({ index, commitment }) => [index, commitment.getId()]));
@@ -345,9 +350,9 @@ export class Funding {
         ? [outpointOf({ hash: funding.txid, index: funding.outputIndex })]
         : [],
     );
-    const opening = [...this.#options.channels.all()].flatMap(({ data }) =>
-      signedOpenings(data).map(({ funding }) => displayTxid(funding.txid)),
-    );
+    const opening = this.#options.channels
+      .where(hasPendingDualFunding)
+      .flatMap(({ data }) => signedOpenings(data).map(({ funding }) => displayTxid(funding.txid)));
     for (const transaction of transactions) {
       const txid = transaction.getId();
       const isOurs = this.#pendingBroadcasts.get(txid)?.isSplice === false && opening.includes(txid);

@@ -1,15 +1,3 @@
-/**
- * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
- * resolution as a whole.
- *
- * 1. The node's last processed block is written in the same database transaction as that block's effects.
- * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
- * 3. A sweep is stored before it is broadcast.
- * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
- *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
- * 5. A fault in one channel does not block the claims of other channels.
- * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
- */
 import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
@@ -30,6 +18,20 @@ import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+/**
+ * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
+ * resolution as a whole.
+ *
+ * 1. The node's last processed block is written in the same database transaction as that block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
+ * 3. A sweep is stored before it is broadcast.
+ * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
+ *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel does not block the claims of other channels.
+ * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
+ */
+import type { ChannelTest } from '../channels/channel-table.ts';
+import { isOnChain } from '../channels/channel-tests.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
@@ -142,6 +144,11 @@ const alarming: Readonly<Record<string, { readonly code: AlarmCode } & AlarmDeta
   },
 };
 
+const isZeroFee: ChannelTest = (channel) => zeroFeeFundingOutputs(channel).length > 0;
+const mayNeedSweeper: ChannelTest = (channel) => isOnChain(channel) || !channel.isConfirmed;
+const mayNeedAlarm: ChannelTest = (channel) =>
+  channel.lifecycle !== 'normal' || !channel.isConfirmed || isZeroFee(channel) || dependsOnPeer(channel.data);
+
 const FROZEN =
   'an internal error has frozen the channel until the next start: it cannot carry payments, but still claims its HTLCs on chain and punishes a breach';
 const HALTED =
@@ -187,7 +194,8 @@ export class OnchainResolver {
     this.#options.schedule(() => {
       this.#isScheduled = false;
       if (this.#tasks.isStopped) return;
-      for (const channel of this.#options.channels.all()) this.#warn(channel);
+      const { channels } = this.#options;
+      for (const channel of channels.hasFrozen ? channels.all() : channels.where(mayNeedAlarm)) this.#warn(channel);
       void this.#poll();
     });
   }
@@ -200,9 +208,9 @@ export class OnchainResolver {
     const { chain, channels, seen, logger, sweeper, submit, isCurrent } = this.#options;
     const poll = ++this.#polls;
     // Check open channels too, since a peer may have broadcast its commitment without telling us.
-    const open = [...channels.all()].filter(
-      ({ lifecycle, isConfirmed }) => isConfirmed && !isResolvingOnChain(lifecycle),
-    );
+    const open = channels
+      .where(isZeroFee)
+      .filter(({ lifecycle, isConfirmed }) => isConfirmed && !isResolvingOnChain(lifecycle));
     const watched = [
       ...this.#closing().flatMap(watchedInMempool),
       ...(chain.light ? [] : open.flatMap(zeroFeeFundingOutputs)),
@@ -228,7 +236,7 @@ export class OnchainResolver {
     try {
       // Store the peers' commitments that we saw in the mempool. Do not store them in light mode, where Bitcoin peers
       // can send us forged transactions.
-      if (chain.light === undefined) seen.update([...channels.all()], mempool);
+      if (chain.light === undefined) seen.update(channels.where(isZeroFee), mempool);
     } catch (error) {
       logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
     }
@@ -242,7 +250,7 @@ export class OnchainResolver {
   }
 
   #closing(): LiveChannel[] {
-    return [...this.#options.channels.all()].filter(({ lifecycle }) => isResolvingOnChain(lifecycle));
+    return this.#options.channels.where(isOnChain);
   }
 
   #request(mempool: MempoolView): SweepRequest {
@@ -251,7 +259,7 @@ export class OnchainResolver {
     const fundingBumps: FundingBump[] = [];
     const { chain, channels, blockHeight, streamClaims, seen } = this.#options;
     const height = blockHeight();
-    for (const channel of channels.all()) {
+    for (const channel of channels.where(mayNeedSweeper)) {
       const { index: channelIndex } = channel;
       const upstreamExpiryOf = (id: bigint): number | undefined => this.#upstreamExpiries(channelIndex, id);
       try {

@@ -10,6 +10,7 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import { hasSplices } from '../channels/channel-tests.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { isSigningSplice, hasReleasedUtxos } from '../channels/splicing/own-utxos.ts';
 import { leadingSplice, whyNotReplaceable } from '../channels/splicing/splice-progress.ts';
@@ -25,7 +26,7 @@ import { PATIENCE_BLOCKS } from './unconfirmed.ts';
 export const SIGNING_TIMEOUT_MS = 5 * 60_000;
 
 export interface SpliceAlarmsOptions {
-  readonly channels: Pick<ChannelManager, 'all' | 'get'>;
+  readonly channels: Pick<ChannelManager, 'where' | 'get'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly peers: Pick<PeerManager, 'features'>;
   readonly wallet: Pick<Wallet, 'listUnspent'>;
@@ -59,7 +60,7 @@ export class SpliceAlarms {
 
   /** Must be called when all blocks up to `height` are processed. */
   watch(height: number): void {
-    for (const channel of this.#options.channels.all()) {
+    for (const channel of this.#options.channels.where(hasSplices)) {
       this.changed(channel);
       const splice = waitingSplice(channel);
       const waited = height - (this.#waiting.get(channel.index)?.sinceHeight ?? height);

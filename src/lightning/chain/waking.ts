@@ -122,7 +122,7 @@ export class Waking {
     // Expect the peer to connect, unless the user has asked us to stay disconnected from it (`isApart`). We do not
     // check whether a connection attempt is in progress, because at startup the node restores its channels before it
     // makes any connection attempts.
-    return !this.#parts.peers.list().some(({ nodeId, isApart }) => isApart && nodeId === channel.nodeId);
+    return !this.#parts.peers.isApart(channel.nodeId);
   }
 
   /**

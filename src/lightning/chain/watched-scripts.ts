@@ -6,6 +6,7 @@ import { isSharedAnchor } from '../../../machines/onchain/output.ts';
 import { returnScript, streamScript } from '../../../machines/stream/script.ts';
 import type { StreamTerms } from '../../../machines/stream/terms.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
@@ -33,8 +34,8 @@ export function watchedScripts({
   streams,
   slots,
 }: WatchedScriptsOptions): () => Uint8Array[] | undefined {
-  const ofChannel = remembered(scriptsOfChannel);
-  const ofStream = remembered(scriptsOfStream);
+  const ofChannel = memoized(scriptsOfChannel);
+  const ofStream = memoized(scriptsOfStream);
   return () =>
     wallet.watchedScripts()?.concat(
       [...channels.all()].flatMap(({ data }) => ofChannel(data)),
@@ -69,16 +70,3 @@ export const scriptsOfStream = (terms: StreamTerms): Uint8Array[] => [
   p2wsh(streamScript(terms)),
   p2wsh(returnScript(terms.refundKey)),
 ];
-
-/**
- * Memoizes `scriptsOf`, so that we do not derive the same scripts again for each of thousands of blocks. The argument
- * of `scriptsOf` is the cache key, and must therefore be immutable.
- */
-function remembered<Key extends object>(scriptsOf: (key: Key) => Uint8Array[]): (key: Key) => Uint8Array[] {
-  const known = new WeakMap<Key, Uint8Array[]>();
-  return (key) => {
-    const scripts = known.get(key) ?? scriptsOf(key);
-    known.set(key, scripts);
-    return scripts;
-  };
-}

@@ -10,6 +10,7 @@ import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
+import { isUnconfirmed } from '../channels/channel-tests.ts';
 import { failureWords } from '../channels/entry-words.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { nameOf } from './onchain-resolver.ts';
@@ -25,7 +26,7 @@ const RELAY_BLOCKS = 3;
 const LIGHT_TRUST_BLOCKS = 12;
 
 export interface ZeroConfWatchOptions {
-  readonly channels: Pick<ChannelManager, 'all'>;
+  readonly channels: Pick<ChannelManager, 'where'>;
   readonly chain: Pick<Chain, 'unspentOutput' | 'light'>;
   readonly wallet: Pick<Wallet, 'conflictHeight'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
@@ -51,9 +52,9 @@ export class ZeroConfWatch {
 
   /** Must be called when all blocks up to `height` are processed. Rejects if the chain backend is unreachable. */
   async watch(height: number): Promise<void> {
-    const waiting = [...this.#options.channels.all()].flatMap((channel) => {
+    const waiting = this.#options.channels.where(isUnconfirmed).flatMap((channel) => {
       const { isZeroConf, funding } = channel.data;
-      const isWaiting = isZeroConf === true && channel.lifecycle !== 'opening' && !channel.isConfirmed;
+      const isWaiting = isZeroConf === true && channel.lifecycle !== 'opening';
       return isWaiting && funding !== undefined ? [this.#poll(channel, funding, height)] : [];
     });
     await Promise.all(waiting);

@@ -1,7 +1,7 @@
 import type { LiveChannel } from './live-channel.ts';
 
 /**
- * Returns the keys under which a channel can be found. The result may depend only on the channel's statechart. Pass the
+ * Returns the keys under which a channel can be found. The result may depend only on the channel itself. Pass the
  * same function each time, because the table keeps one lookup for each function.
  */
 export type KeysOf<Key> = (channel: LiveChannel) => readonly Key[];
@@ -38,12 +38,16 @@ export class ChannelTable {
 
   /** Returns the channels that pass the test, ordered by index. */
   where(test: ChannelTest): LiveChannel[] {
-    return this.#lookup(test, (channel) => (test(channel) ? SELECTED : NONE)).find(true);
+    return this.#inOrder(this.#selected(test));
+  }
+
+  count(test: ChannelTest): number {
+    return this.#selected(test)?.size ?? 0;
   }
 
   /** Returns the channels that have the key, ordered by index. */
   withKey<Key>(keysOf: KeysOf<Key>, key: Key): LiveChannel[] {
-    return this.#lookup(keysOf, keysOf).find(key);
+    return this.#inOrder(this.#lookup(keysOf, keysOf).find(key));
   }
 
   /**
@@ -72,6 +76,14 @@ export class ChannelTable {
     for (const changed of this.#watchers) changed.add(channelIndex);
   }
 
+  #selected(test: ChannelTest): ReadonlySet<number> | undefined {
+    return this.#lookup(test, (channel) => (test(channel) ? SELECTED : NONE)).find(true);
+  }
+
+  #inOrder(indexes: Iterable<number> = NONE): LiveChannel[] {
+    return [...indexes].sort((a, b) => a - b).map((index) => this.#channels.get(index) as LiveChannel);
+  }
+
   #lookup(id: KeysOf<unknown> | ChannelTest, keysOf: KeysOf<unknown>): Lookup {
     let lookup = this.#lookups.get(id);
     if (lookup !== undefined) return lookup;
@@ -94,13 +106,12 @@ class Lookup {
     this.#changed = table.watch();
   }
 
-  find(key: unknown): LiveChannel[] {
+  find(key: unknown): ReadonlySet<number> | undefined {
     if (this.#changed.size > 0) {
       for (const index of this.#changed) this.#update(index);
       this.#changed.clear();
     }
-    const indexes = [...(this.#indexes.get(key) ?? NONE)].sort((a, b) => a - b);
-    return indexes.map((index) => this.#table.get(index) as LiveChannel);
+    return this.#indexes.get(key);
   }
 
   #update(index: number): void {

@@ -78,23 +78,13 @@ export class LiveChannel {
   readonly nodeId: NodeId;
   readonly keys: ChannelKeys;
   /**
-   * If true, payments wait for the peer to reconnect rather than treating the channel as offline. `ResumptionWatch`
-   * sets this flag around the time of a splice.
-   */
-  isAwaited = false;
-  /**
-   * If true, payments wait for the peer to reconnect, because our computer has just woken from sleep. `Waking` sets
-   * this flag.
-   */
-  isAwaitedAfterSleep = false;
-  /**
    * The time at which the channel became unusable. For a channel that has not been usable since it was loaded, this is
    * the load time.
    */
   unusableSinceMs: number | undefined;
   /** Whether the channel has been online at any time since it was loaded. */
   hasBeenOnline = false;
-  /** Called after each event and each rollback. `ChannelTable` sets this to keep its lookups current. */
+  /** Called whenever the channel may have changed. `ChannelTable` sets this to keep its lookups current. */
   onChange: () => void = () => {};
   readonly #policy: ChannelPolicy;
   #actor: ChannelActor;
@@ -104,6 +94,8 @@ export class LiveChannel {
   #entries: JournalEntry[] = [];
   #head: JournalHead;
   #isFromDisk: boolean;
+  #isAwaited = false;
+  #isAwaitedAfterSleep = false;
 
   private constructor(
     { channelIndex, remoteNodeId }: ChannelData,
@@ -156,6 +148,29 @@ export class LiveChannel {
    */
   get isFromDisk(): boolean {
     return this.#isFromDisk;
+  }
+
+  /**
+   * If true, payments wait for the peer to reconnect rather than treating the channel as offline. `ResumptionWatch`
+   * sets this flag around the time of a splice.
+   */
+  get isAwaited(): boolean {
+    return this.#isAwaited;
+  }
+
+  set isAwaited(isAwaited: boolean) {
+    if (isAwaited !== this.#isAwaited) this.onChange();
+    this.#isAwaited = isAwaited;
+  }
+
+  /** The same as `isAwaited`, but `Waking` sets this flag when our computer has just woken from sleep. */
+  get isAwaitedAfterSleep(): boolean {
+    return this.#isAwaitedAfterSleep;
+  }
+
+  set isAwaitedAfterSleep(isAwaited: boolean) {
+    this.onChange();
+    this.#isAwaitedAfterSleep = isAwaited;
   }
 
   get data(): ChannelData {

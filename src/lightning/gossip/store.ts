@@ -52,6 +52,7 @@ export class GossipStore {
   readonly #rows: GossipRows;
   readonly #channels: KnownChannels;
   readonly #nodes = new Map<NodeId, AnnouncedNode>();
+  #version = 0;
 
   constructor(options: GossipStoreOptions) {
     this.#options = options;
@@ -61,6 +62,11 @@ export class GossipStore {
 
   get graph(): ChannelGraph {
     return this.#options.graph;
+  }
+
+  /** Increases with every change to the graph. */
+  get version(): number {
+    return this.#version;
   }
 
   /** True while the disk does not keep up, so that nothing more is accepted for now. */
@@ -172,7 +178,7 @@ export class GossipStore {
     const known = this.#channels.get(scid);
     if (known === undefined) return;
     known.spentHeight = spentHeight;
-    this.#options.apply({
+    this.#apply({
       type: 'channel_usable',
       shortChannelId: scid,
       ...usabilityOf(scid, known.featuresKnown, spentHeight),
@@ -206,6 +212,11 @@ export class GossipStore {
     if (this.#rows.changedCount > 0) this.#writeImage();
   }
 
+  #apply(change: GraphChange): void {
+    this.#version++;
+    this.#options.apply(change);
+  }
+
   #imageIfDue(): void {
     if (this.#rows.changedCount > Math.max(MIN_CHANGED, this.#channels.size / CHANGED_SHARE)) this.#writeImage();
   }
@@ -236,7 +247,7 @@ export class GossipStore {
   }
 
   #loadImage(image: GraphImage): void {
-    this.#options.apply({ type: 'restored', columns: image });
+    this.#apply({ type: 'restored', columns: image });
     this.#channels.restore(image);
     for (const [node, timestamp] of image.nodeTimestamp.entries()) {
       if (timestamp === NOT_ANNOUNCED) continue;
@@ -249,7 +260,7 @@ export class GossipStore {
   #forget(scid: bigint): boolean {
     if (this.#channels.get(scid) === undefined) return false;
     this.#channels.delete(scid);
-    this.#options.apply({ type: 'channel_removed', shortChannelId: scid });
+    this.#apply({ type: 'channel_removed', shortChannelId: scid });
     return true;
   }
 
@@ -285,7 +296,7 @@ export class GossipStore {
     const [nodeId1, nodeId2] = [hexOf(message.nodeId1), hexOf(message.nodeId2)];
     const usability = usabilityOf(shortChannelId, featuresKnown, facts.spentHeight);
     const channel = { shortChannelId, nodeId1, nodeId2, capacityMsat: toMsat(facts.capacitySat), ...usability };
-    this.#options.apply({ type: 'channel_added', channel });
+    this.#apply({ type: 'channel_added', channel });
     this.#channels.add(shortChannelId, facts, featuresKnown);
   }
 
@@ -299,16 +310,16 @@ export class GossipStore {
       // BOLT 7, "The `channel_update` Message": neither side's maximum may exceed the capacity.
       const otherMsat = this.graph.policy(shortChannelId, direction === 0 ? 1 : 0)?.htlcMaximumMsat ?? 0n;
       const capacityMsat = maxOf(policy.htlcMaximumMsat, otherMsat);
-      this.#options.apply({ type: 'channel_capacity', shortChannelId, capacityMsat });
+      this.#apply({ type: 'channel_capacity', shortChannelId, capacityMsat });
     }
-    this.#options.apply({ type: 'channel_updated', shortChannelId, direction, policy });
+    this.#apply({ type: 'channel_updated', shortChannelId, direction, policy });
   }
 
   #takeNode({ message }: GossipOf<'node_announcement'>): void {
     const nodeId = hexOf(message.nodeId);
     this.#nodes.set(nodeId, { timestamp: message.timestamp, alias: message.alias.slice() });
     const usable = missingRequired(message.features, this.#options.knownFeatures).length === 0;
-    this.#options.apply({ type: 'node_usable', nodeId, usable });
+    this.#apply({ type: 'node_usable', nodeId, usable });
   }
 
   #readable<N extends 'channel_announcement' | 'channel_update' | 'node_announcement'>(

@@ -1,5 +1,6 @@
 import { equals } from 'uint8arrays';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
+import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { encodeMessage, type MessageOf } from '../../../protocols/wire/messages.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -31,14 +32,16 @@ export interface SyncResponderOptions {
 
 /**
  * Answers BOLT 7's queries: which channels are known (`query_channel_range`), the messages about some of them
- * (`query_short_channel_ids`), and messages from a given time on (`gossip_timestamp_filter`). The responder stores
- * nothing between two queries. The cost of an answer is limited by the query's length, or by the graph's size.
+ * (`query_short_channel_ids`), and messages from a given time on (`gossip_timestamp_filter`). The cost of an answer
+ * is limited by the query's length, or by the graph's size.
  */
 export class SyncResponder {
   readonly #store: GossipStore;
   readonly #chainHash: Uint8Array;
   readonly #mostTokens: number;
   readonly #perPeer: RateLimiter;
+  /** After a hub restarts, all its peers ask for the same range. */
+  #lastRange: { readonly key: string; readonly replies: readonly Uint8Array[] } | undefined;
 
   constructor({ store, chainHash, clock, limits }: SyncResponderOptions) {
     this.#store = store;
@@ -56,9 +59,21 @@ export class SyncResponder {
     this.#charge(from, 1);
     const query = readQuery(request);
     this.#charge(from, this.#cost(query) - 1);
-    if (query.type === 'query_channel_range') yield* this.#channelRange(query);
+    if (query.type === 'query_channel_range') yield* this.#cachedRange(query);
     else if (query.type === 'query_short_channel_ids') yield* this.#channels(query);
     else yield* this.#asNewAs(from, query);
+  }
+
+  *#cachedRange(query: MessageOf<'query_channel_range'>): Generator<Uint8Array, void> {
+    const { chainHash, firstBlocknum, numberOfBlocks, queryOption } = query;
+    const key = [this.#store.version, hexOf(chainHash), firstBlocknum, numberOfBlocks, queryOption].join();
+    if (this.#lastRange?.key === key) return yield* this.#lastRange.replies;
+    const replies: Uint8Array[] = [];
+    for (const reply of this.#channelRange(query)) {
+      replies.push(reply);
+      yield reply;
+    }
+    this.#lastRange = { key, replies };
   }
 
   #charge(peer: NodeId, tokens: number): void {
@@ -144,12 +159,12 @@ export class SyncResponder {
     const nodes = new Set<NodeId>();
     let told = 0;
     let mostTokens = this.#mostTokens - this.#cost(query);
-    for (const [scid, known] of store.channels()) {
+    for (const scid of store.graph.updatedSince(firstTimestamp)) {
       const channel = store.graph.channel(scid);
       const directions = ([0, 1] satisfies Direction[]).filter((direction) =>
         isMeant(store.graph.timestamp(scid, direction)),
       );
-      if (channel === undefined || !isToldOf(known) || directions.length === 0) continue;
+      if (channel === undefined || !isToldOf(store.channel(scid)) || directions.length === 0) continue;
       // The messages cost tokens too, beside the search. Their number is known only now.
       if (++told % CHANNELS_PER_TOKEN === 0 && mostTokens-- > 0) this.#charge(from, 1);
       yield* present(store.announcement(scid));

@@ -13,12 +13,15 @@ import {
 } from '../../../protocols/wire/messages.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
 import type { LinkInfo } from '../network/network.ts';
+import { DialQueue } from './dial-queue.ts';
 import { withoutDualFunding } from './offered-features.ts';
 import type { PeerLog } from './peer-log.ts';
 import { Peer, type PeerHandlers, type PeerInfo, type PeerOptions } from './peer.ts';
 
 export interface PeerManagerOptions extends PeerOptions {
   readonly peerLog: PeerLog;
+  /** Whether an HTLC depends on the peer. The node reconnects to such peers first. */
+  readonly isUrgent?: (nodeId: NodeId) => boolean;
   /** Called when the manager forgets a peer that nothing needs any more. */
   readonly onForgotten?: (nodeId: NodeId) => void;
 }
@@ -33,12 +36,14 @@ export class PeerManager {
   /** Each peer's chart is told of this, also that of a new peer. */
   #isSuspended = false;
   readonly #tasks: Tasks;
+  readonly #dials: DialQueue;
   /** The next `init` to each of these peers lacks option_dual_fund. */
   readonly #withoutDualFunding = new Set<NodeId>();
 
   constructor(options: PeerManagerOptions) {
     this.#options = options;
     this.#tasks = new Tasks(options.clock);
+    this.#dials = new DialQueue(this.#tasks);
   }
 
   /**
@@ -86,6 +91,11 @@ export class PeerManager {
   /** Whether a new connection with the peer would stay. */
   mayLink(nodeId: NodeId): boolean {
     return !this.#isSuspended && this.#peers.get(nodeId)?.info.isApart !== true;
+  }
+
+  /** Whether the user keeps this node and the peer apart. */
+  isApart(nodeId: NodeId): boolean {
+    return this.#peers.get(nodeId)?.info.isApart === true;
   }
 
   list(): PeerInfo[] {
@@ -309,6 +319,7 @@ export class PeerManager {
       handlers: this.#handlers,
       disconnect: (id, reason) => this.disconnect(id, reason),
       tasks: this.#tasks,
+      queueDial: (dial) => this.#dials.add(dial, this.#options.isUrgent?.(nodeId) === true),
       featuresFor: (id) =>
         this.#withoutDualFunding.has(id) ? withoutDualFunding(this.#options.features) : this.#options.features,
     });

@@ -36,6 +36,7 @@ export interface PeerOwner {
   /** Ends the connection. Resolves when it has ended, also if that failed. */
   readonly disconnect: (nodeId: NodeId, reason: string) => Promise<void>;
   readonly tasks: Tasks;
+  readonly queueDial: (dial: () => Promise<void>) => void;
   /** Returns the features for the next `init` to this peer. */
   readonly featuresFor: (nodeId: NodeId) => Uint8Array;
 }
@@ -268,7 +269,7 @@ export class Peer {
         handlers.onMessage(nodeId, effect.message, effect.bytes);
         return;
       case 'connect':
-        this.#dial().catch(() => this.#send({ type: 'connectFailed' }));
+        this.#owner.queueDial(this.#reconnect);
         return;
       case 'disconnect':
         this.#hangingUp = disconnect(nodeId, effect.reason);
@@ -286,6 +287,12 @@ export class Peer {
         return;
     }
   }
+
+  /** The chart may have moved on while the dial was queued, for example because the peer has connected to us. */
+  readonly #reconnect = async (): Promise<void> => {
+    if (this.#isForgotten || this.#actor.getSnapshot().value.link !== 'connecting') return;
+    await this.#dial().catch(() => this.#send({ type: 'connectFailed' }));
+  };
 
   /** Dials the stored addresses first. The peer may have moved, so the network then looks for it by its id. */
   async #dial(): Promise<void> {

@@ -24,8 +24,8 @@ export interface RouterOptions {
   readonly liquidity: MissionControl;
   /** A request without its own weights uses these (default `DEFAULT_WEIGHTS`). */
   readonly weights?: Weights;
-  /** Returns our own channels as they are at this moment. */
-  readonly localChannels: () => readonly LocalChannel[];
+  /** Returns our own channels as they are at this moment. Given a peer, it may omit the channels with other peers. */
+  readonly localChannels: (peer?: NodeId) => readonly LocalChannel[];
 }
 
 /**
@@ -48,7 +48,8 @@ export class Router {
 
   /** See `findParts` and `findBlindedParts`. */
   findParts(request: RouteRequest, maxParts: number): FoundParts | NoRoute {
-    return (request.blindedPaths === undefined ? findParts : findBlindedParts)(this.#context(), request, maxParts);
+    if (request.blindedPaths !== undefined) return findBlindedParts(this.#context(), request, maxParts);
+    return this.#direct(request) ?? findParts(this.#context(), request, maxParts);
   }
 
   /** See `findPaths`. */
@@ -80,9 +81,20 @@ export class Router {
     applyGraphChange(this.#options.graph, change);
   }
 
-  #context(): PathContext {
-    const { self, localChannels, weights } = this.#options;
-    return { adjacency: this.#adjacency, self, localChannels: localChannels(), ...(weights && { weights }) };
+  /** No route is cheaper than a channel with the payee, so a hub need not examine its other channels. */
+  #direct(request: RouteRequest): FoundParts | undefined {
+    const direct = this.#options
+      .localChannels(request.payee)
+      .filter(
+        ({ peer, online, spendableMsat }) => peer === request.payee && online && spendableMsat >= request.amountMsat,
+      );
+    const result = direct.length > 0 ? findParts(this.#context(direct), request, 1) : undefined;
+    return result?.found === true ? result : undefined;
+  }
+
+  #context(localChannels = this.#options.localChannels()): PathContext {
+    const { self, weights } = this.#options;
+    return { adjacency: this.#adjacency, self, localChannels, ...(weights && { weights }) };
   }
 }
 

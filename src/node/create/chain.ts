@@ -19,6 +19,7 @@ import { SeenCommitments } from '../../lightning/chain/seen-commitments.ts';
 import { watchedScripts } from '../../lightning/chain/watched-scripts.ts';
 import { ZeroConfWatch } from '../../lightning/chain/zero-conf-watch.ts';
 import { canRelayCommitment } from '../../lightning/chain/zero-fee-relay.ts';
+import { awaitsClosingTransaction } from '../../lightning/channels/channel-tests.ts';
 import { awaitedSums } from '../../lightning/channels/opening/awaited-change.ts';
 import { SpareScript } from '../../lightning/channels/opening/spare-script.ts';
 import { FeeEstimate } from '../../lightning/fees/fee-estimate.ts';
@@ -68,7 +69,7 @@ export function createChain(
     contestedUtxos: () => contestedUtxos(channels),
     awaitedChangeSat: () => awaitedSums(channels, wallet).changeSat,
     reserveFeeratePerKw: () => reserve.feeratePerKw,
-    waitingCloses: () => [...channels.all()].flatMap(({ waitingClose }) => waitingClose ?? []),
+    waitingCloses: () => channels.where(awaitsClosingTransaction).flatMap(({ waitingClose }) => waitingClose ?? []),
     cold: cold && { ...cold, descriptor: parseDescriptor(cold.descriptor, chainName) },
   });
   const feed = new ChainFeed({ database, wallet, channels, streams, moneyFeed, slots });

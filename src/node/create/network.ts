@@ -77,6 +77,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     },
     chainHash,
     ...(peerTiming && { timing: peerTiming }),
+    isUrgent: (nodeId) => channels.ofPeer(nodeId).some(({ htlcs }) => htlcs.size > 0),
     onForgotten: (nodeId) => chosenPeers.delete(nodeId),
   });
   const graph = new ChannelGraph();
@@ -87,7 +88,7 @@ export function createNetwork(options: NodeOptions, earlier: Earlier): NetworkPa
     graph,
     liquidity,
     ...(weights && { weights }),
-    localChannels: () => localChannels(channels),
+    localChannels: (peer) => localChannels(channels, peer),
   });
   const light = options.chain.light && {
     ownOutput: (shortChannelId: bigint) => ownOutput(channels, shortChannelId),
@@ -210,7 +211,7 @@ const hasStake = (data: ChannelData): boolean =>
  * unspent.
  */
 function ownOutput(channels: ChannelParts['channels'], scid: bigint): ReturnType<LightGossip['ownOutput']> {
-  for (const { data } of channels.all()) {
+  for (const { data } of channels.withId(scid)) {
     const { shortChannelId, funding, confirmation, fundingSpend } = data;
     if (shortChannelId !== scid || funding === undefined || confirmation === undefined || fundingSpend !== undefined)
       continue;

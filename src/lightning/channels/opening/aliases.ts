@@ -1,4 +1,3 @@
-import { uniqueIdsOf } from '../../../../machines/channel/announcement/short-ids.ts';
 import { hasNegotiated } from '../../../../machines/channel/features.ts';
 import { isOpen } from '../../../../machines/channel/lifecycle.ts';
 import { scidFromParts } from '../../../../protocols/gossip/short-channel-id.ts';
@@ -17,10 +16,9 @@ const NUM_ALIASES = 2n ** 64n - FIRST_ALIAS;
  * Returns a random scid alias that is unrelated to the funding output and not used by any of our channels
  * (BOLT 2, "The channel_ready Message").
  */
-export function newAlias(channels: Pick<ChannelManager, 'all'>, randomBytes: RandomBytes): bigint {
-  const taken = new Set([...channels.all()].flatMap(({ data }) => uniqueIdsOf(data)));
+export function newAlias(channels: Pick<ChannelManager, 'withId'>, randomBytes: RandomBytes): bigint {
   let offset = randomBytes(8).reduce((number, byte) => (number << 8n) | BigInt(byte), 0n);
-  while (taken.has(FIRST_ALIAS + (offset % NUM_ALIASES))) offset += 1n;
+  while (channels.withId(FIRST_ALIAS + (offset % NUM_ALIASES)).length > 0) offset += 1n;
   return FIRST_ALIAS + (offset % NUM_ALIASES);
 }
 

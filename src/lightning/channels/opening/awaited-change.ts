@@ -1,8 +1,3 @@
-/**
- * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet only learns of a
- * dual-funded channel's funding transaction when that transaction confirms. Until then, the wallet shows our inputs as
- * reserved and is unaware of the change output.
- */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptWithTxid, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import type { Contribution } from '../../../../machines/channel/splice/splice-data.ts';
@@ -11,6 +6,12 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../channel-manager.ts';
+/**
+ * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet only learns of a
+ * dual-funded channel's funding transaction when that transaction confirms. Until then, the wallet shows our inputs as
+ * reserved and is unaware of the change output.
+ */
+import { hasPendingDualFunding } from '../channel-tests.ts';
 import type { LiveChannel } from '../live-channel.ts';
 
 type Coins = Pick<Wallet, 'listUnspent'>;
@@ -39,8 +40,8 @@ export function awaitedPart({ data, lifecycle }: LiveChannel, wallet: Coins): Co
  * For all unconfirmed dual-funded opens, returns the total of our reserved inputs (`coinsSat`) and the total change
  * that we expect (`changeSat`).
  */
-export function awaitedSums(channels: Pick<ChannelManager, 'all'>, wallet: Coins): { coinsSat: Sat; changeSat: Sat } {
-  const parts = [...channels.all()].flatMap((channel) => awaitedPart(channel, wallet) ?? []);
+export function awaitedSums(channels: Pick<ChannelManager, 'where'>, wallet: Coins): { coinsSat: Sat; changeSat: Sat } {
+  const parts = channels.where(hasPendingDualFunding).flatMap((channel) => awaitedPart(channel, wallet) ?? []);
   return {
     coinsSat: sumOf(parts.map(({ inputs }) => totalSat(inputs))),
     changeSat: sumOf(parts.map(({ outputs }) => totalSat(outputs))),

@@ -171,7 +171,7 @@ export class ChannelAccepter {
     const { perPeer, total } = this.#options.maxUnfunded ?? MAX_UNFUNDED;
     if (!hasRoom(theirs, perPeer, turn)) return `at most ${perPeer} channels may be pending at once`;
     if (theirs.some(({ data }) => data.shortChannelId !== undefined)) return undefined;
-    const all = [...this.#options.channels.all()];
+    const all = this.#options.channels.where(isUnfunded);
     return hasRoom(all, total, turn) ? undefined : 'too many pending channels: try again later';
   }
 }

@@ -39,7 +39,7 @@ const MAX_AHEAD_MS = 24 * 60 * 60_000;
 export interface ChannelUpdatesOptions {
   readonly self: NodeId;
   readonly chainHash: Uint8Array;
-  readonly channels: Pick<ChannelManager, 'all' | 'ofPeer'>;
+  readonly channels: Pick<ChannelManager, 'withId' | 'ofPeer'>;
   readonly gossip: Pick<GossipStore, 'update' | 'graph'>;
   /** Signs with the node's key. */
   readonly sign: Sign;
@@ -111,9 +111,7 @@ export class ChannelUpdates {
     const id = channel && peersIdOf(channel.data);
     if (id === undefined) return undefined;
     if (id === shortChannelId) return update;
-    const isTaken = [...this.#channels.all()].some(
-      (other) => other !== channel && uniqueIdsOf(other.data).includes(id),
-    );
+    const isTaken = this.#channels.withId(id).some((other) => other !== channel);
     return isTaken ? undefined : renamedUpdate(update, id, this.#sign);
   }
 
@@ -178,14 +176,13 @@ export class ChannelUpdates {
     return newest;
   }
 
-  /** Forgets the updates of channels that no longer exist. */
-  prune(): void {
-    const known = new Set([...this.#channels.all()].flatMap(({ data }) => uniqueIdsOf(data)));
-    for (const kept of [this.#ours, this.#renamed])
-      for (const scid of kept.keys()) if (!known.has(scid)) kept.delete(scid);
-    for (const scid of this.#theirs.keys()) {
-      if (known.has(scid)) continue;
-      this.#theirs.delete(scid);
+  /** Forgets the updates of a channel that has ended. */
+  forget({ data }: Channel): void {
+    for (const scid of uniqueIdsOf(data)) {
+      if (this.#channels.withId(scid).length > 0) continue;
+      this.#ours.delete(scid);
+      this.#renamed.delete(scid);
+      if (!this.#theirs.delete(scid)) continue;
       this.#writes.put(
         String(scid),
         undefined,

@@ -10,15 +10,16 @@ import type { LiveCircuit } from './live-circuit.ts';
  */
 export function renewRequest(circuit: LiveCircuit, directory: ChannelDirectory): void {
   const { incoming, outgoing } = circuit.actor.data;
-  const channels = [...directory.channels()];
-  const isOnline = (index: number | undefined): boolean =>
-    channels.some(({ channelIndex, isOffline }) => channelIndex === index && isOffline !== true);
+  const isOnline = (index = -1): boolean => {
+    const channel = directory.byIndex(index);
+    return channel !== undefined && channel.isOffline !== true;
+  };
   if (!isOnline(incoming.channelIndex) || !isOnline(outgoing.channelIndex)) return;
   const request = circuit.readAgain?.();
   // If the amount in the onion differs from the stored outgoing amount, then we deducted an LSP fee from this forward.
   // Do not retry such a forward, since the new HTLC would not declare the deduction.
   if (request?.next.amountMsat !== outgoing.amountMsat) return;
   circuit.request = request;
-  for (const { channelIndex } of channels)
+  for (const { channelIndex } of directory.channels())
     if (channelIndex !== outgoing.channelIndex) circuit.refusedBy.push(channelIndex);
 }

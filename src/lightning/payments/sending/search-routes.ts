@@ -95,7 +95,7 @@ export function searchRoutes(
     // The best route starts with a channel in `busy`, which cannot take another HTLC right now. Search for a route that
     // avoids our busy channels. We skip this search if all our usable channels are busy, because the search would fail,
     // and failed searches take the longest.
-    if ([...directory.channels()].filter(({ isUsable }) => isUsable).length > busy.length) {
+    if (directory.numUsable() > busy.length) {
       const other = findWithout([...detours, { channels: busy }]);
       if (other !== undefined) return routesFound(other);
     }

@@ -10,6 +10,7 @@ import { once } from '../../../../protocols/once.ts';
 import { toMsat, type Msat, type NodeId } from '../../../../protocols/units.ts';
 import { hasFeature } from '../../../../protocols/wire/features.ts';
 import type { ChannelManager } from '../../channels/channel-manager.ts';
+import type { ChannelTest } from '../../channels/channel-table.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { ChannelUpdates } from '../../gossip/own/channel-updates.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
@@ -42,6 +43,10 @@ export interface DirectoryOptions {
 }
 
 const sendableMsat = ({ data, htlcs }: LiveChannel): Msat => spendableMsat(negotiated(data), htlcs, 'local');
+
+const takesPayments: ChannelTest = (channel) => channel.takesPayments;
+const isBusy: ChannelTest = (each) =>
+  each.isUsable ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments;
 
 export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const { channels, policies, updates, channelPolicy, blockHeight, announceUnusable, isChainOld } = options;
@@ -91,7 +96,7 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
   const usableTo = (peer: NodeId): LiveChannel[] =>
     channels
       .ofPeer(peer)
-      .filter(({ takesPayments }) => takesPayments)
+      .filter(takesPayments)
       .sort((a, b) => Number(sendableMsat(b) - sendableMsat(a)));
   const candidates = once(() => inboundCandidates(channels, options.graph, (channel) => view(channel)[0]));
   return {
@@ -99,7 +104,12 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
     blockHeight,
     isChainOld,
     currentHeight: options.currentHeight,
-    byShortChannelId: (scid) => [...channels.all()].filter(({ data }) => answersTo(data, scid)).flatMap(view)[0],
+    byShortChannelId: (scid) =>
+      channels
+        .withId(scid)
+        .filter(({ data }) => answersTo(data, scid))
+        .flatMap(view)[0],
+    byIndex: (channelIndex) => [channels.get(channelIndex) ?? []].flat().flatMap(view)[0],
     byPeer(peer) {
       const [best] = usableTo(peer);
       const [channel] = best === undefined ? [] : view(best);
@@ -120,15 +130,11 @@ export function channelDirectory(options: DirectoryOptions): ChannelDirectory {
       const channel = channels.get(channelIndex);
       return channel === undefined ? 0n : affordableMsat(negotiated(channel.data), channel.htlcs, 'local');
     },
+    numUsable: () => channels.count(takesPayments),
     fullChannels() {
       // While our chain tip is stale, report every channel as full so that payments wait. An HTLC expiry computed from
       // a stale tip may already be in the past, and offering such an HTLC would cause a force close.
-      const isOld = isChainOld();
-      return [...channels.all()]
-        .filter((each) =>
-          each.isUsable && !isOld ? isFull(negotiated(each.data), each.htlcs, 'local') : each.takesPayments,
-        )
-        .flatMap(({ data }) => ownIdOf(data) ?? []);
+      return channels.where(isChainOld() ? takesPayments : isBusy).flatMap(({ data }) => ownIdOf(data) ?? []);
     },
     channelUpdate(channelIndex, scid) {
       const own = channels.get(channelIndex);

@@ -76,6 +76,9 @@ export interface ChannelDirectory {
   hasRouteBlinding(nodeId: NodeId): boolean;
   /** Returns the announced channels that can currently carry payments to the given node. */
   channelsInto(nodeId: NodeId): InboundChannel[];
+  byIndex(channelIndex: number): OwnChannel | undefined;
+  /** Returns how many channels accept HTLCs now or will do so shortly. */
+  numUsable(): number;
   channels(): Iterable<OwnChannel>;
   /**
    * Returns the few channels that are worth naming in an invoice: of each kind, those with the most inbound liquidity

@@ -160,6 +160,15 @@ export class ChannelGraph {
     return this.#channels.keys();
   }
 
+  /** Returns the channels with a policy that was made at this time or later, in seconds since 1970. */
+  updatedSince(seconds: number): bigint[] {
+    const { timestamp, shortChannelId } = this.#arrays;
+    const found: bigint[] = [];
+    for (const c of this.#channels.values())
+      if (Math.max(timestamp[2 * c] ?? 0, timestamp[2 * c + 1] ?? 0) >= seconds) found.push(shortChannelId[c] ?? 0n);
+    return found;
+  }
+
   /** Returns the indices of all channels in the arrays. */
   channelIndices(): IterableIterator<number> {
     return this.#channels.values();
