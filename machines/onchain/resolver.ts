@@ -1,4 +1,5 @@
 import { createActor, type AnyStateMachine } from 'xstate';
+import { cachedLogic } from '../stepping/cached-logic.ts';
 import { outputCharts } from './output-charts.ts';
 import type { Depths, OutputEffect, OutputEvent, OutputRow, OutputState } from './output.ts';
 
@@ -17,6 +18,8 @@ export function resolve(row: OutputRow, event: OutputEvent, depths: Depths): Res
   const effects: OutputEffect[] = [];
   const machine: AnyStateMachine = outputCharts[row.kind];
   const context = { row, depths, emit: (effect: OutputEffect) => void effects.push(effect) };
+  // Most blocks change nothing, and starting an actor costs far more than evaluating the guards.
+  if (!cachedLogic(machine).resolveState({ value: row.state, context }).can(event)) return { row, effects };
   const actor = createActor(machine, { snapshot: machine.resolveState({ value: row.state, context }), input: context });
   actor.start();
   actor.send(event);

@@ -27,10 +27,11 @@ import { CHAIN_HASHES } from '../bitcoin/chain/chain-hashes.ts';
 import type { Logger } from '../common/logging.ts';
 import { systemClock } from '../common/runtime/clock.ts';
 import type { Gate } from '../common/runtime/gate.ts';
+import { inSlices } from '../common/runtime/slices.ts';
 import { withResolvers } from '../common/runtime/with-resolvers.ts';
 import type { Database } from '../common/storage/database.ts';
 import { damagedError } from '../common/storage/errors.ts';
-import { createNode, nodeApi, type Node } from '../features/all/node.ts';
+import { buildNode, nodeApi, type Node } from '../features/all/node.ts';
 import type { NostrTransport } from '../features/nwc/transport.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
@@ -142,7 +143,7 @@ async function startWith(
     const addressWatch = new AddressWatch();
     release.push(() => addressWatch.stop());
     const publicNetwork = discoveryOf(config);
-    const started = (node = createNode({
+    const building = buildNode({
       version: packageVersion(),
       loadScriptVerifier,
       dialable,
@@ -194,7 +195,8 @@ async function startWith(
       schedule: (run) => void setImmediate(() => metrics.timed(run)),
       whenIdle: (run) => gate.after(() => void setImmediate(run)),
       onFatal: fail,
-    }));
+    });
+    const started = (node = await inSlices(building, setImmediate));
     tor?.start(started.alarms);
     await started.load();
     // A working copy is checked by its folder, also while this machine does not lead.

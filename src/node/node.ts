@@ -4,6 +4,7 @@ import { TokenStore } from '../api/tokens/token-store.ts';
 import { joined } from '../common/joined.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
+import type { Steps } from '../common/runtime/slices.ts';
 import { Tasks } from '../common/runtime/tasks.ts';
 import { PeerStorage } from '../lightning/backup/peer-storage.ts';
 import { DualFundingWatch } from '../lightning/chain/dual-funding-watch.ts';
@@ -46,7 +47,7 @@ export type Node = NodeParts & NodeLifecycle;
  * Some components also need to call a component that is created later, for example when a channel sends a message to a
  * peer. Such calls go through handlers, which are all installed at the end of this function.
  */
-export function createNode(given: NodeOptions, features: Readonly<Record<string, AnyFeature>>): Node {
+export function* buildNode(given: NodeOptions, features: Readonly<Record<string, AnyFeature>>): Steps<Node> {
   const { gate = new Gate() } = given;
   const terms = joined(
     'term',
@@ -60,7 +61,7 @@ export function createNode(given: NodeOptions, features: Readonly<Record<string,
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
   const moneyFeed = new MoneyFeed(options);
-  const channels = createChannels(options);
+  const channels = yield* createChannels(options);
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const accepted = (): AcceptedHtlc[] => payments.acceptedHtlcs();
   const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots, accepted }, tasks.signal);

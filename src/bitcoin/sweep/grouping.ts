@@ -84,7 +84,9 @@ export function groupClaims(claims: readonly ChannelClaim[], batchContext: Batch
   const groups = new Map<string, ChannelClaim[]>();
   for (const each of [...claims].sort(byDeadline)) {
     const name = groupOf(each, batchContext);
-    groups.set(name, [...(groups.get(name) ?? []), each]);
+    const group = groups.get(name) ?? [];
+    group.push(each);
+    groups.set(name, group);
   }
   return [...groups.values()].flatMap((group) => bounded(group, batchContext));
 }

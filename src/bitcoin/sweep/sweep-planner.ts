@@ -3,6 +3,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { WalletError } from '../wallet/errors.ts';
 import type { Rejection } from './broadcaster.ts';
 import { attachEarlyCpfps } from './early-cpfp.ts';
@@ -142,9 +143,9 @@ export class SweepPlanner {
   }
 
   /**
-   * Builds, replaces and drops sweeps to match `request`. When this method returns, every new transaction is on disk.
+   * Builds, replaces and drops sweeps to match `request`. After the last step, every new transaction is on disk.
    */
-  plan(request: SweepRequest, estimates: FeeEstimates): void {
+  *plan(request: SweepRequest, estimates: FeeEstimates): Steps {
     const round = (this.#round = roundOf(request, estimates));
     const { book } = this.#options;
     const { claims, parents, height } = round;
@@ -163,7 +164,7 @@ export class SweepPlanner {
     const last = new Set(
       sweeps.filter((each) => book.isSuspended(each) && !isUrgent(jobOfSweep(each, round).deadline, height)),
     );
-    for (const sweep of sweeps) if (!last.has(sweep)) this.#improve(sweep, round);
+    for (const sweep of sweeps) if (!last.has(sweep)) yield this.#improve(sweep, round);
 
     const free = [...claims].filter(([key]) => book.takerOf(key) === undefined);
     const anchors = free.flatMap(([key, anchor]) => {
@@ -172,8 +173,8 @@ export class SweepPlanner {
     });
     const others = free.flatMap(([key, each]) => (parents.has(key) || !this.#isWorthIt(each, round) ? [] : [each]));
     const jobs = [...anchors, ...groupClaims(others, this.#batchContext(round)).map(claimJob)];
-    for (const job of jobs.sort((a, b) => byPriority(a, b, height))) this.#start(job, round);
-    for (const sweep of last) this.#improve(sweep, round);
+    for (const job of jobs.sort((a, b) => byPriority(a, b, height))) yield this.#start(job, round);
+    for (const sweep of last) yield this.#improve(sweep, round);
     this.#options.supply?.provide([...this.#shortages.values()], round, (sweep, perKw) =>
       this.#bumpSweep(sweep, perKw, round),
     );

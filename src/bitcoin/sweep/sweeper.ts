@@ -6,6 +6,7 @@ import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Alarms } from '../../common/alarms/alarms.ts';
 import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import type { Logger } from '../../common/logging.ts';
+import { inSlices } from '../../common/runtime/slices.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { Broadcaster, type BroadcastChain, type Offer } from './broadcaster.ts';
@@ -31,6 +32,8 @@ export interface SweeperOptions extends SweepBuilderOptions, Pick<SweepPlannerOp
   readonly chain: BroadcastChain & Pick<Chain, 'feeratePerKw' | 'mempoolSpends'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
   readonly logger: Logger;
+  /** Runs the next slice of a long round. By default, the round continues at once. */
+  readonly schedule?: (run: () => void) => void;
 }
 
 /** The state of an unconfirmed sweep. */
@@ -74,6 +77,7 @@ const CONFIRMATION_BLOCKS = 288;
  */
 export class Sweeper {
   readonly #logger: Logger;
+  readonly #schedule: (run: () => void) => void;
   readonly #chain: SweeperOptions['chain'];
   readonly #fees: FeeSource;
   readonly #book: SweepBook;
@@ -91,8 +95,18 @@ export class Sweeper {
   #running: Promise<void> | undefined;
   #isStopped = false;
 
-  constructor({ database, chain, wallet, sign, lacksCarveOut, alarms, logger }: SweeperOptions) {
+  constructor({
+    database,
+    chain,
+    wallet,
+    sign,
+    lacksCarveOut,
+    alarms,
+    logger,
+    schedule = (run) => run(),
+  }: SweeperOptions) {
     this.#logger = logger;
+    this.#schedule = schedule;
     this.#chain = chain;
     this.#fees = new FeeSource(chain, logger);
     this.#book = new SweepBook(database, wallet);
@@ -248,7 +262,7 @@ export class Sweeper {
     const estimates = await this.#fees.estimates(height);
     if (estimates === undefined || this.#isStopped || this.#next !== undefined) return;
     const chosen = this.#strategies.choose(request, estimates);
-    this.#planner.plan(chosen, estimates);
+    await inSlices(this.#planner.plan(chosen, estimates), this.#schedule);
     this.#last = { request, estimates };
     // Stop here if the chain backend is unavailable. The remaining steps depend on which broadcasts were rejected, and
     // without the backend that information may be outdated.

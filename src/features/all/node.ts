@@ -1,11 +1,12 @@
-/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
+/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
+import { atOnce, type Steps } from '../../common/runtime/slices.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import type { AnyFeature } from '../../node/feature.ts';
 import { nodeApi as apiOf } from '../../node/node-api.ts';
 import { CORE_MIGRATIONS } from '../../node/node-migrations.ts';
-import { createNode as createWith, type Node as CoreNode } from '../../node/node.ts';
+import { buildNode as buildWith, type Node as CoreNode } from '../../node/node.ts';
 import * as features from '../features.ts';
 import { featureOptionsOf, featureSettings, type NodeApi } from './contract.ts';
 
@@ -25,8 +26,11 @@ export type Node = CoreNode & {
 
 const defaultTables = Object.fromEntries(Object.entries(featureSettings).map(([name, each]) => [name, each.parse({})]));
 
-export const createNode = (options: NodeOptions): Node =>
-  createWith({ ...featureOptionsOf(defaultTables as never), ...options }, features) as Node;
+/** The daemon runs these steps in slices, because loading thousands of channels takes seconds. */
+export const buildNode = (options: NodeOptions): Steps<Node> =>
+  buildWith({ ...featureOptionsOf(defaultTables as never), ...options }, features) as Steps<Node>;
+
+export const createNode = (options: NodeOptions): Node => atOnce(buildNode(options));
 
 /** All methods of the API for one node. The compiler asks here for an answer to each method of each feature. */
 export const nodeApi = (node: Node): NodeApi =>

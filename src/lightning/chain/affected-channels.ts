@@ -14,6 +14,7 @@ export const isDeepEnough = (data: ChannelData): boolean =>
 const needsEveryBlock: ChannelTest = ({ lifecycle, htlcs, data }) =>
   lifecycle !== 'normal' ||
   htlcs.size > 0 ||
+  data.outputs.length > 0 ||
   !isDeepEnough(data) ||
   (data.splices ?? data.openingAttempts ?? data.foundSplices ?? data.seeksFunding) !== undefined;
 

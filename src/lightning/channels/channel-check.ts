@@ -1,10 +1,11 @@
-/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { isPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
+/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
+import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
 import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
@@ -18,7 +19,7 @@ import { replayChannel } from './replay.ts';
  * `StorageError` if a channel cannot be repaired, if a row is missing or stale, or if the channels belong to another
  * node.
  */
-export function checkChannels(store: ChannelStore, signer: Signer): number[] {
+export function* checkChannels(store: ChannelStore, signer: Signer): Steps<number[]> {
   const { rows, checksumSum } = store.liveRows();
   const replayed = new Map<number, ChannelSnapshot>();
   let sum = 0;
@@ -28,6 +29,7 @@ export function checkChannels(store: ChannelStore, signer: Signer): number[] {
     // Leave the row out of the sum if it has no checksum. A row written by an earlier version of Runnel gets its
     // checksum only when it is next saved.
     if (stored.checksum !== null) sum += checksumOf(hashState(snapshot ? rowText(snapshot) : stored.row));
+    yield;
   }
   if (sum !== checksumSum) throw damagedError(store.path, 'a channel is missing, or is older than the last commit');
   if (replayed.size > 0) store.repair([...replayed.values()]);

@@ -82,7 +82,16 @@ export function createChain(
     watchedScripts: watchedScripts({ wallet, channels, streams, slots }),
   });
   const lacksCarveOut = (): boolean => chainName !== 'regtest' || options.hasClusterMempool?.() === true;
-  const sweeper = new Sweeper({ database, chain, wallet, sign: claimSignerOf(signer), lacksCarveOut, alarms, logger });
+  const sweeper = new Sweeper({
+    database,
+    chain,
+    wallet,
+    sign: claimSignerOf(signer),
+    lacksCarveOut,
+    alarms,
+    logger,
+    schedule,
+  });
   const submit = (channelIndex: number, event: ExternalChannelEvent): void =>
     dispatcher.submit({ to: 'channel', channelIndex, event });
   const { irrevocableDepth } = options.channelPolicy;

@@ -1,15 +1,16 @@
 import { ChannelEvents } from '../../api/answers/events/channel-events.ts';
 import type { ChannelParts, NodeOptions } from '../../api/core-parts.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { checkChannels } from '../../lightning/channels/channel-check.ts';
 import { ChannelManager } from '../../lightning/channels/channel-manager.ts';
 import { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { ForwardingPolicies } from '../../lightning/policies/forwarding-policies.ts';
 
 /** Loads the channels from disk. */
-export function createChannels(options: NodeOptions): ChannelParts {
+export function* createChannels(options: NodeOptions): Steps<ChannelParts> {
   const { database, signer, clock, channelPolicy: policy, forwardingPolicy, journalLimits, toSelfDelays } = options;
   const channelStore = new ChannelStore(database);
-  const repairedIndexes = checkChannels(channelStore, signer);
+  const repairedIndexes = yield* checkChannels(channelStore, signer);
   const channels = new ChannelManager({
     store: channelStore,
     signer,
@@ -20,6 +21,7 @@ export function createChannels(options: NodeOptions): ChannelParts {
       options.logger.error({ channelIndex, err }, `a frozen channel has dropped ${what}`),
     ...(journalLimits && { journalLimits }),
   });
+  yield* channels.load();
   return {
     channelStore,
     repairedIndexes,

@@ -9,6 +9,7 @@ import type { Block } from '../../../src/bitcoin/chain/chain.ts';
 import type { Signer } from '../../../src/bitcoin/keys/signer-api.ts';
 import { Wallet } from '../../../src/bitcoin/wallet/wallet.ts';
 import { Dispatcher } from '../../../src/common/runtime/dispatcher.ts';
+import { atOnce } from '../../../src/common/runtime/slices.ts';
 import type { PaymentsEvent, Turn } from '../../../src/common/runtime/turn.ts';
 import type { Database } from '../../../src/common/storage/database.ts';
 import { signerOf } from '../../../src/devnet/testing/simulated/signers.ts';
@@ -87,6 +88,7 @@ export class Bench {
       policy,
       journalLimits,
     });
+    atOnce(this.channels.load());
     this.channels.start(this.#world());
     this.wallet = new Wallet({ database, signer: signer.onchain, network: 'regtest', gapLimit: 2 });
     const streams = { all: () => [], blockConnected: () => {}, revertTo: () => {} };

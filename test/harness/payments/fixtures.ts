@@ -240,6 +240,7 @@ export class FakeNode {
         const end = [...this.channels.ends.values()].find((candidate) => candidate.scid === scid);
         return end && ownChannel(end);
       },
+      byIndex: (index) => [...this.channels.ends.values()].map(ownChannel).find((each) => each.channelIndex === index),
       byPeer: (peer) => {
         const end = [...this.channels.ends.values()].find((each) => this.net.node(each.peer).nodeId === peer);
         return end && { shortChannelId: end.scid, channel: ownChannel(end) };

@@ -69,6 +69,8 @@ export class ChannelUpdates {
   /** Each forward needs our update under the id that its onion names, so the signed copy is kept. */
   readonly #renamed = new Map<bigint, { readonly original: Uint8Array; readonly copy: Uint8Array }>();
   readonly #theirs = new Map<bigint, EdgePolicy>();
+  /** The stored updates of each peer. They are verified on first use, which keeps a hub's start short. */
+  readonly #unread = new Map<NodeId, readonly Uint8Array[]>();
 
   constructor({ self, chainHash, channels, gossip, sign, database, clock, onStorageError }: ChannelUpdatesOptions) {
     this.#self = self;
@@ -88,7 +90,7 @@ export class ChannelUpdates {
     const rows = database.all<{ node_id: NodeId; message: Uint8Array }>(
       'SELECT node_id, message FROM peer_channel_updates',
     );
-    for (const { node_id, message } of rows) this.#learn(node_id, message);
+    for (const { node_id, message } of rows) this.#unread.set(node_id, [...(this.#unread.get(node_id) ?? []), message]);
   }
 
   /** Keeps a message that this node sends, if it is a `channel_update`. */
@@ -120,6 +122,7 @@ export class ChannelUpdates {
    * other message.
    */
   noteTheirs(peer: NodeId, message: Uint8Array): void {
+    this.#readStored(peer);
     const shortChannelId = this.#learn(peer, message);
     if (shortChannelId === undefined) return;
     const sql = 'INSERT OR REPLACE INTO peer_channel_updates (short_channel_id_u64, node_id, message) VALUES (?, ?, ?)';
@@ -139,6 +142,11 @@ export class ChannelUpdates {
       return shortChannelId;
     }
     return undefined;
+  }
+
+  #readStored(peer: NodeId): void {
+    for (const message of this.#unread.get(peer) ?? []) this.#learn(peer, message);
+    this.#unread.delete(peer);
   }
 
   /** The time of a peer's update, or -1 if it does not count. */
@@ -165,6 +173,7 @@ export class ChannelUpdates {
 
   /** Returns the peer's newest policy for the channel, whether it came directly or by gossip. */
   theirs({ data, nodeId }: Channel): EdgePolicy | undefined {
+    this.#readStored(nodeId);
     const direction = directionOf(nodeId, this.#self);
     const inGraph = (id: bigint | undefined): EdgePolicy | undefined =>
       id === undefined ? undefined : this.#gossip.graph.policy(id, direction);
@@ -177,12 +186,12 @@ export class ChannelUpdates {
   }
 
   /** Forgets the updates of a channel that has ended. */
-  forget({ data }: Channel): void {
+  forget({ data, nodeId }: Channel): void {
     for (const scid of uniqueIdsOf(data)) {
       if (this.#channels.withId(scid).length > 0) continue;
       this.#ours.delete(scid);
       this.#renamed.delete(scid);
-      if (!this.#theirs.delete(scid)) continue;
+      if (!this.#theirs.delete(scid) && !this.#unread.has(nodeId)) continue;
       this.#writes.put(
         String(scid),
         undefined,

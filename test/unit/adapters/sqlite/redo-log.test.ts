@@ -1,4 +1,3 @@
-/** Opens what a killed node of commit 9122e808 has left: a database that lacks its last changes, and its redo log. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,6 +10,8 @@ import { readLatest } from '../../../../src/adapters/sqlite/read-latest.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
+/** Opens what a killed node of commit 9122e808 has left: a database that lacks its last changes, and its redo log. */
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
 import { ChannelStore } from '../../../../src/lightning/channels/channel-store.ts';
@@ -42,7 +43,7 @@ it('replays the log, removes it, and has the channels confirmed by their peers',
   expect([numInvoices(database), existsSync(`${path}-redo`)]).toEqual([whole, false]);
   expect([...new UnverifiedStore(database).all().values()]).toEqual(['unconfirmed']);
   const signer = createSigner(seedFromMnemonic(readSeedFile(folder)), 'regtest');
-  expect(checkChannels(new ChannelStore(database), signer)).toEqual([]);
+  expect(atOnce(checkChannels(new ChannelStore(database), signer))).toEqual([]);
 });
 
 it.each([

@@ -9,6 +9,7 @@ import { SweepPlanner } from '../../../../src/bitcoin/sweep/sweep-planner.ts';
 import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { WalletError } from '../../../../src/bitcoin/wallet/errors.ts';
 import { RoundAlarms } from '../../../../src/common/alarms/round-alarms.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { fake, notedAlarms, notedLog } from '../../../harness/chain/fakes.ts';
 import {
   claimOf,
@@ -61,7 +62,9 @@ function planning() {
   const planner = new SweepPlanner(fake(options));
   /** Runs a round, and describes each sweep by the ids of its claims and its feerate, as in "1+2 at 1000". */
   function plan(claims: ChannelClaim[], height = 100, bumps: CommitmentBump[] = [], by = planner) {
-    by.plan({ height, claims, bumps: bumps.map((bump) => ({ channelIndex: 1, bump })) }, estimatesOf(world.estimate));
+    atOnce(
+      by.plan({ height, claims, bumps: bumps.map((bump) => ({ channelIndex: 1, bump })) }, estimatesOf(world.estimate)),
+    );
     return book
       .active()
       .map(

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { encodeJson } from '../../../../protocols/json.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
 import { replayTo } from '../../../../src/lightning/channels/moment.ts';
@@ -35,7 +36,10 @@ function checkedAfter(sql: string, name = 'bob'): unknown {
     transaction(() => {
       outcome = thrownBy(() => {
         database.execute(sql);
-        throw { repaired: checkChannels(store, signerOf(name)), isAsBefore: encodeJson(store.load(0)) === before };
+        throw {
+          repaired: atOnce(checkChannels(store, signerOf(name))),
+          isAsBefore: encodeJson(store.load(0)) === before,
+        };
       });
       throw new Error('undo');
     }),

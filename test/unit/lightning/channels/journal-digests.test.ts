@@ -2,6 +2,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { sha256 } from '../../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { digestOf, isPlaceholder, toPlaceholder } from '../../../../protocols/onion/placeholder.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../../../src/features/all/node.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';
@@ -63,7 +64,7 @@ it('a channel that is repaired from its journal keeps the onions of its HTLCs', 
   const sound = channelStore.load(0);
   options.database.run('UPDATE htlcs SET id_u64 = id_u64 + 4');
   options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
-  expect(checkChannels(channelStore, options.signer)).toEqual([0]);
+  expect(atOnce(checkChannels(channelStore, options.signer))).toEqual([0]);
   expect(channelStore.load(0)).toEqual(sound);
 });
 
@@ -74,7 +75,7 @@ it("a repair does not take a peer's packet that looks like the stand-in of an on
   const attribution = toPlaceholder(onion.slice()).slice(0, 920);
   options.database.run("INSERT INTO htlc_attributions VALUES (0, 'offered', 9, ?)", attribution);
   options.database.run("UPDATE channels SET row = replace(row, 'toLocalMsat', 'toLocalMsau')");
-  expect(checkChannels(channelStore, options.signer)).toEqual([0]);
+  expect(atOnce(checkChannels(channelStore, options.signer))).toEqual([0]);
   expect(channelStore.load(0)).toEqual(sound);
 });
 

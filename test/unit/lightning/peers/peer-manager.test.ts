@@ -260,9 +260,11 @@ describe('strangers', () => {
     expect(clock.pending).toBe(0);
   });
 
-  it('keep one timer while they come and go, if they are wanted', () => {
-    const { manager, clock, meet } = setUp();
+  it('keep one timer while they come and go, if they are wanted', async () => {
+    const { manager, clock, meet, network } = setUp();
     manager.want(alice);
+    network.dials[0]!.reject(new Error('nobody there'));
+    await settled();
     for (let i = 0; i < 2_000; i++) {
       meet(alice);
       manager.linkDown(alice, 'gone');

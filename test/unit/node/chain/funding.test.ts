@@ -5,6 +5,7 @@ import type { Block, Chain } from '../../../../src/bitcoin/chain/chain.ts';
 import { BroadcastRejectedError, ChainUnavailableError } from '../../../../src/bitcoin/chain/errors.ts';
 import { Alarms } from '../../../../src/common/alarms/alarms.ts';
 import { Funding } from '../../../../src/lightning/chain/funding.ts';
+import { fakeChannels } from '../../../harness/fakes.ts';
 import { benches, benchWith } from '../../../harness/node/bench.ts';
 import { noteLog } from '../../../harness/node/node-parts.ts';
 import { Remote } from '../../../harness/node/remote.ts';
@@ -45,7 +46,7 @@ function setUp(reserveSat?: () => bigint) {
   const { logger, lines } = noteLog();
   const alarms = new Alarms({ logger });
   const submit = (channelIndex: number, event: unknown): void => void events.push([channelIndex, event]);
-  const funding = new Funding({ wallet, chain, channels: { all: () => [].values() }, alarms, logger, submit });
+  const funding = new Funding({ wallet, chain, channels: fakeChannels([]), alarms, logger, submit });
   const block = (...transactions: Transaction[]): void => funding.blockConnected({ transactions } as unknown as Block);
   return { wallet, blocks, deposit, funding, events, offered, fate, lines, block, alarms };
 }

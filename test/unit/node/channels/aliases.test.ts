@@ -8,6 +8,7 @@ import { newAlias } from '../../../../src/lightning/channels/opening/aliases.ts'
 import { channelDirectory } from '../../../../src/lightning/payments/switch/channel-directory.ts';
 import type { ChannelDirectory } from '../../../../src/lightning/payments/switch/directory.ts';
 import { ChannelGraph } from '../../../../src/lightning/routing/graph/channel-graph.ts';
+import { fakeChannels } from '../../../harness/fakes.ts';
 import { apiOf, channelWith, gatherTrio, pays, type Trio } from '../../../harness/opening/trio.ts';
 
 /** Bob, who trusts nobody, has a private channel with Alice. */
@@ -92,7 +93,7 @@ it('signs the update of an announced channel again for an onion that names its a
 it.each([0, 255])('makes aliases that no real id can be and no channel has, also from random bytes of %i', (byte) => {
   const channels: LiveChannel[] = [];
   for (let count = 0; count < 3; count++) {
-    const localAlias = newAlias({ all: () => channels.values() }, (size) => new Uint8Array(size).fill(byte));
+    const localAlias = newAlias(fakeChannels(channels), (size) => new Uint8Array(size).fill(byte));
     expect(scidToParts(localAlias).blockHeight).toBeGreaterThanOrEqual(16_250_000);
     channels.push({ data: { localAlias } } as LiveChannel);
   }

@@ -34,7 +34,7 @@ function setUp() {
       self: alice.nodeId,
       chainHash: CHAIN_HASH,
       channels: {
-        all: () => channels,
+        withId: (id) => channels.filter(({ data }) => [data.shortChannelId, data.localAlias].includes(id)),
         ofPeer: (peer: string) => (peer === bob.nodeId ? channels : []),
       } as unknown as ChannelManager,
       gossip: { graph: new ChannelGraph(), update: () => undefined },
@@ -72,7 +72,7 @@ it('remembers how peers forward to us over channels that no gossip tells of, as 
   const restarted = start();
   expect(restarted.theirs(channel)).toMatchObject(fields);
   channels.pop();
-  restarted.prune();
+  restarted.forget(channel);
   restarted.stop();
   expect(database.all('SELECT * FROM peer_channel_updates')).toEqual([]);
   database.close();

@@ -63,6 +63,7 @@ function setUp(slots = 483) {
       directory: {
         blockHeight: () => 500,
         channels: () => channels,
+        byIndex: (index) => channels.find(({ channelIndex }) => channelIndex === index),
         byShortChannelId: (id) => channels[Number(id) - 1],
         toPeer: (peer) => channels.filter((each) => each.peer === peer && each.isUsable),
         peerOf: (index) => channels[index - 1]?.peer,

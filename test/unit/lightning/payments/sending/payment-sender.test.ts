@@ -71,6 +71,7 @@ function setUp() {
       blockHeight: () => 500,
       isChainOld: () => false,
       channels: () => [],
+      numUsable: () => 0,
       fullChannels: () => world.full,
       isPaused: () => world.isPaused,
       byShortChannelId: (id) => (id === 1n ? { channelIndex: 1 } : undefined),
@@ -300,6 +301,7 @@ describe('the search for routes', () => {
     const findParts = vi.fn((_request: Fake, _maxParts: number) => results.shift() ?? found(routeOver(9n)));
     const directory = {
       blockHeight: () => 500,
+      numUsable: () => usable,
       channels: () => Array.from({ length: usable }, () => ({ isUsable: true })),
     };
     const payment = {

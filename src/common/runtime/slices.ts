@@ -1,0 +1,24 @@
+/**
+ * Work whose length depends on the number of channels is written as a generator. It yields after each small step, such
+ * as loading one channel or signing one transaction, at a point where other code may run.
+ */
+export type Steps<Result = void> = Generator<void, Result, void>;
+
+export const STEPS_PER_SLICE = 50;
+
+/** Runs the steps, and lets the event loop run after each slice. Work that fits into one slice runs synchronously. */
+export async function inSlices<Result>(steps: Steps<Result>, schedule: (run: () => void) => void): Promise<Result> {
+  for (let count = 1; ; count++) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+    if (count % STEPS_PER_SLICE === 0) await new Promise<void>((resolve) => schedule(resolve));
+  }
+}
+
+/** Runs all steps without a pause. */
+export function atOnce<Result>(steps: Steps<Result>): Result {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
+}
