@@ -3,6 +3,7 @@ import { ANNOUNCEMENT_DEPTH } from '../../../machines/channel/announcement/rules
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { depthNeeded } from '../../../machines/channel/opening/maturity.ts';
 import { hexOf } from '../../../protocols/hex.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { ChannelTable, ChannelTest, KeysOf } from '../channels/channel-table.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 
@@ -21,6 +22,13 @@ const needsEveryBlock: ChannelTest = ({ lifecycle, htlcs, data }) =>
 const fundingKeysOf: KeysOf<string> = ({ data: { funding } }) =>
   funding === undefined ? [] : [hexOf(funding.txid), `${hexOf(funding.txid)}:${funding.outputIndex}`];
 
+export const txidOf = memoized((transaction: Transaction) => transaction.getHash());
+
+const keysIn = memoized((transaction: Transaction) => [
+  hexOf(txidOf(transaction)),
+  ...transaction.ins.map(({ hash, index }) => `${hexOf(hash)}:${index}`),
+]);
+
 /** Returns the channels that a block with these transactions may change, ordered by index. */
 export function channelsAffectedBy(
   transactions: readonly Transaction[],
@@ -28,8 +36,8 @@ export function channelsAffectedBy(
 ): LiveChannel[] {
   const affected = new Set(channels.where(needsEveryBlock));
   for (const transaction of affected.size === channels.size ? [] : transactions) {
-    const keys = [hexOf(transaction.getHash()), ...transaction.ins.map(({ hash, index }) => `${hexOf(hash)}:${index}`)];
-    for (const key of keys) for (const channel of channels.withKey(fundingKeysOf, key)) affected.add(channel);
+    for (const key of keysIn(transaction))
+      for (const channel of channels.withKey(fundingKeysOf, key)) affected.add(channel);
   }
   return [...affected].sort((a, b) => a.index - b.index);
 }

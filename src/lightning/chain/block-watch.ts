@@ -9,6 +9,7 @@ import { attemptsOf } from '../../../machines/channel/splice/attempts.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Txid } from '../../../protocols/units.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
+import { txidOf } from './affected-channels.ts';
 import { contributedInputs, fundingOutputsToWatch, isOwnSplice } from './splice-feed.ts';
 
 interface PendingSplice {
@@ -134,7 +135,7 @@ export class BlockWatch {
     transaction: Transaction,
   ): { readonly channel: LiveChannel; readonly output: Transaction['outs'][number] }[] {
     if (this.#fundingOutputs.size === 0) return [];
-    const txid = transaction.getHash();
+    const txid = txidOf(transaction);
     return transaction.outs.flatMap((output, outputIndex) =>
       (this.#fundingOutputs.get(keyOf(txid, outputIndex)) ?? []).map((channel) => ({ channel, output })),
     );
@@ -153,7 +154,7 @@ export class BlockWatch {
       (this.#scripts.get(hexOf(output.script)) ?? [])
         .filter(({ data }) => isLargeEnough(data, output.value) && isLostAttempt(data, transaction))
         .map((channel) => {
-          const txid = transaction.getHash();
+          const txid = txidOf(transaction);
           add(this.#spendable, keyOf(txid, outputIndex), channel);
           return { channel, funding: { txid, outputIndex }, output };
         }),
@@ -169,7 +170,7 @@ export class BlockWatch {
   }
 
   #watchOutputsOf(transaction: Transaction, channel: LiveChannel): void {
-    const txid = transaction.getHash();
+    const txid = txidOf(transaction);
     for (const outputIndex of transaction.outs.keys()) add(this.#outputs, keyOf(txid, outputIndex), channel);
   }
 }

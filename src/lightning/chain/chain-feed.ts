@@ -7,6 +7,7 @@ import { isDualFundingPending } from '../../../machines/channel/splice/attempts.
 import { confirmedSplice } from '../../../machines/channel/splice/funding-views.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
+import { STEPS_PER_SLICE } from '../../common/runtime/slices.ts';
 import type { Turn } from '../../common/runtime/turn.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
@@ -16,6 +17,7 @@ import type { Slots } from '../slots.ts';
 import type { Streams } from '../streams/streams.ts';
 import { channelsAffectedBy, isDeepEnough } from './affected-channels.ts';
 import { BlockWatch } from './block-watch.ts';
+import { PartialBlock } from './partial-block.ts';
 import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
 
 export const chainMigrations: readonly Migration[] = [
@@ -27,12 +29,16 @@ export const chainMigrations: readonly Migration[] = [
     name: 'what a frozen channel saw last',
     sql: 'CREATE TABLE frozen_at (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
   },
+  {
+    name: 'partly processed block',
+    sql: 'CREATE TABLE partial_block (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
 ];
 
 /**
  * Applies chain events to the node's state, within turns. A block's effects on the channels, the wallet and the stored
  * chain tip are written in one database transaction. After a restart, all three therefore agree on the last processed
- * block, and the node resumes from there.
+ * block, and the node resumes from there. Only a block that affects many channels takes several turns: see `prepare`.
  */
 export class ChainFeed {
   readonly #database: Database;
@@ -43,6 +49,8 @@ export class ChainFeed {
   readonly #streams: Pick<Streams, 'all' | 'blockConnected' | 'revertTo'>;
   /** Returns true if the next block was mined while the node was offline: see `BlockConnected.wasMissed`. */
   isMissed: () => boolean = () => false;
+  channelsPerTurn = STEPS_PER_SLICE;
+  readonly #partial: PartialBlock;
   #pending: ChainEvent[] = [];
   #tip: BlockRef | undefined;
   #savedTip: BlockRef | undefined;
@@ -69,6 +77,7 @@ export class ChainFeed {
     this.#channels = options.channels;
     this.#streams = options.streams;
     this.#database.migrate('chain', chainMigrations);
+    this.#partial = new PartialBlock(this.#database);
     this.#savedTip = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM chain_tip');
     this.#frozenAt = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM frozen_at');
     this.#savedFrozenAt = this.#frozenAt;
@@ -125,6 +134,33 @@ export class ChainFeed {
     for (const channel of this.#channels.where(isConcerned)) {
       notify(channel, { type: 'blockConnected', height: this.#tip.height, transactions: [] }, turn);
     }
+  }
+
+  /** True if the next chain event needs `prepare`, even if its block is empty. */
+  get hasPartialBlock(): boolean {
+    return this.#partial.state !== undefined;
+  }
+
+  /**
+   * Passes a block to some of the channels that it affects, if they are too many for one turn. Call this in one turn
+   * after another until it returns true, and then call `handle` in that same turn.
+   */
+  prepare(event: ChainEvent, turn: Turn): boolean {
+    const { block: partial, told = new Set<number>() } = this.#partial.state ?? {};
+    const { height, hash } = event.block;
+    if (partial !== undefined && partial.hash !== hash) {
+      this.#undo(partial.height, turn);
+      this.#partial.state = undefined;
+      return false;
+    }
+    if (event.type !== 'blockConnected') return true;
+    // Channels that a peer opens meanwhile wait for `handle`. Otherwise the peer could keep the block from completing.
+    const untold = this.#untold(event.block).filter(({ data }) => data.isOpener || data.openedAtHeight !== this.height);
+    if (untold.length <= this.channelsPerTurn) return true;
+    const some = untold.slice(0, this.channelsPerTurn);
+    this.tellChannels(some, { height, isBuried: event.isBuried === true }, event.block.transactions.entries(), turn);
+    this.#partial.state = { block: { height, hash }, told: new Set([...told, ...some.map(({ index }) => index)]) };
+    return false;
   }
 
   /** Applies a connected or disconnected block to the node's state. Must be called within a turn. */
@@ -194,6 +230,7 @@ export class ChainFeed {
   }
 
   persist(): void {
+    this.#partial.persist();
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
     if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
     for (const event of this.#pending) {
@@ -209,6 +246,7 @@ export class ChainFeed {
   }
 
   committed(): void {
+    this.#partial.committed();
     this.#pending = [];
     this.#rewound = undefined;
     this.#savedTip = this.#tip;
@@ -216,6 +254,7 @@ export class ChainFeed {
   }
 
   reset(): void {
+    this.#partial.reset();
     this.#pending = [];
     this.#rewound = undefined;
     this.#tip = this.#savedTip;
@@ -251,14 +290,15 @@ export class ChainFeed {
   #connected(block: Block, isBuried: boolean, turn: Turn): void {
     const { height, hash } = block;
     this.#tip = { height, hash };
-    this.tellChannels(
-      channelsAffectedBy(block.transactions, this.#channels),
-      { height, isBuried },
-      block.transactions.entries(),
-      turn,
-    );
+    this.tellChannels(this.#untold(block), { height, isBuried }, block.transactions.entries(), turn);
+    this.#partial.state = undefined;
     this.#streams.blockConnected(block);
     turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height } });
+  }
+
+  #untold({ transactions }: Block): LiveChannel[] {
+    const told = this.#partial.state?.told;
+    return channelsAffectedBy(transactions, this.#channels).filter(({ index }) => told?.has(index) !== true);
   }
 
   #fundingSpent(channel: LiveChannel, transaction: Transaction, blockHeight: number, turn: Turn): void {
@@ -271,6 +311,11 @@ export class ChainFeed {
   #disconnected({ height }: BlockRef, below: BlockRef, turn: Turn): void {
     this.#tip = below;
     this.#streams.revertTo(below.height);
+    this.#undo(height, turn);
+  }
+
+  /** Tells the channels that the block at `height` is gone. This changes nothing for a channel that never saw it. */
+  #undo(height: number, turn: Turn): void {
     for (const channel of this.#channels.all()) {
       const { confirmation, fundingSpend } = channel.data;
       if (channel.lifecycle === 'closing') notify(channel, { type: 'blockDisconnected', height }, turn);
@@ -284,8 +329,8 @@ export class ChainFeed {
         const { blockHeight, transactionIndex, amountSat, script } = confirmation;
         notify(channel, { type: 'fundingDepth', depth: 0, blockHeight, transactionIndex, amountSat, script }, turn);
       }
-      for (const event of rivalsAt(channel.data, below.height, true)) notify(channel, event, turn);
-      const splice = spliceAt(channel.data, below.height);
+      for (const event of rivalsAt(channel.data, height - 1, true)) notify(channel, event, turn);
+      const splice = spliceAt(channel.data, height - 1);
       if (splice !== undefined) notify(channel, splice, turn);
     }
   }

@@ -51,7 +51,7 @@ const SKIPPED_PER_TURN = 200;
 
 /**
  * Follows the chain, starting after the last block recorded in the database. Each downloaded block is processed in its
- * own turn.
+ * own turn, or in several turns if it affects many channels.
  */
 export class ChainFollower {
   readonly #options: ChainFollowerOptions;
@@ -118,13 +118,17 @@ export class ChainFollower {
   async #take(event: ChainEvent, handlers: BlockHandlers): Promise<void> {
     const { chain, feed } = this.#options;
     this.#isCurrent = false;
-    if (chain.light !== undefined && isSkipped(event)) {
+    if (chain.light !== undefined && isSkipped(event) && !feed.hasPartialBlock) {
       this.#skipped.push(event);
       if (this.#skipped.length >= SKIPPED_PER_TURN || !feed.isIdle) await this.#takeSkipped(handlers);
       return;
     }
     if (this.#skipped.length > 0) await this.#takeSkipped(handlers);
-    await this.#inLastingTurn((turn) => feed.handle(event, turn));
+    for (let isDone = false; !isDone;)
+      await this.#inLastingTurn((turn) => {
+        isDone = feed.prepare(event, turn);
+        if (isDone) feed.handle(event, turn);
+      });
     if (event.type === 'blockConnected') handlers.onBlock(event.block);
     else handlers.onBlockGone(event.block);
   }

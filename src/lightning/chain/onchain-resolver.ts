@@ -22,7 +22,7 @@ import type { ChannelManager } from '../channels/channel-manager.ts';
  * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
  * resolution as a whole.
  *
- * 1. The node's last processed block is written in the same database transaction as that block's effects.
+ * 1. The node's last processed block is written together with the last of that block's effects.
  * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
  * 3. A sweep is stored before it is broadcast.
  * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';
-import { LightningGossip } from '../../../../src/adapters/bolt8/lightning-gossip.ts';
+import { LightningGossip, MAX_PROMPT_PEERS } from '../../../../src/adapters/bolt8/lightning-gossip.ts';
 import type { BytePipe } from '../../../../src/adapters/tcp/byte-pipe.ts';
 import { FrameCodec } from '../../../../src/adapters/tcp/framing.ts';
 import { PeerLink } from '../../../../src/adapters/tcp/peer-link.ts';
@@ -213,4 +213,19 @@ it('answers many peers in turns, between which there is time for all else', asyn
   }
   expect(left).toBe(0);
   expect(Math.max(...perTurn)).toBeLessThan(33 * 1024);
+});
+
+it("sends a hub's own update at once to some peers and to the channel's peer, and to the rest with the flush", async () => {
+  const numUpdatesWithin = async (ms: number) => {
+    const types = await toldAfter(ms);
+    for (let round = 0; round < MAX_PROMPT_PEERS; round++) types.push(...(await toldAtOnce()));
+    return types.filter((type) => type === 'channel_update').length;
+  };
+  for (let index = 1; index < MAX_PROMPT_PEERS + 10; index++) start(`peer ${index}`);
+  start(bob.nodeId);
+  await tell(announcement(ourChannel, self, bob), self);
+  await tell(update(ourChannel, self, bob), self);
+  expect(await numUpdatesWithin(5_000)).toBe(MAX_PROMPT_PEERS + 1);
+  expect(await numUpdatesWithin(defaultNetworkLimits.gossipFlushMs)).toBe(11);
+  expect(await numUpdatesWithin(defaultNetworkLimits.gossipFlushMs)).toBe(0);
 });

@@ -28,13 +28,14 @@ function setUp(stoppedAt: number | undefined, tip: number) {
       return () => {};
     },
   };
-  const feed: Pick<ChainFeed, 'tip' | 'startAt' | 'handle'> = {
+  const feed: Pick<ChainFeed, 'tip' | 'startAt' | 'prepare' | 'handle'> = {
     tip: stoppedAt === undefined ? undefined : at(stoppedAt),
     startAt: (now) => {
       const from = stoppedAt === undefined ? now : at(stoppedAt);
       log.push(`from ${from.height}`);
       return from;
     },
+    prepare: () => true,
     handle: (event) => void (event.type === 'blockConnected' && log.push(`block ${event.block.height}`)),
   };
   const follower = new ChainFollower({

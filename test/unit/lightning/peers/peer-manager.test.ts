@@ -10,6 +10,7 @@ import {
 } from '../../../../protocols/wire/messages.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
+import { MAX_DIALS_AT_ONCE } from '../../../../src/lightning/peers/dial-queue.ts';
 import { PeerError } from '../../../../src/lightning/peers/errors.ts';
 import { initFeatures } from '../../../../src/lightning/peers/offered-features.ts';
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
@@ -48,6 +49,7 @@ function setUp(database = openDatabase({ path: ':memory:' })) {
     clock,
     logger,
     peerLog: () => logger,
+    isUrgent: (nodeId) => nodeId === bob,
     store,
     features: initFeatures,
     chainHash: REGTEST_CHAIN_HASH,
@@ -498,4 +500,15 @@ describe('a peer that is kept apart', () => {
     manager.admit(bob);
     expect(manager.list()).toEqual([]);
   });
+});
+
+it('reconnects to a few peers at a time, first to those with HTLCs, and not to one that has connected meanwhile', async () => {
+  const { manager, network, clock, meet } = setUp();
+  const others = Array.from({ length: MAX_DIALS_AT_ONCE + 1 }, (_, index) => String(index).padStart(66, '0'));
+  for (const nodeId of [...others, alice, bob]) manager.want(nodeId);
+  expect(network.dials).toHaveLength(MAX_DIALS_AT_ONCE);
+  meet(alice);
+  clock.advance(1_000);
+  await settled();
+  expect(network.dials.slice(MAX_DIALS_AT_ONCE).map(({ nodeId }) => nodeId)).toEqual([bob, others.at(-1)]);
 });
