@@ -78,6 +78,7 @@ export class TestNode {
       },
       isKept: (peer) => this.handlers.isKept?.(peer) ?? false,
       isSought: (peer) => this.handlers.isSought?.(peer) ?? false,
+      mayLink: (peer) => this.handlers.mayLink?.(peer) ?? true,
       onSyncRequest: (from, request) => this.handlers.onSyncRequest!(from, request),
     });
     return this;

@@ -12,7 +12,6 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import type { NetworkHandlers } from '../../lightning/network/network.ts';
 import { Budget } from '../tcp/budget.ts';
 import { deadline } from '../tcp/deadline.ts';
-import { DialPace } from '../tcp/dial-pace.ts';
 import type { Dialer } from '../tcp/dialer.ts';
 import { InboundRate } from '../tcp/inbound-rate.ts';
 import { PeerLink, type LinkEndCode } from '../tcp/peer-link.ts';
@@ -59,7 +58,6 @@ export class LightningLinks {
   readonly #strangers: Strangers;
   readonly #reserved: ReservedHandshakes;
   readonly #places: Places;
-  readonly #pace: DialPace;
   readonly #budget: Budget;
   readonly #stopping = new AbortController();
 
@@ -70,7 +68,6 @@ export class LightningLinks {
     this.#reserved = new ReservedHandshakes(clock, isKept);
     this.#strangers = new Strangers(new InboundRate(clock, limits), limits.maxHandshakes, this.#reserved);
     this.#places = new Places(limits.maxConnections, isKept);
-    this.#pace = new DialPace(clock);
     this.#budget = new Budget(limits);
     setMaxListeners(0, this.#stopping.signal);
   }
@@ -107,8 +104,7 @@ export class LightningLinks {
    */
   connect(nodeId: NodeId, address: string): Promise<void> {
     if (this.#links.has(nodeId)) return Promise.resolve();
-    const running =
-      this.#dials.get(nodeId) ?? this.#dialInTurn(nodeId, address).finally(() => this.#dials.delete(nodeId));
+    const running = this.#dials.get(nodeId) ?? this.#dial(nodeId, address).finally(() => this.#dials.delete(nodeId));
     this.#dials.set(nodeId, running);
     return running;
   }
@@ -137,14 +133,7 @@ export class LightningLinks {
     for (const server of this.#servers.splice(0)) server.close();
   }
 
-  #dialInTurn(nodeId: NodeId, address: string): Promise<void> {
-    if (!this.#options.handlers.isKept(nodeId)) return this.#dial(nodeId, address);
-    this.#reserved.dialled(nodeId, fromHostPort(address)?.host);
-    return this.#pace.run(() => this.#dial(nodeId, address));
-  }
-
   async #dial(nodeId: NodeId, text: string): Promise<void> {
-    if (this.#links.has(nodeId)) return;
     const address = fromHostPort(text);
     if (address === undefined || address.port === 0) {
       throw new NetworkError('invalid_address', `expected host:port such as 203.0.113.5:9735, got "${text}"`, {
@@ -152,6 +141,7 @@ export class LightningLinks {
       });
     }
     const publicKey = publicKeyOf(nodeId);
+    this.#reserved.dialled(nodeId, address.host);
     const { key, limits, dialer } = this.#options;
     // A dial through Tor may take so long that the peer has connected meanwhile. The peer would then give up its link
     // for this connection, while this side keeps that link, and both would be lost.

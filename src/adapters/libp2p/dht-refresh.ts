@@ -4,7 +4,7 @@ import type { Clock } from '../../common/runtime/clock.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import { deadline } from '../tcp/deadline.ts';
 import type { NodeServices } from './create-node.ts';
-import { forgetContact } from './dht.ts';
+import { forgetContact } from './patches/dht-upkeep.ts';
 
 /** The wait after the start, after a change of address, and after a refresh that nobody has answered. */
 const SOON_MS = 5 * 60_000;

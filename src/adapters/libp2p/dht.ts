@@ -1,16 +1,11 @@
-import type { PeerId, PeerInfo } from '@libp2p/interface';
+import type { PeerId } from '@libp2p/interface';
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { KAD_PROTOCOL } from '../../../protocols/ids.ts';
+import { ignoreHearsay, stopOwnUpkeep } from './patches/dht-upkeep.ts';
 
-/** Private parts of kad-dht. */
-interface InsideDht extends EventTarget {
-  readonly routingTable: { remove(peerId: PeerId): Promise<void>; readonly closestPeerTagger: { start(): void } };
-  readonly routingTableRefresh: { refreshTable(): void };
-}
-
-/** The longest delay that a timer can have. */
+/** The longest delay of a timer. kad-dht looks up this node's id at the start, and `DhtRefresh` does so afterwards. */
 const HARDLY_EVER_MS = 2 ** 31 - 1;
 
 /**
@@ -37,23 +32,9 @@ export function dhtService(components: KadDHTComponents): KadDHT {
     ping,
     datastore: noRecords,
   });
-  const inside = dht as unknown as InsideDht;
-  // kad-dht looks up this node's id at the start. `DhtRefresh` makes all later refreshes.
-  inside.routingTableRefresh.refreshTable = () => {};
-  // The tagger decodes forty keys every five seconds, to mark peers that libp2p then redials whenever they are lost. A
-  // peer that disconnects at once would be dialled some 25 times per second, forever.
-  inside.routingTable.closestPeerTagger.start = () => {};
-  // libp2p stores every address that any answer names. A connected peer tells its addresses itself.
-  inside.addEventListener('peer', (event) => {
-    const { id } = (event as CustomEvent<PeerInfo>).detail;
-    if (connectionManager.getConnections(id).length > 0) event.stopImmediatePropagation();
-  });
+  stopOwnUpkeep(dht);
+  ignoreHearsay(dht, (peer) => connectionManager.getConnections(peer).length > 0);
   return dht;
-}
-
-/** Removes a peer from the routing table. */
-export function forgetContact(dht: KadDHT, peerId: PeerId): Promise<void> {
-  return (dht as unknown as InsideDht).routingTable.remove(peerId);
 }
 
 /**

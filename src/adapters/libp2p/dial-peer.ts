@@ -121,7 +121,7 @@ export async function knownAddresses(node: Libp2p, peerId: PeerId): Promise<read
 }
 
 /** @throws NetworkError `invalid_address` */
-export function parseAddress(address: string): Multiaddr {
+function parseAddress(address: string): Multiaddr {
   try {
     return multiaddr(address);
   } catch (error) {

@@ -3,6 +3,7 @@ import { TopicValidatorResult, gossipsub, type GossipSub, type GossipSubComponen
 import { createTopicScoreParams } from '@libp2p/gossipsub/score';
 import { toString as bytesToString } from 'uint8arrays/to-string';
 import type { NodeId } from '../../../protocols/units.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { isThisMachine } from '../../common/runtime/ip-address.ts';
 import { MAX_BOLT_MESSAGE_BYTES, messageTooLarge } from '../../lightning/network/errors.ts';
 import type { NetworkLimits } from '../../lightning/network/limits.ts';
@@ -10,6 +11,7 @@ import type { MisbehavingPeers } from '../../lightning/network/misbehaving-peers
 import type { GossipVerdict } from '../../lightning/network/network.ts';
 import { isNeighbour } from '../tcp/inbound-rate.ts';
 import { nodeIdOf } from './node-ids.ts';
+import { limitRecipients } from './patches/gossip-peers.ts';
 import { forgetSeen, limitMemory } from './patches/seen-messages.ts';
 
 export const GOSSIP_PROTOCOL_PREFIX = '/meshsub/';
@@ -26,22 +28,10 @@ const HALF_LIFE_OF_A_MINUTE = 0.5 ** (1 / 60);
 /** gossipsub ignores everything that a peer with a lower score sends. */
 const GRAYLIST_THRESHOLD = -80;
 /**
- * gossipsub sends a node's own messages to all its peers, and offers recent messages to a quarter of them each second.
- * Beyond this many peers, a node publishes only to its gossipsub mesh, and its offers stop growing.
+ * gossipsub would keep the score of every past visitor for an hour, and count it against the peers of the same host.
+ * `MisbehavingPeers` remembers those that matter.
  */
-export const MAX_FLOODED_PEERS = 64;
-const GOSSIP_FACTOR = 0.25;
-
-/** Private parts of gossipsub. */
-interface InsideGossipsub {
-  getMeshPeers(topic: string): string[];
-  readonly peers: ReadonlyMap<string, unknown>;
-  readonly opts: { floodPublish: boolean; gossipFactor: number };
-}
-
-/** Returns the peer ids to which gossipsub passes on whole messages. */
-export const meshPeers = (pubsub: GossipSub, topic: string): string[] =>
-  (pubsub as unknown as InsideGossipsub).getMeshPeers(topic);
+const RETAIN_SCORE_MS = 60_000;
 
 /**
  * Sets up gossipsub for BOLT 7's messages. They carry their own signatures, so gossipsub does not sign them again, and
@@ -72,6 +62,7 @@ export function gossipService(
         return nodeId !== undefined && misbehavingPeers.isDistrusted(nodeId) ? 2 * GRAYLIST_THRESHOLD : 0;
       },
       appSpecificWeight: 1,
+      retainScore: RETAIN_SCORE_MS,
       // gossipsub distrusts all peers of an address that has more than ten. Those behind one router, proxy or container
       // bridge would hear nothing.
       IPColocationFactorThreshold: maxGossipPeersPerHost,
@@ -101,8 +92,13 @@ export function gossipService(
 
 /** The addresses that any number of peers may share. gossipsub asks for them through `Set`. */
 class NearHosts extends Set<string> {
+  /** gossipsub asks about every peer each second. */
+  readonly #known = new BoundedMap<string, boolean>(10_000);
+
   override has(address: string): boolean {
-    return isThisMachine(address) || isNeighbour(address);
+    const isNear = this.#known.get(address) ?? (isThisMachine(address) || isNeighbour(address));
+    if (!this.#known.has(address)) this.#known.set(address, isNear);
+    return isNear;
   }
 }
 
@@ -148,11 +144,7 @@ export class GossipTopic {
       if (verdict === 'later') forgetSeen(pubsub, messageId(data));
       return verdicts[verdict];
     });
-    pubsub.addEventListener('gossipsub:heartbeat', () => {
-      const { peers, opts } = pubsub as unknown as InsideGossipsub;
-      opts.floodPublish = peers.size <= MAX_FLOODED_PEERS;
-      opts.gossipFactor = GOSSIP_FACTOR * Math.min(1, MAX_FLOODED_PEERS / peers.size);
-    });
+    limitRecipients(pubsub);
     pubsub.subscribe(topic);
   }
 

@@ -3,8 +3,9 @@ import type { NodeId } from '../../../protocols/units.ts';
 import type { Tasks } from '../../common/runtime/tasks.ts';
 import type { NodeServices } from './create-node.ts';
 import { abortConnection } from './disconnect.ts';
-import { GOSSIP_PROTOCOL_PREFIX, meshPeers } from './gossip-topic.ts';
+import { GOSSIP_PROTOCOL_PREFIX } from './gossip-topic.ts';
 import { nodeIdOf } from './node-ids.ts';
+import { meshPeers } from './patches/gossip-peers.ts';
 
 /**
  * The connections that a node dials and keeps only for gossip. Without them, the customers of a hub would hear few

@@ -11,13 +11,12 @@ import type { NetworkLimits } from '../../lightning/network/limits.ts';
 import { MisbehavingPeers } from '../../lightning/network/misbehaving-peers.ts';
 import type { Network, NetworkHandlers, Reachability } from '../../lightning/network/network.ts';
 import { deadline } from '../tcp/deadline.ts';
-import { DialPace } from '../tcp/dial-pace.ts';
 import { listenError } from '../tcp/listen-error.ts';
 import { ReservedHandshakes } from '../tcp/reserved-handshakes.ts';
 import { configuredAddress, createNode, nodeKey } from './create-node.ts';
 import type { NodeServices } from './create-node.ts';
 import { DhtRefresh } from './dht-refresh.ts';
-import { addressOf, dialPeer, parseAddress } from './dial-peer.ts';
+import { addressOf, dialPeer } from './dial-peer.ts';
 import { disconnectPeer } from './disconnect.ts';
 import { GossipTopic } from './gossip-topic.ts';
 import { closeIdleConnections } from './idle-connections.ts';
@@ -66,7 +65,6 @@ class Libp2pNetwork implements Network {
   readonly #limits: NetworkLimits;
   readonly #clock: Clock;
   readonly #tasks: Tasks;
-  readonly #pace: DialPace;
   readonly #lookups: LookupRate;
   #running: Running | undefined;
   #started = false;
@@ -82,7 +80,6 @@ class Libp2pNetwork implements Network {
     this.#limits = limitsOf(options);
     this.#clock = options.clock ?? systemClock;
     this.#tasks = new Tasks(this.#clock);
-    this.#pace = new DialPace(this.#clock);
     this.#lookups = new LookupRate(this.#clock);
     // The call is deferred, since handlers never run inside a call to the network.
     this.#misbehavingPeers = new MisbehavingPeers({
@@ -216,13 +213,6 @@ class Libp2pNetwork implements Network {
   }
 
   async connect(nodeId: NodeId, address?: string): Promise<void> {
-    const { handlers, reserved } = this.#require();
-    if (!handlers.isKept(nodeId)) return this.#link(nodeId, address);
-    reserved.dialled(nodeId, address && sourceOf(parseAddress(address)));
-    return this.#pace.run(() => this.#link(nodeId, address));
-  }
-
-  async #link(nodeId: NodeId, address: string | undefined): Promise<void> {
     const running = this.#require();
     const { node, links } = running;
     if (nodeId === this.nodeId) throw new NetworkError('peer_is_self', `${nodeId} is this node itself`);
@@ -329,7 +319,7 @@ class Libp2pNetwork implements Network {
     if (nodeId === this.nodeId || this.#misbehavingPeers.isRefused(nodeId)) return;
     const needsLink = this.#options.bootstrap?.includes(peer) === true && running.handlers.mayLink?.(nodeId) !== false;
     const dial = (signal: AbortSignal): Promise<Connection> => this.#dial(running, nodeId, address, signal);
-    (needsLink ? this.#link(nodeId, address) : this.#inTime(dial)).catch(() => {
+    (needsLink ? this.connect(nodeId, address) : this.#inTime(dial)).catch(() => {
       // The next round tries again.
     });
   }
@@ -351,7 +341,7 @@ class Libp2pNetwork implements Network {
   }
 
   async #dial(
-    { node, relays, handlers }: Running,
+    { node, relays, reserved, handlers }: Running,
     nodeId: NodeId,
     address: string | undefined,
     signal: AbortSignal,
@@ -361,6 +351,7 @@ class Libp2pNetwork implements Network {
     const peerId = peerIdOf(nodeId);
     const given = address === undefined ? undefined : addressOf(peerId, address);
     if (given !== undefined) relays.noteDial(nodeId, given);
+    reserved.dialled(nodeId, given && sourceOf(given));
     const mayLookUp = (): boolean => handlers.isSought?.(nodeId) !== true || this.#lookups.take(nodeId);
     return dialPeer(node, peerId, { given, mayLookUp, lastRelay, signal, lookupTimeoutMs, clock: this.#clock });
   }

@@ -14,8 +14,10 @@ const known = new BoundedMap<string, NodeId>(10_000);
 
 /** Returns the node id of a peer id, or undefined if no node can have the peer's key. */
 export function nodeIdOf(peerId: string): NodeId | undefined {
+  const cached = known.get(peerId);
+  if (cached !== undefined) return cached;
   try {
-    const nodeId = known.get(peerId) ?? hexOf(nodeIdFromPeerId(peerId));
+    const nodeId = hexOf(nodeIdFromPeerId(peerId));
     known.set(peerId, nodeId);
     return nodeId;
   } catch {

@@ -17,6 +17,9 @@ export interface ChannelWatchOptions {
   readonly progress: Pick<SyncProgress, 'heardUntilMs'>;
 }
 
+/** A channel that was nearly stale when it came may stay this much too long. */
+const PRUNE_INTERVAL_SECONDS = 3_600;
+
 /**
  * Keeps the announced channels in step with the chain and with time. The watch must get every block after the last one
  * that it got, also those from the time when the node was down. Otherwise a channel that was spent in a missed block
@@ -29,7 +32,9 @@ export class ChannelWatch {
   readonly #self: NodeId;
   readonly #progress: ChannelWatchOptions['progress'];
   /** Channels that were silent since before this time have been forgotten. */
-  #prunedBefore: number | undefined;
+  #prunedBefore = 0;
+  /** Until the limit of staleness passes this time, there is nothing more to forget. */
+  #nextPrune = -Infinity;
 
   constructor({ store, clock, limits, self, progress }: ChannelWatchOptions) {
     this.#store = store;
@@ -102,12 +107,16 @@ export class ChannelWatch {
     const { heardUntilMs } = this.#progress;
     if (heardUntilMs === undefined) return;
     const oldest = Math.floor(Math.min(heardUntilMs, this.#clock.now()) / 1000) - this.#limits.staleAfterSeconds;
-    // A node that catches up must not look through the whole graph for each block.
-    if (oldest === this.#prunedBefore) return;
+    // Most blocks must not cost a look through the whole graph.
+    if (oldest >= this.#prunedBefore && oldest <= this.#nextPrune) return;
     this.#prunedBefore = oldest;
+    this.#nextPrune = oldest + PRUNE_INTERVAL_SECONDS;
     const stale: bigint[] = [];
-    for (const [scid, { addedAt }] of this.#store.channels())
-      if (this.#lastSign(scid, addedAt) < oldest && !this.#isOurs(scid)) stale.push(scid);
+    for (const [scid, { addedAt }] of this.#store.channels()) {
+      const lastSign = this.#lastSign(scid, addedAt);
+      if (lastSign >= oldest) this.#nextPrune = Math.min(this.#nextPrune, lastSign);
+      else if (!this.#isOurs(scid)) stale.push(scid);
+    }
     for (const scid of stale) this.#store.removeChannel(scid);
   }
 

@@ -126,7 +126,9 @@ export class Relays {
     this.#server.sweep();
     this.reservations.upkeep();
     const connections = this.#node.getConnections();
-    const carriers = new Set(connections.map(({ remoteAddr }) => relayOf(remoteAddr)?.peerId));
+    const carriers = new Set(
+      connections.filter((each) => !each.direct).map(({ remoteAddr }) => relayOf(remoteAddr)?.peerId),
+    );
     // A relay may itself be connected through another relay, which is of no use here.
     const direct = new Map<string, Connection>();
     for (const connection of connections.filter((each) => each.direct)) {

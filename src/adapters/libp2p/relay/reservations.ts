@@ -59,12 +59,17 @@ export class Reservations {
   /** The peers whose answer is awaited. */
   readonly #asked = new Set<NodeId>();
   readonly #refusals = new WeakMap<Connection, Refusal>();
+  /** The connections that this node has dialled to public addresses. */
+  readonly #toPublicHosts = new WeakSet<Connection>();
   /** The peers that may be relays, with the addresses at which they were last dialled. */
   readonly #candidates = new BoundedMap<NodeId, Multiaddr>(MAX_CANDIDATES);
 
   constructor(node: Libp2p, options: ReservationsOptions) {
     this.#node = node;
     this.#options = options;
+    node.addEventListener('connection:open', ({ detail: connection }) => {
+      if (connection.direction === 'outbound' && isPublic(connection.remoteAddr)) this.#toPublicHosts.add(connection);
+    });
   }
 
   get relays(): NodeId[] {
@@ -118,11 +123,22 @@ export class Reservations {
     return dialled !== undefined && isPublic(dialled) && mayAsk(nodeId) && !this.#options.isPublic();
   }
 
+  /** Sorts out most connections cheaply, since a hub has thousands and looks at them in each round. */
+  #possibleRelays(connections: readonly Connection[]): Connection[] {
+    const { chosen, count } = this.#options;
+    if (this.#held.size >= count) return [];
+    let needsRelay: boolean | undefined;
+    return connections.filter((connection) => {
+      if (chosen.length > 0 && chosen.includes(nodeIdOf(connection.remotePeer.toString()) ?? '')) return true;
+      return this.#toPublicHosts.has(connection) && (needsRelay ??= !this.#options.isPublic());
+    });
+  }
+
   /** Asks as many of the connections' peers as relays are missing. Those that have refused least often come first. */
   #seek(connections: readonly Connection[]): void {
     const { clock, count, isKept, stopping } = this.#options;
     const waitOf = (connection: Connection): number => this.#refusals.get(connection)?.waitMs ?? 0;
-    for (const connection of connections.toSorted((a, b) => waitOf(a) - waitOf(b))) {
+    for (const connection of this.#possibleRelays(connections).toSorted((a, b) => waitOf(a) - waitOf(b))) {
       if (stopping.aborted || new Set([...this.#held.keys(), ...this.#asked]).size >= count) return;
       const { remotePeer, remoteAddr, direction, status } = connection;
       const nodeId = nodeIdOf(remotePeer.toString());
