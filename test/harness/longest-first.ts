@@ -4,6 +4,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 const LONGEST = [
   'e2e/package',
   'e2e/failover',
+  'e2e/mesh-weeks',
   'e2e/recorded-histories',
   'e2e/mesh-kinds',
   'e2e/tutorial',

@@ -3,7 +3,7 @@ import { privateKeyFromRaw } from '@libp2p/crypto/keys';
 import type { GossipSub } from '@libp2p/gossipsub';
 import { identify, identifyPush, type Identify, type IdentifyPush } from '@libp2p/identify';
 import type { Connection, Libp2p, PeerId, PrivateKey } from '@libp2p/interface';
-import type { KadDHT } from '@libp2p/kad-dht';
+import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import { ping, type Ping } from '@libp2p/ping';
 import { CODE_UNIX, multiaddr, type Multiaddr } from '@multiformats/multiaddr';
 import { createLibp2p } from 'libp2p';
@@ -158,7 +158,7 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
         getAddrs: () => transportManager.getAddrs(),
       }),
       ping: ping({ maxInboundStreams: MAX_PING_STREAMS, maxOutboundStreams: MAX_PING_STREAMS }),
-      dht: dhtService,
+      dht: (components: KadDHTComponents) => dhtService(components, limits.dhtNeighbours),
       pubsub: gossipService(options.topic, misbehavingPeers, limits),
     },
   });

@@ -12,11 +12,12 @@ const HARDLY_EVER_MS = 2 ** 31 - 1;
  * Sets up kad-dht for one purpose: to find the addresses of a node id. Every node answers queries, on private networks
  * too, and stores no records for others.
  */
-export function dhtService(components: KadDHTComponents): KadDHT {
+export function dhtService(components: KadDHTComponents, kBucketSize: number): KadDHT {
   const { peerId, privateKey, registrar, addressManager, peerStore, connectionManager } = components;
   const { events, logger, ping } = components;
   const dht = kadDHT({
     protocol: KAD_PROTOCOL,
+    kBucketSize,
     clientMode: false,
     peerInfoMapper: passthroughMapper,
     querySelfInterval: HARDLY_EVER_MS,

@@ -10,6 +10,8 @@ export interface NetworkLimits {
   readonly idleConnectionMs: number;
   /** The interval at which a node visits its neighbours in the DHT. */
   readonly dhtRefreshMs: number;
+  /** Kademlia's k: the contacts that a lookup begins with, and that an answer names. */
+  readonly dhtNeighbours: number;
   /** The connections of one peer: two after simultaneous dials, and one more while a dead one is not yet noticed. */
   readonly maxConnectionsPerPeer: number;
   /** The records that libp2p keeps of peers that are neither connected nor in the DHT's routing table. */
@@ -83,6 +85,7 @@ export const defaultNetworkLimits: NetworkLimits = {
   maxConnections: 300,
   maxHandshakes: 64,
   idleConnectionMs: 60_000,
+  dhtNeighbours: 20,
   dhtRefreshMs: 60 * 60_000,
   maxConnectionsPerPeer: 4,
   maxKnownPeers: 2_000,

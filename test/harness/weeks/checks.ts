@@ -37,7 +37,9 @@ export function rowsByTable(members: Iterable<Member>): Record<string, number> {
 /** Compares the lowest figures per node of two periods, since a sample may fall into a refresh of the DHT. */
 export function growth(figure: keyof Sample, early: readonly Sample[], late: readonly Sample[]): string[] {
   const lowest = (samples: readonly Sample[]): number => Math.min(...samples.map((each) => each[figure] / each.nodes));
-  return lowest(late) <= 1.1 * lowest(early) ? [] : [`from ${lowest(early)} to ${lowest(late)} per node`];
+  // Chance decides how many nodes have both their gossip connections, each of which has timers.
+  const margin = figure === 'connections' || figure === 'timers' ? 1.25 : 1.1;
+  return lowest(late) <= margin * lowest(early) ? [] : [`from ${lowest(early)} to ${lowest(late)} per node`];
 }
 
 /** The time is left out, since a sync does not fetch an update that only repeats a recent one. */

@@ -1,5 +1,5 @@
 /**
- * A mesh of 30 nodes lives through 21 days. Prints a sample for each day, and a line for each check.
+ * A mesh of 30 nodes lives through 21 days. Prints samples, and a line for each check.
  * With `--real-minutes <n>`, the same events happen within that much real time, and no clock is changed.
  */
 import { parseArgs } from 'node:util';
@@ -9,12 +9,17 @@ import { acceleratedTime, realTime } from './time.ts';
 import { Member, World } from './world.ts';
 
 const DAYS = 21;
+/** The samples of these days are compared. */
+const EARLY_DAYS = [9, 10, 11];
+const LATE_DAYS = [19, 20, 21];
 const NODES = 30;
 const realMinutes = parseArgs({ options: { 'real-minutes': { type: 'string' } } }).values['real-minutes'];
 const isReal = realMinutes !== undefined;
 const dayMs = isReal ? (Number(realMinutes) * 60_000) / DAYS : 24 * 60 * 60_000;
-// A refresh of all nodes takes some 400 handshakes, which is too costly for each leap.
-const world = isReal ? new World(realTime(), {}) : new World(acceleratedTime(), { dhtRefreshMs: 7 * dayMs });
+// With the defaults, each refresh connects nearly all pairs, which is too costly for a test. With few neighbours, nodes
+// also have to search for each other as in a large mesh.
+const SMALL_DHT = { dhtRefreshMs: 6 * dayMs, dhtNeighbours: 4 };
+const world = isReal ? new World(realTime(), {}) : new World(acceleratedTime(), SMALL_DHT);
 // libp2p makes errors for every stream that it closes, and mapping their stack traces is slow.
 process.setSourceMapsEnabled(false);
 const members = Array.from({ length: NODES + 3 }, (_, index) => new Member(world, `n${index}`));
@@ -114,19 +119,21 @@ for (let day = 1; day <= DAYS; day++) {
   if (event !== undefined) await check(`day ${day}: ${name}`, event);
   await world.mine(1);
   // Short steps around the day's leap let retries, heartbeats and the closing of idle connections take their course.
-  const steps = isReal ? [] : [1_000, 2_000, 10_000, 60_000];
-  for (const stepMs of steps) await world.time.pass(stepMs);
+  if (!isReal && event !== undefined) for (const stepMs of [2_000, 10_000]) await world.time.pass(stepMs);
   await world.time.pass(startMs + day * dayMs - Date.now());
-  for (const stepMs of steps) await world.time.pass(stepMs);
-  samples.push(sample(world));
+  if (!isReal && ![...EARLY_DAYS, ...LATE_DAYS].includes(day)) continue;
+  if (!isReal) for (const stepMs of [2_000, 60_000, 30_000]) await world.time.pass(stepMs);
+  samples[day] = sample(world);
   say(`day ${day}, minute ${Math.round((Date.now() - startMs) / 60_000)}: ${JSON.stringify(samples.at(-1))}`);
   if (day === 10 || day === DAYS) say(`rows: ${JSON.stringify(rowsByTable(world.running))}`);
 }
 
+const early = EARLY_DAYS.map((day) => samples[day]!);
+const late = LATE_DAYS.map((day) => samples[day]!);
 for (const figure of ['connections', 'timers', 'heapMb', 'rows'] as const)
-  await check(`no growth of ${figure}`, () => growth(figure, samples.slice(7, 11), samples.slice(-3)));
+  await check(`no growth of ${figure}`, () => growth(figure, early, late));
 await check('idle connections are closed', () => {
-  const fewest = Math.min(...samples.slice(-3).map(({ connections }) => connections));
+  const fewest = Math.min(...late.map(({ connections }) => connections));
   return fewest <= channels.length + 3 * NODES ? [] : [`${fewest} connections for ${channels.length} channels`];
 });
 const expired = isReal ? [] : members.filter((member) => !world.running.has(member));
