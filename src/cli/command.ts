@@ -45,6 +45,8 @@ export interface MethodCommand<In = unknown, Out = unknown> {
   brief?(output: Out, aliases?: Aliases): string;
   /** Returns the ids of the nodes whose aliases `text` and `brief` need. */
   nodeIds?(output: Out): readonly string[];
+  /** Returns the ids of the channels for `peerName`. */
+  channelIds?(output: Out): readonly string[];
   /** Names a channel's peer, for a response that has only channel ids. `text` and `brief` get the names by channel id. */
   readonly peerName?: (nodeId: string, alias: string | undefined) => string;
   /** `--why` adds this to the text. */

@@ -22,6 +22,7 @@ import { channelState } from './channel-state.ts';
 import { channelDetail, channelSummary, journalEntry, localPolicy } from './channel-types.ts';
 import { ADDRESS, BOB, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID, SECRET } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
+import { channelFilters } from './lists.ts';
 import { openingOptions, unsignedWarning } from './openings.ts';
 import { dualFunding } from './pending-types.ts';
 
@@ -227,8 +228,19 @@ export const channelsMethods = {
       nodeId: nodeRef.optional().meta({ description: 'Only channels with this peer' }),
       state: channelState.optional().meta({ description: 'Only channels in this state' }),
       closed: z.boolean().optional().meta({ description: 'Include closed channels' }),
+      ...channelFilters,
     }),
-    output: z.object({ channels: z.array(channelSummary) }),
+    output: z.object({
+      channels: z.array(
+        channelSummary.extend({
+          alarms: z.array(z.string()).optional().meta({ description: "The codes of the channel's alarms" }),
+        }),
+      ),
+      total: count
+        .optional()
+        .meta({ description: 'With `limit`, `search` or `attention`: the number of channels that match' }),
+      numNeedingAttention: count.optional().meta({ description: 'How many of the `total` `attention` lists' }),
+    }),
     cli: { args: [], example: 'runnel channels' },
     example: { input: {}, output: { channels: [exampleSummary] } },
   }),

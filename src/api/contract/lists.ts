@@ -36,3 +36,21 @@ export const pageEnd = {
 
 /** A day in the time zone in which the node runs. */
 export const day = z.string().regex(/^[0-9]{4}-[0-9]{2}-[0-9]{2}$/);
+
+/** Chooses some of a hub's many channels. */
+export const channelFilters = {
+  search: z
+    .string()
+    .max(4_000)
+    .optional()
+    .meta({
+      description:
+        "Only channels that match one of these comma-separated texts: part of the peer's alias, or the start of " +
+        'a node id, channel id, short channel id or funding txid',
+    }),
+  attention: z.boolean().optional().meta({
+    description: 'Only channels that have an alarm or are frozen, closing, unverified or offline, most urgent first',
+  }),
+  limit: integer(1, 1_000).optional().meta({ description: 'Maximum number of channels to list (default: all)' }),
+  offset: count.optional().meta({ description: 'Number of channels to skip (default: 0)' }),
+};

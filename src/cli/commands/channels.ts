@@ -9,6 +9,7 @@ import { ApiError, ConnectionError } from '../../api/errors.ts';
 import { lifecycleText } from '../../common/state-text.ts';
 import { list, table } from '../../common/text.ts';
 import type { Input, Output } from '../../sdk/client/client.ts';
+import { channelsWithIds } from '../aliases.ts';
 import { withChannels } from '../channel-list.ts';
 import type { Call, CommandOf, MethodCommand } from '../command.ts';
 import { exitStatus, NotDoneError, UsageError } from '../exit.ts';
@@ -29,6 +30,7 @@ export const open: CommandOf<'open'> = {
       ...contributionFacts(dualFunding),
       warning,
     }),
+  channelIds: ({ channelId }) => [channelId],
   peerName: fullNodeName,
   fee: ({ amountSat, feeratePerKw }) => ({ action: 'open', amountSat, feeratePerKw }),
   options: {
@@ -61,9 +63,8 @@ export const openmany: CommandOf<'openmany'> = {
       async run(call) {
         const { channels } = call.warned(await call.client.openmany(call.input));
         for (const { channelId } of channels) await whileFunded(waitForOpening(call, channelId));
-        const opened = new Set(channels.map(({ channelId }) => channelId));
-        const all = await whileFunded(call.client.channels());
-        call.print('channels', { channels: all.channels.filter(({ channelId }) => opened.has(channelId)) });
+        const ids = channels.map(({ channelId }) => channelId);
+        call.print('channels', { channels: await whileFunded(channelsWithIds(call.client, ids)) });
       },
     },
   },

@@ -270,7 +270,16 @@ export const coreCommands = [
       probe,
       probes: { text: renderProbes },
       graph: { text: renderGraph },
-      forwards: { text: renderForwards, brief: briefForwards, peerName: shortNodeName, options: { csv } },
+      forwards: {
+        text: renderForwards,
+        brief: briefForwards,
+        channelIds: ({ forwards }) =>
+          forwards.flatMap(({ incoming, outgoing }) =>
+            [incoming, outgoing].flatMap(({ channelId }) => channelId ?? []),
+          ),
+        peerName: shortNodeName,
+        options: { csv },
+      },
     },
   }),
   commands({

@@ -12,19 +12,23 @@ import { msatCell, satCell } from './cells.ts';
 import { channelStateText, renderClosingTree, renderWhy } from './closing.ts';
 import { renderDecoded } from './decoded.ts';
 import { fullNodeName } from './names.ts';
+import { withTotal } from './payments.ts';
 import { closeFacts, closeResult, briefProgress, renderPendingBody } from './pending.ts';
 import { contributionFacts, renderFormerFundings, renderSplice, spliceNote } from './splices.ts';
 
 type Channel = Output<'channel'>;
 type JournalEntry = Output<'journal'>['entries'][number];
 
-export function renderChannels({ channels }: Output<'channels'>): string {
-  return table(
+/** A longer list scrolls out of a terminal. */
+const MANY_CHANNELS = 30;
+
+export function renderChannels({ channels, total }: Output<'channels'>): string {
+  const text = table(
     ['CHANNEL', 'PEER', 'STATE', 'CONNECTION', 'CAPACITY', 'LOCAL', 'REMOTE', 'SPENDABLE', 'RECEIVABLE', 'HTLCS'],
     channels.map((channel) => [
       channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
-      stateOf(channel),
+      channel.alarms === undefined ? stateOf(channel) : `${stateOf(channel)} (alarm)`,
       connectionOf(channel),
       formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),
@@ -33,8 +37,14 @@ export function renderChannels({ channels }: Output<'channels'>): string {
       formatMsat(channel.receivableMsat),
       channel.numHtlcs,
     ]),
-    'No channels; `runnel open <node id> <amount in sat>` opens one.',
+    total === undefined ? 'No channels; `runnel open <node id> <amount in sat>` opens one.' : 'No channels match.',
   );
+  if (total !== undefined) return withTotal(text, channels.length, total);
+  if (channels.length <= MANY_CHANNELS) return text;
+  const numOffline = channels.filter(({ connection }) => connection !== 'online').length;
+  const numAlarmed = channels.filter(({ alarms }) => alarms !== undefined).length;
+  const counts = `${channels.length} channels, ${numOffline} offline, ${numAlarmed} with alarms`;
+  return `${text}\n\n${counts}; --attention and --search <text> list fewer`;
 }
 
 const connectionOf = ({ paused, connection, waitsForFunding }: Output<'channels'>['channels'][number]): string =>

@@ -1,4 +1,5 @@
 /** Renders the overview of the node and the payments that it forwarded, for people. */
+import { firstAlarms } from '../../common/alarms/first-alarms.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
 import { localTime, localTimeToMs } from '../../common/local-time.ts';
 import { lifecycleText } from '../../common/state-text.ts';
@@ -46,7 +47,9 @@ export function briefOverview(overview: Overview): string {
     'lost by forwarding': msatIfAny(fees.lostMsat),
     warning: onchain.warning,
   });
-  return alarms.length === 0 ? facts : `${facts}\n\n${section('ALARMS', renderAlarms(alarms))}`;
+  const { shown, rest } = firstAlarms(alarms);
+  const more = rest === undefined ? '' : `\n${rest}; --verbose shows all`;
+  return alarms.length === 0 ? facts : `${facts}\n\n${section('ALARMS', renderAlarms(shown) + more)}`;
 }
 
 export function renderOverview(overview: Overview): string {

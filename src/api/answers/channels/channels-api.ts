@@ -6,14 +6,12 @@ import type { NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { closeChannel } from '../closing/close-api.ts';
 import { EndingSearch } from '../closing/ending-entries.ts';
-import { hereOf } from '../closing/pending-api.ts';
 import { hasBegunToEnd } from '../closing/why.ts';
 import { defined } from '../payments/payment-views.ts';
 import { findChannel, findLiveChannel } from '../refs/find-channel.ts';
-import { findNode } from '../refs/find-node.ts';
-import { detailOf, localPolicy, summaryOf } from './channel-views.ts';
+import { listChannels } from './channel-list.ts';
+import { detailOf, localPolicy } from './channel-views.ts';
 import { entryView } from './part-views.ts';
-import { shownEnded, shownLive } from './shown-channel.ts';
 
 const JOURNAL_TAIL = 10;
 const JOURNAL_PAGE = 100;
@@ -25,18 +23,7 @@ export function channelsApi(node: ApiNode): Methods {
   const endings = new EndingSearch();
 
   return {
-    async channels({ nodeId: ref, state, closed }) {
-      const nodeId = ref === undefined ? undefined : findNode(node, ref);
-      const live = [...node.channels.all()].map((channel) => shownLive(node, channel));
-      const all = closed === true ? [...live, ...shownEnded(node)] : live;
-      const here = hereOf(node);
-      const channels = all.map((shown) => summaryOf(node, shown, here));
-      return {
-        channels: channels.filter(
-          (channel) => (nodeId ?? channel.nodeId) === channel.nodeId && (state ?? channel.state) === channel.state,
-        ),
-      };
-    },
+    channels: async (input) => listChannels(node, input),
 
     async channel({ channel: ref }) {
       const {

@@ -2,11 +2,13 @@
 import { useSignal } from '@preact/signals';
 import { DOUBT_WARNINGS } from '../../../common/doubt-warnings.ts';
 import { msatOf, satToMsat } from '../../../common/short-amounts.ts';
+import { numChannels } from '../api/pace.ts';
 import { isForeign, nameOfNode, nodeClient } from '../api/server.ts';
 import { clusterMesh, isCluster, isPlayground } from '../api/server.ts';
 import type { NodeClient } from '../api/types.ts';
 import { nameOr, satText, shortId } from '../lib/text.ts';
 import { Check, Field, Form, FormAction } from '../ui/action.tsx';
+import { ChannelSearch } from '../ui/channel-search.tsx';
 import { DialogButton, Result, Step } from '../ui/dialog.tsx';
 import { Facts } from '../ui/panel.tsx';
 import { Loaded, Warnings } from '../ui/states.tsx';
@@ -181,14 +183,20 @@ export const CloseAnyChannel = () => (
   </DialogButton>
 );
 
+/** With more channels than this, the owner searches for the one to close. */
+const MAX_CHOICES = 50;
+
 function ChannelChoice() {
   const names = (clusterMesh.value?.nodes ?? []).filter(({ state }) => state === 'up').map(({ name }) => name);
   const [actor, chosen, isForced] = [useSignal(names[0]), useSignal(''), useSignal(false)];
   const client = nodeClient(actor.value);
+  const search = useSignal('');
+  const isHub = numChannels.value > MAX_CHOICES;
+  const input = isHub ? { state: 'normal' as const, search: search.value || undefined, limit: MAX_CHOICES } : {};
   const loader = useLoader(
-    `open channels ${actor.value}`,
+    `open channels ${actor.value} ${search.value}`,
     async (abort) =>
-      isCluster.value && actor.value === undefined ? [] : (await client.call('channels', {}, abort)).channels,
+      isCluster.value && actor.value === undefined ? [] : (await client.call('channels', input, abort)).channels,
     () => false,
   );
   const open = (loader.data.value ?? [])
@@ -215,6 +223,7 @@ function ChannelChoice() {
           </select>
         </div>
       )}
+      {isHub && <ChannelSearch text={search} />}
       <div class="field">
         <label for="field-channel">Channel with</label>
         <select
@@ -235,9 +244,13 @@ function ChannelChoice() {
       <Loaded from={loader}>
         {() =>
           channel === undefined ? (
-            <Result>
-              <p>This node has no open channel.</p>
-            </Result>
+            isHub ? (
+              <p class="muted">No open channel matches.</p>
+            ) : (
+              <Result>
+                <p>This node has no open channel.</p>
+              </Result>
+            )
           ) : (
             <CloseForm
               key={`${channel.channelId} ${isForced.value}`}
@@ -271,7 +284,7 @@ function CloseForm(
   const loader = useLoader(
     `${client.name} ${channel}`,
     async (abort) => {
-      const { channels } = await client.call('channels', {}, abort);
+      const { channels } = await client.call('channels', isForeign(client) ? {} : { search: channel }, abort);
       // A missing estimate must not keep the owner from closing.
       const estimate = isForeign(client)
         ? undefined

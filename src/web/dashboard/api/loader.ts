@@ -3,8 +3,7 @@ import { signal, type ReadonlySignal } from '@preact/signals';
 import { systemClock } from '../../../common/runtime/clock.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
 import { ApiFailure } from './failure.ts';
-
-const LEAST_WAIT_MS = 400;
+import { restMsAfter } from './pace.ts';
 
 export class Loader<Data> {
   readonly #load: (abort: AbortSignal) => Promise<Data>;
@@ -49,7 +48,7 @@ export class Loader<Data> {
     this.#abort = abort;
     void this.#attempt(abort.signal).then(() => {
       this.#abort = undefined;
-      this.#tasks.after(LEAST_WAIT_MS, () => this.#isStale && this.#start(), 'rest');
+      this.#tasks.after(restMsAfter(abort.signal), () => this.#isStale && this.#start(), 'rest');
     });
   }
 

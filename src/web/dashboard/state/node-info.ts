@@ -3,6 +3,7 @@ import { computed, effect, signal } from '@preact/signals';
 import { isWithoutNode } from '../../../api/without-node.ts';
 import { generation, onEvent } from '../api/events.ts';
 import { Loader } from '../api/loader.ts';
+import { numChannels } from '../api/pace.ts';
 import { nodeClient, served } from '../api/server.ts';
 import type { Output } from '../api/types.ts';
 
@@ -28,6 +29,10 @@ export function followNodeInfo(): void {
   effect(() => {
     void generation.value;
     if (loader !== undefined) nodeInfo.value = loader.data.value;
+  });
+  effect(() => {
+    const { numActiveChannels = 0, numInactiveChannels = 0, numPendingChannels = 0 } = nodeInfo.value ?? {};
+    numChannels.value = numActiveChannels + numInactiveChannels + numPendingChannels;
   });
   setInterval(() => {
     if (nodeInfo.value?.failover !== undefined && !document.hidden) loader?.invalidate();

@@ -1,14 +1,21 @@
-import { useSignal } from '@preact/signals';
+import { useSignal, type Signal } from '@preact/signals';
+import { useEffect, useRef } from 'preact/hooks';
 import { formatWholeSat, msatOf, satToMsat } from '../../../common/short-amounts.ts';
 import { ConnectAnyPeer, OpenChannel } from '../actions/channel-actions.tsx';
 import { hrefOf } from '../api/location.ts';
-import { currentClient, isViewed } from '../api/server.ts';
+import { currentClient, isForeign, isViewed } from '../api/server.ts';
 import { harmless, nameOr } from '../lib/text.ts';
 import { BalanceBar, Sat } from '../ui/amount.tsx';
 import { Badge, ChannelState } from '../ui/badge.tsx';
+import { ChannelSearch } from '../ui/channel-search.tsx';
+import { Pager } from '../ui/pager.tsx';
 import { Table } from '../ui/panel.tsx';
 import { Loaded } from '../ui/states.tsx';
 import { useLoader } from '../ui/use-loader.ts';
+
+const PAGE = 50;
+/** So few channels need no filters. */
+const FEW = 10;
 
 const HEAD = [
   'Peer',
@@ -26,35 +33,56 @@ const HEAD = [
 
 export function Channels() {
   const client = currentClient();
-  const withClosed = useSignal(false);
+  const [withClosed, attention, search, offset] = [useSignal(false), useSignal(false), useSignal(''), useSignal(0)];
+  const choice = { search: search.value || undefined, attention: attention.value, limit: PAGE, offset: offset.value };
+  const input = { closed: withClosed.value, ...(!isForeign(client) && choice) };
   const loader = useLoader(
-    `channels ${withClosed.value}`,
-    async (abort) => (await client.call('channels', { closed: withClosed.value }, abort)).channels,
-    ({ type }, node) => isViewed(node) && ['channel', 'htlc', 'block', 'output'].includes(type),
+    `channels ${JSON.stringify(input)}`,
+    (abort) => client.call('channels', input, abort),
+    ({ type }, node) => isViewed(node) && ['channel', 'htlc', 'block', 'output', 'alarm'].includes(type),
+  );
+  const { total, numNeedingAttention } = loader.data.value ?? {};
+  // The filters stay while their results load, so that the search field keeps the focus.
+  const hasFilters = useRef(false);
+  hasFilters.current ||= (total ?? 0) > FEW;
+  const rewind = (): void => void (offset.value = 0);
+  useEffect(() => {
+    if (total !== undefined && offset.value >= total) rewind();
+  }, [total]);
+  const check = (state: Signal<boolean>, label: string) => (
+    <label class="check">
+      <input
+        type="checkbox"
+        checked={state.value}
+        onChange={({ currentTarget }) => {
+          state.value = currentTarget.checked;
+          rewind();
+        }}
+      />{' '}
+      {label}
+    </label>
   );
   return (
     <>
       <div class="page-head">
         <h1>Channels</h1>
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={withClosed.value}
-            onChange={({ currentTarget }) => {
-              withClosed.value = currentTarget.checked;
-            }}
-          />{' '}
-          Show closed channels
-        </label>
+        {check(withClosed, 'Show closed channels')}
         <div class="end buttons">
           <OpenChannel client={client} class="primary" />
           <ConnectAnyPeer client={client} />
         </div>
       </div>
+      {hasFilters.current && (
+        <div class="page-head filters">
+          <ChannelSearch text={search} onChanged={rewind} />
+          {check(attention, `Needs attention (${numNeedingAttention ?? '…'})`)}
+          <Pager offset={offset} size={PAGE} total={total ?? 0} back="Previous" on="Next" />
+        </div>
+      )}
       <Loaded from={loader}>
-        {(channels) =>
+        {({ channels }) =>
           channels.length === 0 ? (
-            <p class="muted">No channels yet.</p>
+            <p class="muted">{hasFilters.current ? 'No channels match.' : 'No channels yet.'}</p>
           ) : (
             <div class="panel">
               <Table label="Channels" hasCards head={HEAD}>
@@ -80,6 +108,11 @@ export function Channels() {
                           paused={channel.paused}
                           waitsForFunding={channel.waitsForFunding}
                         />
+                        {channel.alarms?.map((code) => (
+                          <div key={code}>
+                            <Badge tone="bad">{code.replaceAll('_', ' ')}</Badge>
+                          </div>
+                        ))}
                         {channel.doubt !== undefined && (
                           <div>
                             <Badge tone="warn">

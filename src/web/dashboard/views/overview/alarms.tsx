@@ -1,3 +1,5 @@
+import { useSignal } from '@preact/signals';
+import { firstAlarms } from '../../../../common/alarms/first-alarms.ts';
 import { formatRoute, type View } from '../../../../devnet/cluster/dashboard-route.ts';
 import type { AlarmCode } from '../../../../features/all/contract.ts';
 import { Deposit } from '../../actions/wallet-actions.tsx';
@@ -34,10 +36,12 @@ export function Alarms({
   readonly alarms: readonly Alarm[];
   readonly node?: string | undefined;
 }) {
+  const showsAll = useSignal(false);
   if (alarms.length === 0) return null;
+  const { shown, rest } = showsAll.value ? { shown: alarms, rest: undefined } : firstAlarms(alarms);
   return (
     <section class="alarms" aria-label={node === undefined ? 'Alarms' : `Alarms of ${node}`}>
-      {alarms.map((alarm) => {
+      {shown.map((alarm) => {
         const { code, message, channelId, sinceMs, advice, mild } = alarm;
         // The first clause says what is wrong, and the rest what follows from it.
         const [, problem = message, effect] = /^(.{40,}?): (.+)$/s.exec(message) ?? [];
@@ -58,6 +62,11 @@ export function Alarms({
           </div>
         );
       })}
+      {rest !== undefined && (
+        <button type="button" onClick={() => (showsAll.value = true)}>
+          Show {rest}
+        </button>
+      )}
     </section>
   );
 }

@@ -1,9 +1,11 @@
+import { useSignal } from '@preact/signals';
 import { DownloadBackup, lastDownload } from '../../actions/backup-actions.tsx';
 import { currentClient, isViewed } from '../../api/server.ts';
 import type { Output } from '../../api/types.ts';
 import { counted, nameOr } from '../../lib/text.ts';
 import { may } from '../../state/rights.ts';
 import { Badge, type Tone } from '../../ui/badge.tsx';
+import { Pager } from '../../ui/pager.tsx';
 import { Panel, Table } from '../../ui/panel.tsx';
 import { Loaded, Warnings } from '../../ui/states.tsx';
 import { Ago } from '../../ui/time.tsx';
@@ -13,6 +15,7 @@ import '../overview/overview.css';
 
 /** Peers get their copies without an event. */
 const REFRESH_MS = 5_000;
+const PAGE = 15;
 
 /** Shows who has a copy of the static channel backup, and whether that has today's channels. */
 export function Backup() {
@@ -38,6 +41,7 @@ export function Backup() {
             <Warnings
               texts={restores
                 .filter(({ state }) => state === 'waiting' || state === 'scanning')
+                .slice(0, PAGE)
                 .map(
                   ({ numChannels, alias, nodeId }) =>
                     `The node is restoring ${counted(numChannels, 'channel')} from the peer storage backup at ${nameOr(alias, nodeId)}.`,
@@ -92,27 +96,32 @@ const STATES: Readonly<Record<Copy['state'], readonly [Tone, string]>> = {
 };
 
 function PeerCopies({ copies }: { readonly copies: readonly Copy[] }) {
+  const offset = useSignal(0);
+  const numCurrent = copies.filter(({ state }) => state === 'current').length;
   return (
-    <Panel title="Peer storage backups">
+    <Panel title="Peer storage backups" aside={copies.length > PAGE ? `${numCurrent} current` : undefined}>
       {copies.length === 0 ? (
         <p class="muted">None yet. Each channel peer that supports peer storage receives an encrypted backup.</p>
       ) : (
         <Table label="Backups at peers" head={['Peer', 'Backup', { number: 'Channels' }, 'Last returned']}>
-          {copies.map(({ nodeId, alias, state, numChannels, numLeftOut, returnedAt }) => (
-            <tr key={nodeId}>
-              <th scope="row">{nameOr(alias, nodeId)}</th>
-              <td>
-                <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
-              </td>
-              <td class="number">
-                {numChannels}
-                {numLeftOut > 0 && ` (${numLeftOut} do not fit)`}
-              </td>
-              <td>{returnedAt === undefined ? 'not yet' : <Ago timeMs={returnedAt * 1_000} />}</td>
-            </tr>
-          ))}
+          {copies
+            .slice(offset.value, offset.value + PAGE)
+            .map(({ nodeId, alias, state, numChannels, numLeftOut, returnedAt }) => (
+              <tr key={nodeId}>
+                <th scope="row">{nameOr(alias, nodeId)}</th>
+                <td>
+                  <Badge tone={STATES[state][0]}>{STATES[state][1]}</Badge>
+                </td>
+                <td class="number">
+                  {numChannels}
+                  {numLeftOut > 0 && ` (${numLeftOut} do not fit)`}
+                </td>
+                <td>{returnedAt === undefined ? 'not yet' : <Ago timeMs={returnedAt * 1_000} />}</td>
+              </tr>
+            ))}
         </Table>
       )}
+      <Pager offset={offset} size={PAGE} total={copies.length} back="Previous" on="Next" />
     </Panel>
   );
 }
