@@ -28,7 +28,7 @@ export function renderChannels({ channels, total }: Output<'channels'>): string 
     channels.map((channel) => [
       channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
-      channel.alarms === undefined ? stateOf(channel) : `${stateOf(channel)} (alarm)`,
+      channel.alarms === undefined || channel.error !== undefined ? stateOf(channel) : `${stateOf(channel)} (alarm)`,
       connectionOf(channel),
       formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),

@@ -8,7 +8,8 @@ import { nodeZlib } from '../../../protocols/platform.ts';
 export interface DeflateOptions {
   readonly level?: 1 | 2 | 6;
   readonly dictionary?: Uint8Array;
-  /** These three options affect only zlib's memory use and speed. */
+  /** These options affect only zlib, and not the format. */
+  readonly strategy?: number;
   readonly windowBits?: number;
   readonly memLevel?: number;
   readonly chunkSize?: number;

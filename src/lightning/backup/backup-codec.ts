@@ -5,8 +5,8 @@ import { decodeJson } from '../../../protocols/json.ts';
 import { NodeBuffer } from '../../../protocols/platform.ts';
 import type { BackupCipher } from '../../bitcoin/keys/signer-api.ts';
 import { pastedWord } from '../../common/input/clean.ts';
-import { backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
-import { contentJson } from './backup-json.ts';
+import { backupChannel, backupContent, type BackupChannel, type BackupContent } from './backup-content.ts';
+import { contentJson, entryJson } from './backup-json.ts';
 import { BackupError } from './errors.ts';
 
 /**
@@ -57,6 +57,11 @@ export function encodeBackup(content: BackupContent, { network, cipher }: Backup
 
 const readable = new WeakSet<BackupChannel>();
 
+/** Does the work of `requireReadable` for one channel in advance. */
+export function precheck(channel: BackupChannel): void {
+  if (backupChannel.safeParse(decodeJson(toString(entryJson(channel)))).success) readable.add(channel);
+}
+
 /** Throws `BackupError` if `decodeBackup` would reject this content. Each channel is checked only once. */
 export function requireReadable(content: BackupContent): void {
   const channels = content.channels.filter((channel) => !readable.has(channel));
@@ -67,8 +72,14 @@ export function requireReadable(content: BackupContent): void {
 /**
  * Decodes the output of `encodeBackup`, even if it was line-wrapped. `text` is untrusted. Throws `BackupError` if the
  * backup is damaged, or was made with another seed or for another network.
+ *
+ * The result leaves out the channels whose indexes are in `skipped`, which saves the time to validate them.
  */
-export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOwner): BackupContent {
+export function decodeBackup(
+  text: string,
+  { network, nodeId, cipher }: BackupOwner,
+  skipped?: ReadonlySet<number>,
+): BackupContent {
   if (text.length > MAX_BACKUP_BYTES) {
     throw damaged(`expected at most ${MAX_BACKUP_BYTES} bytes, got ${text.length}`);
   }
@@ -96,23 +107,24 @@ export function decodeBackup(text: string, { network, nodeId, cipher }: BackupOw
       { expected: ours, got: fingerprint },
     );
   }
-  const content = open(base64, cipher, header);
+  const content = parseContent(open(base64, cipher, header), skipped);
   if (hexOf(content.nodeId) !== hexOf(nodeId)) throw damaged('it belongs to another node');
   return content;
 }
 
-function open(base64: string, cipher: BackupCipher, header: string): BackupContent {
+function open(base64: string, cipher: BackupCipher, header: string): Uint8Array {
   const sealed = fromBase64(base64);
   if (sealed.length <= NONCE_BYTES + TAG_BYTES) throw damaged('it is truncated');
   const plaintext = cipher.open(sealed.subarray(NONCE_BYTES), sealed.subarray(0, NONCE_BYTES), bytes(header));
   if (plaintext === undefined) throw damaged('it was changed after it was made');
-  return parseContent(plaintext);
+  return plaintext;
 }
 
-function parseContent(plaintext: Uint8Array): BackupContent {
+function parseContent(plaintext: Uint8Array, skipped?: ReadonlySet<number>): BackupContent {
   let value: unknown;
   try {
-    value = decodeJson(toString(plaintext));
+    const json = toString(plaintext);
+    value = decodeJson(skipped === undefined ? json : without(json, skipped));
   } catch (error) {
     throw damaged(`its content is not valid JSON: ${(error as Error).message}`);
   }
@@ -120,6 +132,11 @@ function parseContent(plaintext: Uint8Array): BackupContent {
   if (content.success) return content.data;
   const [issue] = content.error.issues;
   throw damaged(`its content is not that of a backup: ${issue?.path.join('.')}: ${issue?.message}`);
+}
+
+function without(json: string, skipped: ReadonlySet<number>): string {
+  const { channels, ...rest } = JSON.parse(json) as { channels: { channelIndex: number }[] };
+  return JSON.stringify({ ...rest, channels: channels.filter(({ channelIndex }) => !skipped.has(channelIndex)) });
 }
 
 /** A hub's backup has several megabytes, which Node.js converts far faster than JavaScript does. */

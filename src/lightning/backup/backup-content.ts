@@ -68,7 +68,7 @@ const side: z.ZodType<SideParameters> = z.strictObject({
   upfrontShutdownScript: bytes(0, MAX_SCRIPT_BYTES),
 });
 
-const channel = z.strictObject({
+export const backupChannel = z.strictObject({
   channelIndex,
   isOpener: z.boolean(),
   openedAtHeight: height,
@@ -112,7 +112,7 @@ export const backupContent: z.ZodType<BackupContent> = z
     nodeId: point,
     scanFromHeight: height,
     nextChannelIndex: integer(0x7fff_ffff),
-    channels: z.array(channel).max(MAX_CHANNELS),
+    channels: z.array(backupChannel).max(MAX_CHANNELS),
     streams: z.array(stream).min(1).max(MAX_CHANNELS).optional(),
   })
   .refine((content) => new Set(indexesIn(content)).size === indexesIn(content).length, {

@@ -1,6 +1,7 @@
 /** Writes a backup's content as JSON. Each channel is encoded only once, however many backups it is part of. */
 import { concat } from 'uint8arrays/concat';
 import { encodeJson } from '../../../protocols/json.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 
@@ -10,13 +11,8 @@ export type BackupEntry = BackupChannel | BackupStream;
 const encoder = new TextEncoder();
 const COMMA = encoder.encode(',');
 const START = '{"channels":[';
-const encoded = new WeakMap<BackupEntry, Uint8Array>();
 
-export function entryJson(entry: BackupEntry): Uint8Array {
-  let json = encoded.get(entry);
-  if (json === undefined) encoded.set(entry, (json = encoder.encode(encodeJson(entry))));
-  return json;
-}
+export const entryJson = memoized((entry: BackupEntry): Uint8Array => encoder.encode(encodeJson(entry)));
 
 /** Returns `encodeJson(content)` in UTF-8. That function sorts the keys, so `channels` comes first. */
 export function contentJson(content: BackupContent): Uint8Array {

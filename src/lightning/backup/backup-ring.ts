@@ -1,10 +1,11 @@
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { BackupContent } from './backup-content.ts';
 import { entryJson, type BackupEntry } from './backup-json.ts';
 
-/** A share has at most this much JSON. Keys in hex compress by less than 4:1, so no more would fit into 64 kB. */
+/** A share ends after this much JSON, which compresses by about 4:1 into the 64 kB of peer storage. */
 const SHARE_BYTES = 4 * 65_536;
 
 interface Place {
@@ -15,17 +16,11 @@ interface Place {
   readonly size: number;
 }
 
-const places = new WeakMap<BackupEntry, Place>();
-
-function placeOf(entry: BackupEntry): Place {
-  const known = places.get(entry);
-  if (known !== undefined) return known;
+const placeOf = memoized((entry: BackupEntry): Place => {
   const json = entryJson(entry);
   const id = hexOf('payeeKey' in entry ? entry.payeeKey : entry.remoteNodeId);
-  const place = { entry, id, hash: hexOf(sha256(json).subarray(0, 16)), size: json.length };
-  places.set(entry, place);
-  return place;
-}
+  return { entry, id, hash: hexOf(sha256(json).subarray(0, 16)), size: json.length };
+});
 
 const inOrder = (a: Place, b: Place): number =>
   a.id === b.id ? a.entry.channelIndex - b.entry.channelIndex : a.id < b.id ? -1 : 1;

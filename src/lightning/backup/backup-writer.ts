@@ -11,8 +11,16 @@ import { MAX_REORG_DEPTH } from '../../bitcoin/chain/follower.ts';
 import { isPeerAddress } from '../../common/input/peer-address.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
-import { decodeBackup, encodeBackup, NONCE_BYTES, requireReadable, type BackupOwner } from './backup-codec.ts';
+import {
+  decodeBackup,
+  encodeBackup,
+  NONCE_BYTES,
+  precheck,
+  requireReadable,
+  type BackupOwner,
+} from './backup-codec.ts';
 import { MAX_ADDRESSES, type BackupChannel, type BackupContent } from './backup-content.ts';
 import { entryJson } from './backup-json.ts';
 import type { BackupStream } from './backup-stream.ts';
@@ -63,6 +71,7 @@ export class BackupWriter {
   /** The indexes of each peer's listed channels. The peer whose addresses are checked next comes first. */
   readonly #peers = new Map<NodeId, Set<number>>();
   readonly #addressWrites: RateLimiter;
+  #hasListedAll = false;
   #hasNewAddress = false;
   #isDue = false;
   #hasFailed = false;
@@ -80,13 +89,14 @@ export class BackupWriter {
    * database. This means that the database was lost or is stale, and overwriting the file would lose those channels
    * permanently.
    */
-  start(isKnown: (channel: KnownInBackup) => boolean): string | undefined {
+  *start(isKnown: (channel: KnownInBackup) => boolean): Steps<string | undefined> {
     const { file, owner } = this.#options;
+    const live = new Set(Array.from(this.#options.channels(), ({ index }) => index));
     const text = file?.read();
     let aside: string | undefined;
     if (text !== undefined) {
       try {
-        const { channels, streams = [] } = decodeBackup(text, owner);
+        const { channels, streams = [] } = decodeBackup(text, owner, live);
         const lost = [...channels, ...streams].filter((channel) => !isKnown(channel));
         if (lost.length > 0) throw notRestored(lost);
       } catch (error) {
@@ -95,7 +105,13 @@ export class BackupWriter {
       }
     }
     this.#listed.clear();
-    for (const channel of this.#options.channels()) this.note(channel);
+    for (const channel of this.#options.channels()) {
+      this.note(channel);
+      const listed = this.#listed.get(channel.index);
+      if (listed !== undefined && file !== undefined) precheck(listed.entry);
+      yield;
+    }
+    this.#hasListedAll = true;
     this.#demand();
     this.#write();
     return aside;
@@ -162,6 +178,8 @@ export class BackupWriter {
   content(): BackupContent {
     const { owner, clock, walletHeight, nextChannelIndex } = this.#options;
     const streams = this.#options.streams();
+    // A backup that is made before `start` has finished must be complete too.
+    if (!this.#hasListedAll) for (const channel of this.#options.channels()) this.note(channel);
     const listed = Array.from(this.#listed.values(), ({ entry }) => entry);
     return {
       createdAtMs: clock.now(),

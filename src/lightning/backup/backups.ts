@@ -10,6 +10,7 @@ import type { Alarms } from '../../common/alarms/alarms.ts';
 import type { Logger } from '../../common/logging.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
+import { inSlices } from '../../common/runtime/slices.ts';
 import type { ChainFeed } from '../chain/chain-feed.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
@@ -57,6 +58,7 @@ export interface BackupsOptions {
   readonly chainName: string;
   readonly chainHash: Uint8Array;
   readonly clock: Clock;
+  readonly schedule: (run: () => void) => void;
   readonly randomBytes: RandomBytes;
   readonly logger: Logger;
   readonly onWritten: (numChannels: number) => void;
@@ -136,7 +138,7 @@ export class Backups {
    * changing anything.
    */
   async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
-    const { chain, chainName, channels, logger, feed, wallet } = this.#options;
+    const { chain, chainName, logger, feed, wallet, schedule } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
     if (backup !== undefined) await this.#restore(decodeBackup(backup, this.owner), scanFromHeight, gap);
@@ -148,7 +150,10 @@ export class Backups {
       logger.warn(`this wallet has given out very many unpaid addresses: a restore needs --rescan-gap ${neededGap}`);
     if (feed.tip === undefined) this.#firstHeight = (await chain.tip()).height;
     const isStored = once(() => isAmong(this.#known()));
-    const aside = this.#writer.start((each) => channels.get(each.channelIndex) !== undefined || isStored()(each));
+    const aside = await inSlices(
+      this.#writer.start((each) => isStored()(each)),
+      schedule,
+    );
     if (aside !== undefined)
       logger.warn(
         { file: aside },

@@ -3,6 +3,7 @@ import { concat, fromString } from 'uint8arrays';
 import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-views.ts';
 import { decodeJson } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
+import { memoized } from '../../common/memoized.ts';
 import { deflateBytes, inflateText } from '../../common/storage/deflate.ts';
 import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
 import { backupContent, type BackupContent } from './backup-content.ts';
@@ -26,14 +27,11 @@ const PLAIN_BYTES = PEER_BACKUP_BYTES - NONCE_BYTES - TAG_BYTES;
 const headerOf = ({ network }: BackupOwner, holder: NodeId): Uint8Array =>
   fromString(`runnel-peer-copy ${network} ${holder}`);
 
-/** `peerBackupFor` compresses a backup to see whether it fits, and `encodePeerBackup` reuses the result. */
-const bodies = new WeakMap<BackupContent, Uint8Array>();
+/** Random keys have only short matches by chance. Ignoring these (Z_FILTERED) saves a seventh of the size. */
+const FOR_HEX = { strategy: 1, windowBits: 12 };
 
-function packed(content: BackupContent): Uint8Array {
-  const body = bodies.get(content) ?? deflateBytes(contentJson(content));
-  bodies.set(content, body);
-  return body;
-}
+/** `peerBackupFor` compresses a backup to see whether it fits, and `encodePeerBackup` reuses the result. */
+const packed = memoized((content: BackupContent) => deflateBytes(contentJson(content), FOR_HEX));
 
 export const numChannelsIn = ({ channels, streams = [] }: Pick<BackupContent, 'channels' | 'streams'>): number =>
   channels.length + streams.length;

@@ -1,7 +1,7 @@
 import type { ChannelTable } from '../channels/channel-table.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 
-export type WatchedChannels = Pick<ChannelTable, 'all' | 'get' | 'watch'>;
+export type WatchedChannels = Pick<ChannelTable, 'all' | 'count' | 'get' | 'watch'>;
 
 /** Spares a block the check of every channel's feerates, unless the estimates have changed. */
 export class DueChannels {

@@ -8,7 +8,6 @@ import { RoundAlarms } from '../../common/alarms/round-alarms.ts';
 import { perVbyte } from '../../common/feerates.ts';
 import type { Dispatcher } from '../../common/runtime/dispatcher.ts';
 import { nameOf } from '../chain/onchain-resolver.ts';
-import { ChannelRanking } from '../channels/channel-ranking.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import { DueChannels, type WatchedChannels } from './due-channels.ts';
 import {
@@ -45,7 +44,6 @@ export interface FeeUpdaterOptions {
 export class FeeUpdater {
   readonly #options: FeeUpdaterOptions;
   readonly #due: DueChannels;
-  readonly #paid: ChannelRanking<'paid'>;
   readonly #alarms: RoundAlarms;
   /**
    * When a peer rejects our feerate, we wait before proposing the feerate again. This map holds the height at which
@@ -56,10 +54,6 @@ export class FeeUpdater {
   constructor(options: FeeUpdaterOptions) {
     this.#options = options;
     this.#due = new DueChannels(options.channels);
-    this.#paid = new ChannelRanking(options.channels, (each) => ({
-      groups: paysFees(each) ? ['paid'] : [],
-      score: 0n,
-    }));
     this.#alarms = new RoundAlarms(options.alarms);
   }
 
@@ -68,8 +62,8 @@ export class FeeUpdater {
    * estimate, we raise a feerate only to keep up with the mempool minimum.
    */
   async update(height: number): Promise<void> {
-    const { chain } = this.#options;
-    if (this.#paid.count('paid') > 0) {
+    const { chain, channels } = this.#options;
+    if (channels.count(paysFees) > 0) {
       const commitment = await estimateFor(chain, COMMITMENT_TARGET_BLOCKS);
       const closing = await estimateFor(chain, CLOSING_TARGET_BLOCKS);
       const floor = await chain.floorFeeratePerKw();

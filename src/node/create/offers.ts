@@ -1,9 +1,12 @@
 import { offerEvent, payoutEvent } from '../../api/answers/payments/offer-views.ts';
 import type { ChannelParts, CoreParts, NetworkParts, NodeOptions } from '../../api/core-parts.ts';
+import type { ChannelTest } from '../../lightning/channels/channel-table.ts';
 import { OfferHub } from '../../lightning/offers/offer-hub.ts';
 import { Dialler } from '../../lightning/onion-messages/dialler.ts';
 import { Messenger } from '../../lightning/onion-messages/messenger.ts';
 import { Surroundings } from '../../lightning/onion-messages/surroundings.ts';
+
+const isAnnounced: ChannelTest = ({ lifecycle, value }) => lifecycle === 'normal' && value.announcement === 'announced';
 
 /** Creates the component that handles BOLT 12 offers and refunds. Runnel calls a refund a "payout". */
 export function createOffers(
@@ -21,8 +24,7 @@ export function createOffers(
     randomBytes,
     chainHash,
     logger,
-    isAnnounced: () =>
-      [...channels.all()].some(({ lifecycle, value }) => lifecycle === 'normal' && value.announcement === 'announced'),
+    isAnnounced: () => channels.count(isAnnounced) > 0,
     publishOffer: (offer) => events.publish(offerEvent(offer, clock.now())),
     publishPayout: (payout) => events.publish(payoutEvent(payout, clock.now())),
     onUnexpected: (unexpected) => logger.warn({ ...unexpected }, 'an actor got an event that it does not handle'),
@@ -42,9 +44,9 @@ export function createMessenger(
     // Match the real SCID only if the channel is public. If we matched private channels too, the sender of an onion
     // message could probe SCIDs to learn which nodes own an unannounced channel.
     peerOfChannel: (scid) =>
-      [...channels.all()].find(
-        ({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid),
-      )?.nodeId,
+      channels
+        .withId(scid)
+        .find(({ data }) => data.localAlias === scid || (data.announce && data.shortChannelId === scid))?.nodeId,
   });
   const dialler = new Dialler({ peers, clock, isNeeded });
   const awaitsPeers = (): boolean => waking.awaitsPeers;

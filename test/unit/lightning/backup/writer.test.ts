@@ -8,6 +8,7 @@ import type { Lifecycle } from '../../../../machines/channel/lifecycle.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { backupFileIn, BACKUP_FILE, readBackupFile } from '../../../../src/adapters/files/backup-file.ts';
+import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { signerOf } from '../../../../src/devnet/testing/simulated/signers.ts';
 import { VirtualClock } from '../../../../src/devnet/testing/virtual-clock.ts';
 import { decodeBackup, encodeBackup, MAX_BACKUP_BYTES } from '../../../../src/lightning/backup/backup-codec.ts';
@@ -71,7 +72,7 @@ function setUp(file = new FakeBackupFile()) {
 describe('the backup is written', () => {
   it('when a channel is added, confirmed and over, once for all of a turn, and for nothing else', () => {
     const { channels, turn, content, written, writer } = setUp();
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     const [a, b] = [new FakeChannel(0), new FakeChannel(1)];
     a.lifecycle = b.lifecycle = 'opening';
     channels.push(a, b);
@@ -97,7 +98,7 @@ describe('the backup is written', () => {
   it('when a peer is found at another address', () => {
     const { channels, turn, content, addresses, writer } = setUp();
     channels.push(new FakeChannel(0));
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     writer.notePeer(bob);
     expect(turn()).toBe(0);
     addresses.unshift('/ip4/5.6.7.8/tcp/9735', 'no address', '/ip4/5.6.7.8/tcp/9735');
@@ -111,7 +112,7 @@ describe('the backup is written', () => {
   it('five times for a burst of new addresses, and with the next block for the rest', () => {
     const { channels, turn, content, addresses, writer } = setUp();
     channels.push(new FakeChannel(0));
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     const writes = [1, 2, 3, 4, 5, 6, 7].map((port) => {
       addresses[0] = `/ip4/5.6.7.8/tcp/${port}`;
       writer.notePeer(bob);
@@ -124,15 +125,15 @@ describe('the backup is written', () => {
 
   it('from the first block that can matter: the wallet’s first, or that of the oldest channel', () => {
     const { channels, content, writer } = setUp();
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     // Less as many blocks as a reorg may take back.
     expect(content()).toMatchObject({ scanFromHeight: 1_103 - 144, nextChannelIndex: 9_000, createdAtMs: 1_000 });
     channels.push(new FakeChannel(1_000), new FakeChannel(7));
     channels[1]!.data.openedAtHeight = 300;
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     expect(content().scanFromHeight).toBe(300 - 144);
     channels[1]!.data.openedAtHeight = 100;
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     expect(content().scanFromHeight).toBe(0);
   });
 
@@ -147,7 +148,7 @@ describe('the backup is written', () => {
 
   it('again after a failure, with the next block or the next change, and not in every turn', () => {
     const { file, channels, turn, writer, problems, written } = setUp();
-    writer.start(() => true);
+    atOnce(writer.start(() => true));
     const a = new FakeChannel(0);
     channels.push(a);
     file.failure = new Error('the disk is full');
@@ -167,11 +168,19 @@ describe('the backup is written', () => {
 });
 
 describe('at the start', () => {
+  it('a turn between two steps writes all channels', () => {
+    const { channels, writer, turn, content } = setUp();
+    channels.push(new FakeChannel(0), new FakeChannel(1));
+    writer.start(() => true).next();
+    turn();
+    expect(content().channels).toHaveLength(2);
+  });
+
   it('a backup with channels that nobody knows here is left as it is, and the node does not start', () => {
     const { file, writer } = setUp();
     const text = encodeBackup(contentOf('alice', [backupChannel('alice', 0), backupChannel('alice', 1)]), owner, nonce);
     file.text = text;
-    expect(() => writer.start(({ channelIndex }) => channelIndex === 0)).toThrow(
+    expect(() => atOnce(writer.start(({ channelIndex }) => channelIndex === 0))).toThrow(
       expect.objectContaining({ code: 'backup_not_restored' }),
     );
     expect(file).toMatchObject({ text, writes: 0, aside: [] });
@@ -184,7 +193,7 @@ describe('at the start', () => {
   ])('one %s is set aside', (_, text) => {
     const { file, writer, content } = setUp();
     file.text = text;
-    expect(writer.start(() => false)).toBe('aside 1');
+    expect(atOnce(writer.start(() => false))).toBe('aside 1');
     expect(file.aside).toEqual([text]);
     expect(content().channels).toEqual([]);
   });
