@@ -272,6 +272,10 @@ export const channelSummary = z
       description: 'Outbound liquidity: our balance less the channel reserve and fees, capped by the HTLC limits',
     }),
     receivableMsat: msat.meta({ description: 'Inbound liquidity: the amount that the peer can send now' }),
+    alarms: z
+      .array(z.string())
+      .optional()
+      .meta({ description: "The codes of the channel's alarms; only `channels` sets this" }),
     numHtlcs: count,
     splice: pendingSplice.optional(),
     error: z.string().optional().meta({ description: 'Why the channel failed or is frozen' }),

@@ -231,11 +231,7 @@ export const channelsMethods = {
       ...channelFilters,
     }),
     output: z.object({
-      channels: z.array(
-        channelSummary.extend({
-          alarms: z.array(z.string()).optional().meta({ description: "The codes of the channel's alarms" }),
-        }),
-      ),
+      channels: z.array(channelSummary),
       total: count
         .optional()
         .meta({ description: 'With `limit`, `search` or `attention`: the number of channels that match' }),

@@ -5,7 +5,17 @@ const LEAST_REST_MS = 400;
 const SCAN_MS = 5;
 const PAGE_MS = 1;
 /** These methods examine every channel or peer. */
-const SCANS = ['overview', 'channels', 'peers', 'peerbackups', 'balance', 'receivable', 'pending', 'transactions'];
+const SCANS = [
+  'getinfo',
+  'overview',
+  'channels',
+  'peers',
+  'peerbackups',
+  'balance',
+  'receivable',
+  'pending',
+  'transactions',
+];
 
 /** The number of channels of the shown node. It stays 0 in a cluster, whose nodes are small. */
 export const numChannels = signal(0);

@@ -108,11 +108,11 @@ export function Channels() {
                           paused={channel.paused}
                           waitsForFunding={channel.waitsForFunding}
                         />
-                        {channel.alarms?.map((code) => (
-                          <div key={code}>
-                            <Badge tone="bad">{code.replaceAll('_', ' ')}</Badge>
+                        {channel.alarms !== undefined && (
+                          <div title={channel.alarms.join(', ')}>
+                            <Badge tone="bad">alarm</Badge>
                           </div>
-                        ))}
+                        )}
                         {channel.doubt !== undefined && (
                           <div>
                             <Badge tone="warn">
