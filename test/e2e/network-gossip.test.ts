@@ -175,16 +175,16 @@ describe('gossip over libp2p', () => {
     expect(bob.gossip.filter((entry) => entry.startsWith('8.'))).toEqual([]);
   });
 
-  it('does not storm a peer that hangs up on it with new connections, though kad-dht counts it among the closest', async () => {
+  it('does not storm a peer that hangs up on it with new connections, though it is a contact in the DHT', async () => {
     const [node] = (await nodes(1)) as [TestNode];
     node.handlers.onGossipDistrusted = () => false;
     const raw = await rawPeer(node);
     const peerId = raw.getPeers()[0]!;
-    // kad-dht looks who is closest every five seconds.
-    await vi.waitFor(async () => expect([...(await raw.peerStore.get(peerId)).tags.keys()]).toContain('kad-close'), {
-      timeout: 15_000,
-      interval: 100,
-    });
+    const tags = async (): Promise<string[]> => [...(await raw.peerStore.get(peerId)).tags.keys()];
+    await expect.poll(tags).toContain('kad-peer');
+    // By itself, kad-dht would mark its closest contacts for redialling every five seconds.
+    await new Promise((resolve) => setTimeout(resolve, 5_500));
+    expect(await tags()).toEqual(['kad-peer']);
     let connections = 0;
     raw.addEventListener('connection:open', () => connections++);
     for (let lies = 0; lies < 3; lies++) node.network.distrustGossip(nodeIdOf(raw.peerId.toString())!);

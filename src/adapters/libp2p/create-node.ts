@@ -167,7 +167,8 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
   node.addEventListener('connection:open', ({ detail: connection }) => {
     const nodeId = nodeIdOf(connection.remotePeer.toString()) ?? '';
     guardConnection(connection, { budget, clock, isKept: () => options.isKept(nodeId) });
-    keepPinging(connection, clock, limits);
+    // Like libp2p's other timeouts, pings measure real sockets, whichever clock the node has.
+    keepPinging(connection, systemClock, limits);
     const reserve = (): void => options.reserved?.seen(nodeId, sourceOf(connection.remoteAddr));
     reserve();
     connection.addEventListener('close', reserve);
