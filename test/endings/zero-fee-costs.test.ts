@@ -40,9 +40,12 @@ describe('the child of a zero-fee commitment', () => {
     await mesh.chain.setFees({ estimate: 2_000 });
     await closeByForce(pair, accepter);
     const from = mesh.chain.height + 1;
-    for (let blocks = 0; blocks < 15; blocks++) await mineAbove(mesh, 1_900);
-    expect(isSpent(pair)).toBe(false);
-    await send(lone);
+    // A cluster mempool lets our package replace the close at once, even with two descendants.
+    if (mesh.chain.embedded.mempool.kind === 'ancestor') {
+      for (let blocks = 0; blocks < 15; blocks++) await mineAbove(mesh, 1_900);
+      expect(isSpent(pair)).toBe(false);
+      await send(lone);
+    }
     await mineUntil(
       mesh,
       'a commitment confirms',

@@ -26,9 +26,14 @@ export async function played(actions: Actions, circumstances: Partial<Sequence> 
   return outcome;
 }
 
-const PINS = { two: { count: 3 }, many: { count: 25 }, large: { count: 2, ballast: 1_000, percent: 50 } };
+const PINS = {
+  two: { count: 3 },
+  many: { count: 25 },
+  large: { count: 2, ballast: 1_000, percent: 50 },
+  full: { count: 24, ballast: 2_300, percent: 30 },
+};
 
-/** The peer keeps two small descendants, as many as allowed, or a large one on whatever it can. */
+/** The peer keeps two small descendants, as many as allowed, a large one, or a full cluster on whatever it can. */
 export const pin = (peer: Action<'pin'>['peer'], size: keyof typeof PINS) =>
   ({ kind: 'pin', peer, ...PINS[size], repeats: 200 }) as const;
 

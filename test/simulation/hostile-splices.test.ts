@@ -1,5 +1,6 @@
 // @module-tag long
 import { describe, expect, it } from 'vitest';
+import { EmbeddedChain } from '../../src/devnet/regtest/embedded-chain.ts';
 import { pin, played, type Actions } from '../harness/hostile.ts';
 
 const TIMEOUT_MS = 120_000;
@@ -146,7 +147,8 @@ describe('the hostile world with splices', { timeout: TIMEOUT_MS }, () => {
       'pinned splice',
       [
         [0, { ...HERS, percent: 30 }],
-        [0, pin(peer, 'many')],
+        // In a cluster mempool, the node can replace any pin that is cheap.
+        [0, pin(peer, EmbeddedChain.usualMempool === 'cluster' ? 'full' : 'many')],
         [0, { ...HELD, sat: 100_000, count: 4 }],
         [0, HELD],
       ],

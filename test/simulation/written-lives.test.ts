@@ -1,6 +1,7 @@
 /** Plays short lives that random ones have led to. They are written out, so that they outlast any change of the draws. */
 // @module-tag long
 import { describe, expect, it } from 'vitest';
+import { EmbeddedChain } from '../../src/devnet/regtest/embedded-chain.ts';
 import { lingering, pin, played as playedIn } from '../harness/hostile.ts';
 
 const played: typeof playedIn = (actions, circumstances) =>
@@ -50,7 +51,9 @@ describe('a written life', { timeout: 120_000 }, () => {
       ],
       { coinsSat: [100_000] },
     );
-    expect(story).toMatch(/split a UTXO[^]*bob spends htlc of 600\d\d sat \(alice\)/);
+    // In a cluster mempool, the new CPFP transaction may replace the old one directly.
+    if (EmbeddedChain.usualMempool === 'cluster') expect(story).toMatch(/bob spends htlc of 600\d\d sat \(alice\)/);
+    else expect(story).toMatch(/split a UTXO[^]*bob spends htlc of 600\d\d sat \(alice\)/);
   });
 
   it('keeps a splice out in the books when a reorg replaces the splice after it by a commitment', async () => {

@@ -2,6 +2,7 @@ import type { Transaction } from 'bitcoinjs-lib';
 import { toString } from 'uint8arrays/to-string';
 import { describe, expect, it, vi } from 'vitest';
 import type { ChannelClaim } from '../../../../src/bitcoin/sweep/sweeper.ts';
+import { RejectedError } from '../../../../src/devnet/regtest/rejection.ts';
 import { spend, TestChain } from '../../../harness/chain/fixtures.ts';
 import {
   anchor,
@@ -267,6 +268,25 @@ describe('our commitment', () => {
     // What bitcoind's default `maxfeerate` of 0.1 BTC/kvB allows.
     expect(feerate).toBeGreaterThan(10_000);
     expect(rig.alarmCodes()).toEqual([]);
+  });
+
+  it('pays no more while its package breaks a rule, although bitcoind also calls its own fee too low', async () => {
+    const rig = new SweepRig();
+    const closing = rig.close({ owner: 'us' });
+    rig.chain.chain.setFloor(16_000n);
+    rig.feeratePerKw = 5_000;
+    const error = new RejectedError('reconsiderable', 'mempool min fee not met');
+    rig.chain.chain.submitPackage = ([parent]) => ({
+      packageError: new RejectedError('policy', 'too-large-cluster'),
+      outcomes: new Map([[parent!.wtxid, { kind: 'rejected', error }]]),
+    });
+    const changesSat = new Set<bigint>();
+    rig.onOffer = ([, child]) => void (child && changesSat.add(child.outs[0]!.value));
+    for (let blocks = 0; blocks < 8; blocks++) {
+      await rig.update([], [bumpOf(closing)]);
+      rig.chain.mine();
+    }
+    expect([changesSat.size, rig.alarmCodes()]).toEqual([1, ['broadcast_rejected']]);
   });
 
   it('goes alone where there are no coins for a child, with an alarm, until there are', async () => {

@@ -5,6 +5,7 @@ import { chunksOf, weightOf } from '../../../../src/devnet/regtest/mempool/chunk
 import { totals, type MempoolEntry } from '../../../../src/devnet/regtest/mempool/pool.ts';
 import { selectTransactions } from '../../../../src/devnet/regtest/miner.ts';
 import { Seeded } from '../../../../src/devnet/testing/seeded.ts';
+import { startMesh } from '../../../../src/devnet/testing/testing.ts';
 import { TestChain, output, spend, type Spendable } from '../../../harness/chain/fixtures.ts';
 import { fake } from '../../../harness/fakes.ts';
 
@@ -106,6 +107,13 @@ describe.each(['ancestor', 'cluster'] as const)('the %s mempool', (mempool) => {
       expect(chain.chain.mempool.size).toBe(64);
     });
   }
+});
+
+it.each([
+  [{ mempool: 'big' }, 'mempool: expected ancestor or cluster, got big'],
+  [{ mempool: 'cluster', chain: 'bitcoind', processes: true }, 'a bitcoind has its own mempool rules'],
+])('starts no test mesh with %j', async (options, message) => {
+  await expect(startMesh({ nodes: ['alice'], ...(options as object) })).rejects.toThrow(message);
 });
 
 it('makes each chunk as good as any set that could be mined in its place', () => {

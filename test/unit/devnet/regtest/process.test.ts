@@ -106,11 +106,12 @@ describe('the chain process', () => {
     expect(Buffer.concat(output).toString()).toMatch(/is damaged at byte 0/);
   });
 
-  it('mines by the clock when told to', async () => {
-    const child = run('--datadir', folder, '--block-interval', '1');
+  it('mines by the clock, and has a cluster mempool, when told to', async () => {
+    const child = run('--datadir', folder, '--block-interval', '1', '--mempool', 'cluster');
     await expect.poll(() => existsSync(join(folder, 'rpcport'))).toBe(true);
     const rpc = client(Number(readFileSync(join(folder, 'rpcport'), 'utf8')));
     await expect.poll(() => rpc.call('getblockcount')).toBeGreaterThan(0);
+    expect(await rpc.call('getnetworkinfo')).toMatchObject({ version: 320_000 });
     child.kill('SIGTERM');
     expect(await exit(child)).toBe(0);
   });

@@ -211,6 +211,12 @@ describe('the client', () => {
 
   const credentials = { user: 'u', password: 'p' };
 
+  it('names rpcallowip if the backend disconnects at once, as Bitcoin Core 32 does', async () => {
+    const port = await answering(200, '');
+    server!.on('connection', (socket) => socket.destroy());
+    await expect(client(port, { credentials }).call('getblockcount')).rejects.toThrow('rpcallowip');
+  });
+
   it('says what to look at when nobody listens, or nobody wrote a cookie', async () => {
     const port = await answering(200, '');
     server!.close();
