@@ -242,12 +242,16 @@ export class SweepPlanner {
     const job = jobOfSweep(sweep, round);
     const refusal = refusalOf(job, this.#options.rejectionOf);
     if (refusal !== undefined) this.#since.refused(job, refusal, round.height);
-    if (book.isSuspended(sweep) && !this.#resume(sweep, job, round)) return this.#start(job, round);
+    const wasSuspended = book.isSuspended(sweep);
+    if (wasSuspended && !this.#resume(sweep, job, round)) return this.#start(job, round);
     const rejection = this.rejectionOf(sweep.claimed[0]?.key ?? '');
     if (rejection?.hasUtxoConflict === true && supply?.reclaimUtxo(sweep, job, round) === true) return;
     if (rejection?.kind === 'other' && round.height - rejection.sinceHeight >= STUCK_BLOCKS) {
       if (sweep.claimed.length > 1) for (const { key } of sweep.claimed) this.#apart.add(key);
       book.drop(sweep);
+      // `plan` handles such a sweep last, and would leave it out of this round. Its rejection would then be forgotten
+      // before it could raise an alarm.
+      if (wasSuspended && !isUrgent(job.deadline, round.height) && !isDivisible(job)) this.#start(job, round);
       return;
     }
     const claims = sweep.claimed.flatMap(({ key }) => round.claims.get(key) ?? []);
