@@ -23,12 +23,13 @@ type JournalEntry = Output<'journal'>['entries'][number];
 const MANY_CHANNELS = 30;
 
 export function renderChannels({ channels, total }: Output<'channels'>): string {
+  const marksAlarms = total !== undefined || channels.length > MANY_CHANNELS;
   const text = table(
     ['CHANNEL', 'PEER', 'STATE', 'CONNECTION', 'CAPACITY', 'LOCAL', 'REMOTE', 'SPENDABLE', 'RECEIVABLE', 'HTLCS'],
     channels.map((channel) => [
       channel.shortChannelId ?? (channel.zeroConf && channel.localScidAlias) ?? channel.channelId.slice(0, 16),
       channel.alias ?? channel.nodeId.slice(0, 12),
-      channel.alarms === undefined || channel.error !== undefined ? stateOf(channel) : `${stateOf(channel)} (alarm)`,
+      marksAlarms && channel.alarms !== undefined ? `${stateOf(channel)} (alarm)` : stateOf(channel),
       connectionOf(channel),
       formatSat(channel.capacitySat),
       formatMsat(channel.localMsat),
