@@ -43,6 +43,10 @@ const logger = pino({ level: 'fatal' }, process.stderr);
 const behaviour = behaviourOf(loadConfig({ dataDir: import.meta.dirname, flags: { network: 'regtest' } }).config);
 const DAY_MS = 86_400_000;
 
+// The peers can reach only the hub, so their own DHT lookups would just waste time. kad-dht has no setting for this.
+const { QueryManager } = await import(new URL('query/manager.js', import.meta.resolve('@libp2p/kad-dht')).href);
+QueryManager.prototype.run = async function* () {};
+
 export class Peer {
   readonly id: string;
   readonly options: PeerOptions;
