@@ -149,6 +149,8 @@ function channelChanged(
     peers.want(nodeId);
   }
   announcements.update(channel);
+  const isBack = before.connection !== 'online' && channel.value.connection === 'online';
+  if (isBack && before.announcement === 'announced') announcements.republish(channel, parts.graph);
   if (lacksAlias(channel)) {
     const alias = newAlias(channels, parts.options.randomBytes);
     parts.dispatcher.submit({ to: 'channel', channelIndex: channel.index, event: { type: 'giveAlias', alias } });

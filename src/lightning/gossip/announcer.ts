@@ -144,6 +144,12 @@ export class Announcer {
     this.#consider(entry);
   }
 
+  /** Publishes the channel's policy again. Nodes drop an update that arrives before the channel's announcement. */
+  repeatUpdate(shortChannelId: bigint): void {
+    const entry = this.#channels.get(shortChannelId);
+    if (entry !== undefined) this.#tell(entry);
+  }
+
   /** Publishes nothing more under an id. Payers may go on using it, as they do after a splice. */
   forgetChannel(shortChannelId: bigint): void {
     this.#channels.get(shortChannelId)?.cancelTimer();

@@ -7,6 +7,7 @@ import { hexOf } from '../../../../protocols/hex.ts';
 import { toMsat } from '../../../../protocols/units.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { ForwardingPolicies } from '../../policies/forwarding-policies.ts';
+import type { ChannelGraph } from '../../routing/graph/channel-graph.ts';
 import type { AnnouncedChannel, Announcer } from '../announcer.ts';
 
 /** Gives the announcer this node's channels with their policies. */
@@ -60,6 +61,19 @@ export class OwnAnnouncements {
       (hash) => keys.channel.signChannelAnnouncement(hash),
     );
     this.#announcer.announceChannel(unsigned, ours, theirs);
+  }
+
+  /**
+   * Publishes an announced channel again if our graph lacks it. The node may have stopped before the announcement was
+   * stored, or the channel was pruned while its peer was offline. Call this after `update`, when the peer is back.
+   */
+  republish(channel: LiveChannel, graph: Pick<ChannelGraph, 'channelIndex'>): void {
+    const { shortChannelId, remoteAnnouncement } = channel.data;
+    if (channel.lifecycle !== 'normal' || channel.value.announcement !== 'announced') return;
+    if (shortChannelId === undefined || remoteAnnouncement?.shortChannelId !== shortChannelId) return;
+    if (graph.channelIndex(shortChannelId) !== undefined) return;
+    this.publish(channel, shortChannelId, remoteAnnouncement);
+    this.#announcer.repeatUpdate(shortChannelId);
   }
 
   #announced(channel: LiveChannel, data: NegotiatedChannel, shortChannelId: bigint): AnnouncedChannel {
