@@ -35,6 +35,7 @@ import { buildNode, nodeApi, type Node } from '../features/all/node.ts';
 import type { NostrTransport } from '../features/nwc/transport.ts';
 import { nodeCashier } from '../features/tower/guests/node-cashier.ts';
 import { announcedAddresses } from '../lightning/gossip/announced-addresses.ts';
+import { spreadRetries } from '../lightning/peers/retry-spread.ts';
 import { FIXED } from '../lightning/rates/rate.ts';
 import { behaviourOf } from './behaviour.ts';
 import { connectChain } from './chain-connection.ts';
@@ -160,6 +161,7 @@ async function startWith(
       chainName: config.network,
       chainHash,
       network,
+      peerTiming: spreadRetries(mesh.nodeId),
       peerSources: publicNetwork && new DnsSources(publicNetwork, dialer),
       towerTransport: new TcpTowerTransport(systemClock, dialer),
       nostr: nostrOf(config, dialer),

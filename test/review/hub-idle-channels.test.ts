@@ -8,7 +8,7 @@ import { statuses } from '../harness/mesh/adversity.ts';
 it('reads no idle channel for a payment, a forward or a block', async () => {
   const mesh = await Mesh.create({ seed: 'idle channels', nodes: ['hub', 'payer', 'payee', 'idle'] });
   onTestFinished(() => mesh.end());
-  const [hub, payer, payee, idle] = mesh.nodes;
+  const [hub, payer, payee, idle] = [mesh.named('hub'), mesh.named('payer'), mesh.named('payee'), mesh.named('idle')];
   for (const peer of [payer, payee, idle]) {
     await mesh.outcome(mesh.connect(hub, peer));
     await openBetween(mesh, hub, peer, 1_000_000n, 500_000_000n);
@@ -28,7 +28,7 @@ it('reads no idle channel for a payment, a forward or a block', async () => {
   for (const name of ['data', 'value', 'htlcs'])
     Object.defineProperty(channel, name, {
       get() {
-        readers.add(new Error(name).stack.split('\n').slice(2, 6).join());
+        readers.add(new Error(name).stack?.split('\n').slice(2, 6).join());
         return Reflect.get(LiveChannel.prototype, name, channel);
       },
     });

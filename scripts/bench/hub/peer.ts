@@ -23,6 +23,7 @@ import type { LiveChannel } from '../../../src/lightning/channels/live-channel.t
 import { rangeQuery } from '../../../src/lightning/gossip/sync-offer.ts';
 import { inlineSignatures } from '../../../src/lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../src/lightning/network/network.ts';
+import { spreadRetries } from '../../../src/lightning/peers/retry-spread.ts';
 /** A peer of the hub: a whole node in this process, with real sockets and its database in memory. */
 import type { Output } from '../../../src/sdk/client/client.ts';
 
@@ -110,6 +111,7 @@ export class Peer {
       randomBytes,
       logger,
       events: this.#events,
+      peerTiming: spreadRetries(this.id),
       addressGap: 2,
       profile: { alias: name, rgbColor: new Uint8Array(3), announce: [], isUnlisted: true },
       schedule: (run) => void setImmediate(run),

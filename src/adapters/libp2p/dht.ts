@@ -21,6 +21,8 @@ export function dhtService(components: KadDHTComponents, kBucketSize: number): K
     clientMode: false,
     peerInfoMapper: passthroughMapper,
     querySelfInterval: HARDLY_EVER_MS,
+    // kad-dht searches this whole queue for each new connection. A connected peer can be found without being a contact.
+    routingTableUpdateMaxQueueSize: 128,
   })({
     peerId,
     privateKey,

@@ -1,7 +1,7 @@
 import type { Tasks } from '../../common/runtime/tasks.ts';
 
 /** Thousands of simultaneous handshakes would slow each other down until all of them time out. */
-export const MAX_DIALS_AT_ONCE = 32;
+export const MAX_DIALS_AT_ONCE = 16;
 /** A dial stops counting after this time, so that unreachable peers cannot hold up the others. */
 const SLOT_MS = 1_000;
 

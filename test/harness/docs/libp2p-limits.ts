@@ -35,6 +35,7 @@ const SOURCES: readonly Source[] = [
       'QUERY_SELF_(INTERVAL|TIMEOUT)|TABLE_REFRESH|COMMON_PREFIX':
         'Replaced by two lookups an hour, of at most 60 s each, which also drop dead contacts.',
       DEFAULT_QUERY: '5 s for finding a peer.',
+      UPDATE_MAX_QUEUE: '128, since each new connection searches the whole queue.',
       'closest-peers': 'Off, since it would redial peers forever.',
       'KBUCKET| PREFIX_LENGTH': 'Unchanged. The routing table holds at most 1,280 contacts.',
     },

@@ -276,6 +276,7 @@ export class FakeNode {
       },
       isCrowdedOut: () => false,
       mustRejectHtlc: (index) => this.channels.ends.get(index)?.isShuttingDown === true,
+      numUsable: () => [...this.channels.ends.values()].filter((end) => ownChannel(end).isUsable).length,
       fullChannels: () => [],
       offeredHtlcs: (index) =>
         Object.values(this.channels.ends.get(index)?.offered ?? {}).map(({ details }) => details),

@@ -7,7 +7,7 @@ it('pauses after each slice, and returns the result', async () => {
     while (++count <= 2.5 * STEPS_PER_SLICE) yield;
     return 'done';
   }
-  const pauses = [];
+  const pauses: number[] = [];
   const result = await inSlices(steps(), (run) => {
     pauses.push(count);
     setImmediate(run);

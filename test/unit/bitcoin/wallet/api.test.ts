@@ -29,7 +29,7 @@ async function setUp(options: { readonly reserveSat?: () => bigint } = {}) {
     wallet: rig.wallet,
     height: 0,
     unverifiedChannels: { stateOf: () => 'trusted' },
-    channels: { all: () => [].values(), get: () => undefined, isFrozen: () => false },
+    channels: { all: () => [].values(), where: () => [], get: () => undefined, isFrozen: () => false },
     channelStore: { indexes: () => [], load: () => undefined, journal: () => [], journalHead: () => undefined },
     gossip: { store: { alias: () => undefined } },
     sweeper: { raiseFee: async () => undefined, status: () => undefined, isPostponed: () => false },

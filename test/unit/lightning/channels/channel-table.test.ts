@@ -1,3 +1,4 @@
+// @ts-nocheck: the fixtures have only the fields that the code under test reads.
 import { expect, it, vi } from 'vitest';
 import { ChannelTable } from '../../../../src/lightning/channels/channel-table.ts';
 import { fake } from '../../../harness/fakes.ts';

@@ -16,6 +16,7 @@ import { initFeatures } from '../../../../src/lightning/peers/offered-features.t
 import { PeerManager } from '../../../../src/lightning/peers/peer-manager.ts';
 import { PeerStore } from '../../../../src/lightning/peers/peer-store.ts';
 import { defaultPeerTiming } from '../../../../src/lightning/peers/peer.ts';
+import { spreadRetries } from '../../../../src/lightning/peers/retry-spread.ts';
 import { REGTEST_CHAIN_HASH } from '../../../harness/channel/pair.ts';
 import { FakeNetwork, noteLog, settled } from '../../../harness/node/node-parts.ts';
 import { anyMessage } from '../../../harness/wire/arbitraries.ts';
@@ -511,4 +512,10 @@ it('reconnects to a few peers at a time, first to those with HTLCs, and not to o
   clock.advance(1_000);
   await settled();
   expect(network.dials.slice(MAX_DIALS_AT_ONCE).map(({ nodeId }) => nodeId)).toEqual([bob, others.at(-1)]);
+});
+
+it("lets a hub's peers redial at different times", () => {
+  const peers = Array.from({ length: 1_000 }, (_, index) => (65 * index).toString(16).padStart(66, '0'));
+  const seconds = peers.map((nodeId) => Math.floor(spreadRetries(nodeId).longestRetryMs / 1_000));
+  expect([Math.min(...seconds), Math.max(...seconds), new Set(seconds).size]).toEqual([30, 60, 31]);
 });

@@ -34,7 +34,7 @@ function setUp() {
       self: alice.nodeId,
       chainHash: CHAIN_HASH,
       channels: {
-        withId: (id) => channels.filter(({ data }) => [data.shortChannelId, data.localAlias].includes(id)),
+        withId: (id: bigint) => channels.filter(({ data }) => [data.shortChannelId, data.localAlias].includes(id)),
         ofPeer: (peer: string) => (peer === bob.nodeId ? channels : []),
       } as unknown as ChannelManager,
       gossip: { graph: new ChannelGraph(), update: () => undefined },
