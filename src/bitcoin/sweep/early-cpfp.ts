@@ -1,9 +1,9 @@
 import { FLOOR_FEERATE_PER_KW } from '../../../protocols/feerate.ts';
-import type { Logger } from '../../common/logging.ts';
+import type { Steps } from '../../common/runtime/slices.ts';
 import { WalletError } from '../wallet/errors.ts';
 import { BudgetExceededError } from './errors.ts';
 import { costSat, parentFeerate, type Job } from './job.ts';
-import type { SweepBook } from './sweep-book.ts';
+import type { SweepPlannerOptions } from './sweep-planner.ts';
 import { outpointKey } from './sweep.ts';
 
 /** An early CPFP transaction may cost this percentage of the HTLCs that it protects. */
@@ -17,13 +17,14 @@ const MAX_PERCENT = 1n;
  * anchor, and the mempool then rejects any new child. If feerates rose, we could neither fee-bump nor replace the
  * commitment. But the mempool still lets us replace a child that we attached earlier.
  *
- * This is only a precaution, so a wallet without a free UTXO raises no alarm. The largest stakes get UTXOs first.
+ * This is only a precaution, so it leaves the wallet's last free UTXO for claims, and raises no alarm. The largest
+ * stakes get UTXOs first.
  */
-export function attachEarlyCpfps(
+export function* attachEarlyCpfps(
   anchorJobs: readonly Job[],
-  { book, logger }: { readonly book: Pick<SweepBook, 'takerOf'>; readonly logger: Logger },
+  { book, supply, logger }: Pick<SweepPlannerOptions, 'book' | 'supply' | 'logger'>,
   build: (job: Job, feeratePerKw: number) => void,
-): void {
+): Steps {
   for (const job of anchorJobs.toSorted((a, b) => Number(b.urgencyBudgetSat - a.urgencyBudgetSat))) {
     const { parent } = job;
     if (parent?.anchor?.witness.kind !== 'anchor' || book.takerOf(outpointKey(parent.anchor.outpoint))) continue;
@@ -31,8 +32,9 @@ export function attachEarlyCpfps(
     const feeratePerKw = Math.max(parentFeerate(parent), FLOOR_FEERATE_PER_KW);
     const budgetSat = (parent.valueAtStakeSat * MAX_PERCENT) / 100n;
     if (costSat(job, feeratePerKw) > budgetSat || parent.commitment.getId() !== parent.ownTxid) continue;
+    if (supply?.hasSpareUtxo !== true) return;
     try {
-      build({ ...job, budgetSat }, feeratePerKw);
+      yield build({ ...job, budgetSat }, feeratePerKw);
     } catch (error) {
       if (error instanceof WalletError) return;
       if (!(error instanceof BudgetExceededError)) logger.error({ err: error }, 'could not build a CPFP transaction');

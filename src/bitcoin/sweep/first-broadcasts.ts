@@ -12,6 +12,8 @@ import { outpointKey } from './sweep.ts';
  */
 export class FirstBroadcasts {
   readonly #heights = new Map<string, number>();
+  /** The entries of `#heights` for which we have built a sweep or a CPFP transaction. */
+  readonly #attempted = new Set<string>();
   #parents: Round['parents'] = new Map();
 
   /**
@@ -22,10 +24,12 @@ export class FirstBroadcasts {
     this.#parents = parents;
     const names = new Set([...claims.keys()].map((key) => this.#nameOf(key)));
     for (const name of this.#heights.keys()) if (!names.has(name)) this.#heights.delete(name);
-    for (const key of parents.keys()) this.note(key, height);
+    for (const name of this.#attempted) if (!names.has(name)) this.#attempted.delete(name);
+    for (const { ownTxid } of parents.values()) if (!this.#heights.has(ownTxid)) this.#heights.set(ownTxid, height);
   }
 
   note(key: string, height: number): void {
+    this.#attempted.add(this.#nameOf(key));
     if (!this.#heights.has(this.#nameOf(key))) this.#heights.set(this.#nameOf(key), height);
   }
 
@@ -49,6 +53,16 @@ export class FirstBroadcasts {
       const first = this.#heights.get(name) ?? height;
       if (sinceHeight <= first) this.#heights.set(name, Math.max(first, latest));
     }
+  }
+
+  /**
+   * Postpones the fee ramp of a commitment that is still waiting for a UTXO for its first CPFP transaction. The wait is
+   * no evidence that fees are too low. When many channels close at once, the later ones would overpay and empty the
+   * wallet.
+   */
+  unfunded({ parent, deadline }: Job, height: number): void {
+    if (parent === undefined || this.#attempted.has(parent.ownTxid) || !isUrgent(deadline, height)) return;
+    this.#heights.set(parent.ownTxid, height + 1);
   }
 
   #namesOf({ claims }: Job): string[] {

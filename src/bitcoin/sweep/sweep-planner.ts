@@ -179,7 +179,7 @@ export class SweepPlanner {
       this.#bumpSweep(sweep, perKw, round),
     );
     if (this.#shortages.size === 0 && this.#options.lacksCarveOut?.() === true)
-      attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
+      yield* attachEarlyCpfps(anchors, this.#options, (job, perKw) => this.#build(job, perKw, round, undefined));
     this.#watchDeadlines(round);
   }
 
@@ -326,6 +326,7 @@ export class SweepPlanner {
     if (wanted < (parent === undefined ? minFeerate(round.estimates) : FLOOR_FEERATE_PER_KW))
       return this.#postpone(job);
     const outcome = this.#make(job, wanted, round, undefined);
+    if (outcome === 'no_utxos') this.#since.unfunded(job, round.height);
     if (outcome !== 'failed' || !isDivisible(job)) return;
     // One claim of the batch cannot be signed. Sweep each claim separately, so that the rest can still succeed.
     for (const each of job.claims) {

@@ -2,6 +2,7 @@ import { maxOf, minOf, sumOf, type Sat } from '../../../protocols/units.ts';
 import { formatSat } from '../../common/amounts.ts';
 import type { Logger } from '../../common/logging.ts';
 import { WalletError } from '../wallet/errors.ts';
+import { RESERVE_PER_CHANNEL_SAT } from '../wallet/fee-reserve.ts';
 import type { Outpoint } from '../wallet/records.ts';
 import type { Spending } from '../wallet/reserve-rule.ts';
 import { paysSingles } from '../wallet/singles.ts';
@@ -13,7 +14,7 @@ import { costSat, followingSat, paysForObstacle, type Job } from './job.ts';
 import type { KeptFunds } from './kept-funds.ts';
 import { byPriority, jobOfSweep, type Round } from './round.ts';
 import type { SweepBook } from './sweep-book.ts';
-import type { SweepWallet } from './sweep-wallet.ts';
+import { confirmedUtxos, type SweepWallet } from './sweep-wallet.ts';
 import { walletInputsOf, outpointKey, type Sweep } from './sweep.ts';
 import { isFundedByWallet } from './worth.ts';
 
@@ -142,6 +143,13 @@ export class UtxoSupply {
     const [utxo] = walletInputsOf(holder);
     if (utxo === undefined || this.#options.book.split !== undefined || !isUrgent(job.deadline, height)) return false;
     return this.#split({ utxo, pieces: 1, holder }, estimateFor(estimates, 1), job.urgencyBudgetSat / 2n, height);
+  }
+
+  /** True if the wallet has at least two free UTXOs that could each pay for a claim. */
+  get hasSpareUtxo(): boolean {
+    return (
+      confirmedUtxos(this.#options.wallet).filter(({ amountSat }) => amountSat >= RESERVE_PER_CHANNEL_SAT).length > 1
+    );
   }
 
   mustWait(job: Job, round: Round): boolean {
