@@ -1,6 +1,6 @@
+/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
-/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import { atOnce, type Steps } from '../../common/runtime/slices.ts';
 import type { Migration } from '../../common/storage/database.ts';
 import type { AnyFeature } from '../../node/feature.ts';

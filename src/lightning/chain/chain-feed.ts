@@ -3,7 +3,7 @@ import { hasOwnFunds } from '../../../machines/channel/dual-funding/funding-view
 import { otherOpeningNamed } from '../../../machines/channel/dual-funding/other-openings.ts';
 import { FUNDING_TIMEOUT_BLOCKS } from '../../../machines/channel/resolution/deadlines.ts';
 import { revokedNumberOf } from '../../../machines/channel/resolution/spending.ts';
-import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
+import { attemptsOf, isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
 import { confirmedSplice } from '../../../machines/channel/splice/funding-views.ts';
 import type { Block, BlockRef, ChainEvent } from '../../bitcoin/chain/chain.ts';
 import type { Wallet } from '../../bitcoin/wallet/wallet.ts';
@@ -148,6 +148,8 @@ export class ChainFeed {
   prepare(event: ChainEvent, turn: Turn): boolean {
     const { block: partial, told = new Set<number>() } = this.#partial.state ?? {};
     const { height, hash } = event.block;
+    // After a rewind, older blocks come first. They do not show whether the partial block is still in the chain.
+    if (partial !== undefined && event.type === 'blockConnected' && height < partial.height) return true;
     if (partial !== undefined && partial.hash !== hash) {
       this.#undo(partial.height, turn);
       this.#partial.state = undefined;
@@ -155,7 +157,10 @@ export class ChainFeed {
     }
     if (event.type !== 'blockConnected') return true;
     // Channels that a peer opens meanwhile wait for `handle`. Otherwise the peer could keep the block from completing.
-    const untold = this.#untold(event.block).filter(({ data }) => data.isOpener || data.openedAtHeight !== this.height);
+    // So do dual-funded opens and splices, which must not release UTXOs before the wallet has seen them spent.
+    const untold = this.#untold(event.block).filter(
+      ({ data }) => (data.isOpener || data.openedAtHeight !== this.height) && attemptsOf(data).length === 0,
+    );
     if (untold.length <= this.channelsPerTurn) return true;
     const some = untold.slice(0, this.channelsPerTurn);
     this.tellChannels(some, { height, isBuried: event.isBuried === true }, event.block.transactions.entries(), turn);
@@ -291,7 +296,7 @@ export class ChainFeed {
     const { height, hash } = block;
     this.#tip = { height, hash };
     this.tellChannels(this.#untold(block), { height, isBuried }, block.transactions.entries(), turn);
-    this.#partial.state = undefined;
+    if (this.#partial.state?.block.hash === hash) this.#partial.state = undefined;
     this.#streams.blockConnected(block);
     turn.dispatch({ to: 'payments', event: { type: 'blockHeight', height } });
   }

@@ -1,10 +1,10 @@
+/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { isPlaceholder } from '../../../protocols/onion/placeholder.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
-/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';

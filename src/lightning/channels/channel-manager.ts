@@ -1,3 +1,15 @@
+/**
+ * Invariants of running and stored channels.
+ *
+ * 1. [checked in each turn] If an event breaks an invariant of the statechart or of a forward, its result is never
+ *    persisted. See `checkedSend`.
+ * 2. A channel's row, HTLCs and journal are written together, and replaying the journal reproduces the row.
+ * 3. [checked at each start] No channel is missing, damaged, or older than the last database commit. See
+ *    `checkChannels`.
+ * 4. Once a channel's keys have signed anything, its index is never given to another channel.
+ * 5. A frozen channel accepts no update and revokes nothing. It still enforces its last stored state on chain.
+ * 6. While a channel's state is unverified, we broadcast our commitment only if the rules in `machines/doubt` allow it.
+ */
 import { equals } from 'uint8arrays';
 import { uniqueIdsOf } from '../../../machines/channel/announcement/short-ids.ts';
 import { newChannelData, type ChannelStateValue, type NewChannel } from '../../../machines/channel/channel.ts';
@@ -14,18 +26,6 @@ import type { KnownTexts } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
-/**
- * Invariants of running and stored channels.
- *
- * 1. [checked in each turn] If an event breaks an invariant of the statechart or of a forward, its result is never
- *    persisted. See `checkedSend`.
- * 2. A channel's row, HTLCs and journal are written together, and replaying the journal reproduces the row.
- * 3. [checked at each start] No channel is missing, damaged, or older than the last database commit. See
- *    `checkChannels`.
- * 4. Once a channel's keys have signed anything, its index is never given to another channel.
- * 5. A frozen channel accepts no update and revokes nothing. It still enforces its last stored state on chain.
- * 6. While a channel's state is unverified, we broadcast our commitment only if the rules in `machines/doubt` allow it.
- */
 import type { Steps } from '../../common/runtime/slices.ts';
 import type { ChannelTurnEvent, Turn, TurnParticipant } from '../../common/runtime/turn.ts';
 import { StorageError } from '../../common/storage/database.ts';

@@ -1,3 +1,4 @@
+/** Small stand-ins for tests of one part that watches the chain. Nothing here is signed or valid on a chain. */
 import { Transaction } from 'bitcoinjs-lib';
 import { fundingScript, p2wsh } from '../../../machines/commitment/scripts.ts';
 import { scidFromParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -5,7 +6,6 @@ import { encodeFeatures } from '../../../protocols/wire/features.ts';
 import { Alarms } from '../../../src/common/alarms/alarms.ts';
 import type { Logger } from '../../../src/common/logging.ts';
 import type { LiveChannel } from '../../../src/lightning/channels/live-channel.ts';
-/** Small stand-ins for tests of one part that watches the chain. Nothing here is signed or valid on a chain. */
 import { channelLookups } from '../channel-lookups.ts';
 
 /** Stands for a value of which a test needs only these members. */

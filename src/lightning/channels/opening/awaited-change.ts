@@ -1,3 +1,8 @@
+/**
+ * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet only learns of a
+ * dual-funded channel's funding transaction when that transaction confirms. Until then, the wallet shows our inputs as
+ * reserved and is unaware of the change output.
+ */
 import type { ChannelData } from '../../../../machines/channel/data.ts';
 import { attemptWithTxid, isDualFundingPending } from '../../../../machines/channel/splice/attempts.ts';
 import type { Contribution } from '../../../../machines/channel/splice/splice-data.ts';
@@ -6,11 +11,6 @@ import { displayTxid } from '../../../../protocols/hex.ts';
 import { sumOf, type Sat } from '../../../../protocols/units.ts';
 import type { Wallet } from '../../../bitcoin/wallet/wallet.ts';
 import type { ChannelManager } from '../channel-manager.ts';
-/**
- * Computes the change outputs that we expect from unconfirmed dual-funded opens. The wallet only learns of a
- * dual-funded channel's funding transaction when that transaction confirms. Until then, the wallet shows our inputs as
- * reserved and is unaware of the change output.
- */
 import { hasPendingDualFunding } from '../channel-tests.ts';
 import type { LiveChannel } from '../live-channel.ts';
 

@@ -1,3 +1,4 @@
+/** Opens what a killed node of commit 9122e808 has left: a database that lacks its last changes, and its redo log. */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, rmSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +11,6 @@ import { readLatest } from '../../../../src/adapters/sqlite/read-latest.ts';
 import { openDatabase } from '../../../../src/adapters/sqlite/sqlite-database.ts';
 import { seedFromMnemonic } from '../../../../src/bitcoin/keys/mnemonic.ts';
 import { createSigner } from '../../../../src/bitcoin/keys/signer.ts';
-/** Opens what a killed node of commit 9122e808 has left: a database that lacks its last changes, and its redo log. */
 import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import type { Database } from '../../../../src/common/storage/database.ts';
 import { checkChannels } from '../../../../src/lightning/channels/channel-check.ts';

@@ -1,9 +1,9 @@
+/** Takes the channel manager and its outbox through turns, with stand-ins for the store and for all that they tell. */
 import { Transaction } from 'bitcoinjs-lib';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { staticChannelOf } from '../../../../machines/channel/connection/recovering.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
-/** Takes the channel manager and its outbox through turns, with stand-ins for the store and for all that they tell. */
 import { atOnce } from '../../../../src/common/runtime/slices.ts';
 import { StorageError } from '../../../../src/common/storage/database.ts';
 import { ChannelManager } from '../../../../src/lightning/channels/channel-manager.ts';

@@ -1,3 +1,5 @@
+/** Tries the default limits on a hub with more channels than a simulated mesh could run. */
+// @module-tag long
 import { describe, expect, it } from 'vitest';
 import { variedType } from '../../../../machines/channel/opening/channel-type.ts';
 import { defaultPolicy } from '../../../../machines/channel/policy.ts';
@@ -9,8 +11,6 @@ import type { LiveChannel } from '../../../../src/lightning/channels/live-channe
 import { FeeReserve, type FeeReserveOptions } from '../../../../src/lightning/fees/fee-reserve.ts';
 import type { AcceptedHtlc } from '../../../../src/lightning/payments/switch/accepted-htlcs.ts';
 import { RiskAccount } from '../../../../src/lightning/risk/risk-account.ts';
-/** Tries the default limits on a hub with more channels than a simulated mesh could run. */
-// @module-tag long
 import { channelLookups } from '../../../harness/channel-lookups.ts';
 
 const CONFIRMED = { confirmation: { blockHeight: 1 } };
