@@ -124,11 +124,12 @@ export class ChainFollower {
       return;
     }
     if (this.#skipped.length > 0) await this.#takeSkipped(handlers);
-    for (let isDone = false; !isDone;)
-      await this.#inLastingTurn((turn) => {
-        isDone = feed.prepare(event, turn);
-        if (isDone) feed.handle(event, turn);
-      });
+    const step = (turn: Turn): boolean => {
+      const isLast = feed.prepare(event, turn);
+      if (isLast) feed.handle(event, turn);
+      return isLast;
+    };
+    for (let isDone = false; !isDone;) isDone = await this.#inLastingTurn(step);
     if (event.type === 'blockConnected') handlers.onBlock(event.block);
     else handlers.onBlockGone(event.block);
   }
@@ -152,11 +153,10 @@ export class ChainFollower {
    * without a retry all the other actors would miss the block. The retry should succeed, because by then the faulty
    * actor has been frozen.
    */
-  async #inLastingTurn(work: (turn: Turn) => void): Promise<void> {
+  async #inLastingTurn<Result>(work: (turn: Turn) => Result): Promise<Result> {
     for (let attempt = 1; ; attempt++) {
       try {
-        await this.#options.dispatcher.inTurn(work, { isUrgent: true });
-        return;
+        return await this.#options.dispatcher.inTurn(work, { isUrgent: true });
       } catch (error) {
         if (!(error instanceof TurnDiscardedError) || attempt === MAX_ATTEMPTS) throw error;
       }

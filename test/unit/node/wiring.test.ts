@@ -155,7 +155,10 @@ describe('a peer', () => {
     ],
   ])('that forges gossip %s', (_name, all, isKept, expected) => {
     const { logger, lines } = notedLog();
-    const { parts, calls } = notingParts({ channels: channelsOf(all), peerLog: () => logger });
+    const { parts, calls } = notingParts({
+      channels: { ofPeer: (peer: string) => all.filter(({ data }) => hexOf(data.remoteNodeId) === peer) },
+      peerLog: () => logger,
+    });
     expect([networkHandlers(parts).onGossipDistrusted?.(hexOf(PEER_KEY)), lines, calls]).toEqual([
       isKept,
       expected,

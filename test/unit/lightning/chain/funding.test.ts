@@ -243,7 +243,9 @@ describe('a closing transaction', () => {
   });
 
   it("raises an alarm as a channel's commitment, whatever the chain says", async () => {
-    expect(await fundingOf([fakeChannel({}, { bump: { commitment: close } })]).overdue()).toEqual(idsOf(close));
+    expect(await fundingOf([fakeChannel({}, { lifecycle: 'failed', bump: { commitment: close } })]).overdue()).toEqual(
+      idsOf(close),
+    );
   });
 });
 

@@ -279,7 +279,7 @@ describe('the alarms of a channel', () => {
       'funding_lost',
     ],
     ['a close that is locked for more than 6 blocks', closedBy('simple', signed(112)), {}, 'close_stuck'],
-    ['a commitment that the backend could not relay', fakeChannel(), noRelay, 'cannot_broadcast'],
+    ['a commitment that the backend could not relay', fakeChannel(ZERO_FEE), noRelay, 'cannot_broadcast'],
     ['one that waits and cannot be relayed', waiting(), noRelay, 'cannot_broadcast'],
   ])('report %s, until the channel ends', async (_name, channel, overrides, code) => {
     const { look, onchainResolver, codes } = endingsOf([channel], overrides);

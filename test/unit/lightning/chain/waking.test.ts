@@ -27,7 +27,7 @@ function starting(all = [fakeChannel({}, { isFunded: true })]) {
         resume: note('resume peers'),
         isUp: () => world.isUp,
         isSought: () => world.isSought,
-        list: () => world.peers,
+        isApart: (id) => world.peers.some(({ nodeId, isApart }) => isApart && nodeId === id),
       },
       discovery: { suspend: note('suspend discovery'), resume: note('resume discovery') },
     }),

@@ -8,6 +8,7 @@ import { nodeApi } from '../../../../src/features/all/node.ts';
 import type { LiveChannel } from '../../../../src/lightning/channels/live-channel.ts';
 import { FeeUpdater } from '../../../../src/lightning/fees/fee-updater.ts';
 import { commitmentFeerate } from '../../../../src/lightning/fees/feerates.ts';
+import { fakeChannels } from '../../../harness/fakes.ts';
 import { silentLog } from '../../../harness/node/node-parts.ts';
 
 const chainAt = (estimate: number, floor = 253) => ({
@@ -112,7 +113,7 @@ describe('a feerate that the peer refused', () => {
     } as unknown as LiveChannel;
     const updater = new FeeUpdater({
       chain: chainAt(estimate),
-      channels: { all: () => [channel] } as never,
+      channels: fakeChannels([channel]),
       dispatcher: { submit: (event) => void told.push('event' in event && event.event) },
       alarms,
     });

@@ -50,7 +50,7 @@ function setUp() {
         fail: ({ id }, _secret, { type }) => done.push(`fail ${id} ${type.split('_')[0]}`),
       },
       directory: {
-        channels: () => [],
+        inboundCandidates: () => [],
         blockHeight: () => world.height,
         isChainOld: () => world.isChainOld,
         lossOf: () => world.loss,
