@@ -57,6 +57,7 @@ async function open(index: number): Promise<void> {
 
 async function join(index: number, through: number): Promise<void> {
   n(index).bootstrap = [n(through).known];
+  n(index).port = 0;
   await n(index).start();
   const numAlive = channels.filter((ends) => ends.every((end) => world.running.has(end))).length;
   await world.until('the graph comes from the bootstrap peer', () => n(index).node.graph.channelCount >= numAlive);
