@@ -16,7 +16,8 @@ async function withKeyChecks(loading) {
 }
 
 export async function load(url, context, nextLoad) {
-  if (url.endsWith('/@libp2p/crypto/dist/src/keys/secp256k1/secp256k1.js')) return withKeyChecks(nextLoad(url, context));
+  if (url.endsWith('/@libp2p/crypto/dist/src/keys/secp256k1/secp256k1.js'))
+    return withKeyChecks(nextLoad(url, context));
   if (!/^file:[^?]*\.ts(\?|$)/.test(url)) return nextLoad(url, context);
   const path = fileURLToPath(url);
   const text = readFileSync(path, 'utf8');

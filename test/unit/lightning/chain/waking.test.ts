@@ -27,7 +27,10 @@ function starting(all = [fakeChannel({}, { isFunded: true })]) {
         resume: note('resume peers'),
         isUp: () => world.isUp,
         isSought: () => world.isSought,
-        isApart: (id) => world.peers.some(({ nodeId, isApart }) => isApart && nodeId === id),
+        isApart: (id: string) =>
+          (world.peers as { nodeId: string; isApart?: boolean }[]).some(
+            ({ nodeId, isApart }) => isApart && nodeId === id,
+          ),
       },
       discovery: { suspend: note('suspend discovery'), resume: note('resume discovery') },
     }),
