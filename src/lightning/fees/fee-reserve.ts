@@ -37,7 +37,7 @@ export const DEFAULT_MAX_UNBACKED_SAT: Sat = 250_000n;
 
 /**
  * `feeReserveSat` stops growing at ten channels, which leaves a hub too little to close channels or back forwards. This
- * amount pays for force closing a third of the channels at once, each with one HTLC, at about 10 sat/vB.
+ * amount pays for force closing about a quarter of the channels at 10 sat/vB, each with one HTLC and no padding.
  */
 const HUB_RESERVE_PER_CHANNEL_SAT: Sat = 2_500n;
 
