@@ -109,6 +109,9 @@ export async function createNode(options: Libp2pNodeOptions): Promise<Libp2p<Nod
         enableKeepAlive: false,
         maxInboundStreams: MAX_STREAMS_PER_CONNECTION,
         maxOutboundStreams: MAX_STREAMS_PER_CONNECTION,
+        // All lookups that waited for a dial open their streams at once. If this node is busy, it reads those streams
+        // together with the end of the handshake, and by default it would drop the connection at the eleventh.
+        maxEarlyStreams: MAX_STREAMS_PER_CONNECTION,
         streamOptions: { maxStreamWindowSize: STREAM_WINDOW_BYTES, maxReadBufferLength: STREAM_BUFFER_BYTES },
       }),
     ],

@@ -75,7 +75,7 @@ const SOURCES: readonly Source[] = [
   [
     '@libp2p/yamux',
     'constants config',
-    { MAX_STREAM_WINDOW: '1 MiB.', boundStreams: '256.', keepAlive: "Replaced by Runnel's pings." },
+    { MAX_STREAM_WINDOW: '1 MiB.', 'boundStreams|EarlyStreams': '256.', keepAlive: "Replaced by Runnel's pings." },
   ],
   ['@libp2p/tcp', 'constants', { SOCKET: 'Unchanged. Pings keep an idle socket open.' }],
   ['@libp2p/websockets', 'constants websocket-to-conn', { MAX_BUFFERED: '256 KiB.' }],

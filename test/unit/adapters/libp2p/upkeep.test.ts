@@ -1,4 +1,4 @@
-import type { Connection } from '@libp2p/interface';
+import type { Connection, ConnectionGater } from '@libp2p/interface';
 import { secp256k1 as noble } from '@noble/curves/secp256k1.js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { createNode, nodeKey } from '../../../../src/adapters/libp2p/create-node.ts';
@@ -139,4 +139,19 @@ it("the fast key checks accept the same keys as libp2p's own", () => {
     expect(outcome(() => compressSecp256k1PublicKey(validateSecp256k1PublicKey(key)))).toEqual(
       outcome(() => noble.Point.fromBytes(key).toBytes()),
     );
+});
+
+it('a connection stays if thirty streams arrive before it is ready', async () => {
+  const [dialer, busy] = [await started(1), await started(2)];
+  await busy.handle('/early', (stream) => void stream.close());
+  const { connectionGater } = (busy as unknown as { components: { connectionGater: ConnectionGater } }).components;
+  const ready = Promise.withResolvers<boolean>();
+  connectionGater.denyInboundUpgradedConnection = () => ready.promise;
+  const connection = await dialer.dial(busy.getMultiaddrs());
+  const streams = Promise.all(Array.from({ length: 30 }, () => connection.newStream('/early')));
+  // The pong proves that the peer has read the streams.
+  await expect.poll(() => connection.streams.length).toBeGreaterThanOrEqual(30);
+  const pong = (connection as unknown as { muxer: { ping(): Promise<number> } }).muxer.ping();
+  await pong.then(() => ready.resolve(false));
+  expect(await streams).toHaveLength(30);
 });
