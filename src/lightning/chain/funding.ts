@@ -81,6 +81,7 @@ export class Funding {
   readonly #unrelayed: UnrelayedWatch | undefined;
   /** The height passed to the last `watch` call, or undefined if a block has arrived since that call. */
   #watchedHeight: number | undefined;
+  #submitted: Promise<void> = Promise.resolve();
 
   constructor(options: FundingOptions) {
     this.#options = options;
@@ -167,10 +168,10 @@ export class Funding {
   broadcastFunding(raw: Uint8Array): void {
     const transaction = Transaction.fromBuffer(raw);
     if (!transaction.hasWitnesses()) return;
-    const { wallet, chain, logger } = this.#options;
+    const { wallet, logger } = this.#options;
     wallet.recordTransaction(transaction);
     const announced = (): void => void this.#unrelayed?.check(transaction.getId(), true);
-    chain.broadcast(transaction).then(announced, (error: unknown) => {
+    this.#submit([transaction]).then(announced, (error: unknown) => {
       const fields = { txid: transaction.getId(), err: error };
       if (error instanceof ChainUnavailableError)
         logger.warn(
@@ -247,6 +248,11 @@ export class Funding {
     void this.#unrelayed?.check(transaction.getId(), true);
   }
 
+  /** Resolves when the chain backend has responded to every broadcast so far, whatever its verdict. */
+  submitted(): Promise<void> {
+    return this.#submitted;
+  }
+
   /** Rebroadcasts all unconfirmed transactions, in case they were evicted or the chain backend was unreachable. */
   blockConnected({ transactions }: Block): void {
     // Call `watch` again with the previous height, so that any transactions created since the last call count as
@@ -305,7 +311,9 @@ export class Funding {
   #submit(transactions: readonly Transaction[]): Promise<void> {
     const { chain } = this.#options;
     const [only, ...more] = transactions;
-    return only === undefined || more.length > 0 ? chain.submitPackage(transactions) : chain.broadcast(only);
+    const submitted = only === undefined || more.length > 0 ? chain.submitPackage(transactions) : chain.broadcast(only);
+    this.#submitted = Promise.allSettled([this.#submitted, submitted]).then(() => {});
+    return submitted;
   }
 
   /**

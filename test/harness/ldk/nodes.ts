@@ -109,6 +109,8 @@ export class Interop {
   }
 
   async #usable(runnel: NodeProcess, ldk: LdkNode, fundingTxid: string | undefined): Promise<LdkChannel> {
+    // LDK reports a channel before its funding transaction has reached the chain backend.
+    await ldk.synced();
     await this.mine(ANNOUNCEMENT_DEPTH);
     const find = (): LdkChannel | undefined => ldk.channels().find((channel) => channel.fundingTxid === fundingTxid);
     await waitUntil('both can use the channel', TIMEOUT_MS, async () => {

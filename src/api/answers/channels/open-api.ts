@@ -11,6 +11,7 @@ import type { Input, NodeApi } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
 import { findPayee } from '../refs/find-node.ts';
+import { awaitBroadcast } from './await-broadcast.ts';
 import { dualFundingView, lacksSignatures } from './dual-funding-views.ts';
 
 /** The number of blocks within which a funding transaction should confirm if the user names no feerate. */
@@ -24,6 +25,7 @@ const UNSIGNED =
 export function openApi(node: ApiNode): Pick<NodeApi, 'open' | 'openmany'> {
   const openmany = async (input: Input<'openmany'>) => {
     const opened = await node.opener.open(await openRequests(node, input));
+    await awaitBroadcast(node);
     const [fundingTxid = ''] = opened.flatMap(({ data: { funding } }) => (funding ? [displayTxid(funding.txid)] : []));
     return {
       fundingTxid,

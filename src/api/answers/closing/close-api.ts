@@ -23,6 +23,7 @@ import { closingFeerate } from '../../../lightning/fees/feerates.ts';
 import type { NodeApi, Output } from '../../contract.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { ApiError } from '../../errors.ts';
+import { awaitBroadcast } from '../channels/await-broadcast.ts';
 import { summaryOf } from '../channels/channel-views.ts';
 import { shownLive } from '../channels/shown-channel.ts';
 import { forceCloseWarning } from '../reserve-warnings.ts';
@@ -192,11 +193,13 @@ async function forceClose(node: ApiNode, channel: LiveChannel): Promise<Output<'
   });
   // An update may have completed in the same turn, and the newest commitment is the one that was broadcast.
   const latest = ownCommitment(channel) ?? own;
-  return {
+  const result = {
     ...summaryOf(node, shownLive(node, channel)),
     closingTxid: displayTxid(latest.txid),
     ...forceCloseWarning(node, channel),
   };
+  await awaitBroadcast(node);
+  return result;
 }
 
 /** Says how to get a closing transaction into a block, if it is withheld or its fee is too low. */
