@@ -1,5 +1,6 @@
-import { createDecipheriv } from 'node:crypto';
+import { createCipheriv, createDecipheriv } from 'node:crypto';
 import { concat } from 'uint8arrays/concat';
+import { equals } from 'uint8arrays/equals';
 import { decryptWithAd, encryptWithAd, nonceBytes, TAG_BYTES } from '../../../protocols/noise/aead.ts';
 import { derive, type SessionKeys } from '../../../protocols/noise/handshake.ts';
 import { NetworkError } from '../../lightning/network/errors.ts';
@@ -79,6 +80,16 @@ export class SessionCodec implements MessageCodec {
 /** BOLT 8, "Lightning Message Key Rotation": the number of times that a key is used. */
 const USES_OF_A_KEY = 1_000;
 
+/** A hub encrypts each gossip message once for each peer, which Node.js does twice as fast. */
+function encryptNatively(key: Uint8Array, nonce: number, plaintext: Uint8Array): Uint8Array {
+  const cipher = createCipheriv('chacha20-poly1305', key, nonceBytes(nonce), { authTagLength: TAG_BYTES });
+  const sealed = new Uint8Array(plaintext.length + TAG_BYTES);
+  sealed.set(cipher.update(plaintext));
+  cipher.final();
+  sealed.set(cipher.getAuthTag(), plaintext.length);
+  return sealed;
+}
+
 /** Loading the graph takes a quarter of a million decryptions, which Node.js does twice as fast. */
 function decryptNatively(key: Uint8Array, nonce: number, sealed: Uint8Array): Uint8Array | undefined {
   try {
@@ -93,17 +104,22 @@ function decryptNatively(key: Uint8Array, nonce: number, sealed: Uint8Array): Ui
   }
 }
 
-/** Other runtimes may lack the cipher. It must read a true message, and refuse a changed one. */
+/** Other runtimes may lack the cipher. It must read and write a true message, and refuse a changed one. */
 function hasNativeCipher(): boolean {
   const key = new Uint8Array(32).fill(1);
   const sealed = encryptWithAd(key, 1, undefined, Uint8Array.of(7));
   return (
     decryptNatively(key, 1, sealed)?.[0] === 7 &&
-    decryptNatively(key, 1, sealed.with(0, ~(sealed[0] ?? 0))) === undefined
+    decryptNatively(key, 1, sealed.with(0, ~(sealed[0] ?? 0))) === undefined &&
+    equals(encryptNatively(key, 1, Uint8Array.of(7)), sealed)
   );
 }
 
-const decrypt: typeof decryptNatively = hasNativeCipher()
+const isNative = hasNativeCipher();
+const encrypt: typeof encryptNatively = isNative
+  ? encryptNatively
+  : (key, nonce, plaintext) => encryptWithAd(key, nonce, undefined, plaintext);
+const decrypt: typeof decryptNatively = isNative
   ? decryptNatively
   : (key, nonce, sealed) => decryptWithAd(key, nonce, undefined, sealed);
 
@@ -119,7 +135,7 @@ export class SessionCipher {
   }
 
   encrypt(plaintext: Uint8Array): Uint8Array {
-    const sealed = encryptWithAd(this.#key, this.#nonce, undefined, plaintext);
+    const sealed = encrypt(this.#key, this.#nonce, plaintext);
     this.#used();
     return sealed;
   }
