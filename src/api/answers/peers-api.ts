@@ -1,6 +1,5 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
-import type { PeerInfo } from '../../lightning/peers/peer.ts';
 import type { NodeApi, Output } from '../contract.ts';
 import type { ApiNode } from '../core-parts.ts';
 import { ApiError } from '../errors.ts';
@@ -11,7 +10,8 @@ type PeerMethods = Pick<NodeApi, 'connect' | 'disconnect' | 'peers'>;
 
 /** The API's methods for peers. */
 export function peersApi(node: ApiNode): PeerMethods {
-  const viewOf = (nodeId: NodeId, peer: PeerInfo | undefined): Output<'peers'>['peers'][number] => {
+  const view = (nodeId: NodeId): Output<'peers'>['peers'][number] => {
+    const peer = node.peers.info(nodeId);
     const alias = aliasOf(node, nodeId);
     return {
       nodeId,
@@ -24,11 +24,6 @@ export function peersApi(node: ApiNode): PeerMethods {
       ...(peer?.isApart === true && { heldApart: true }),
     };
   };
-  const view = (nodeId: NodeId): ReturnType<typeof viewOf> =>
-    viewOf(
-      nodeId,
-      node.peers.list().find((known) => known.nodeId === nodeId),
-    );
   return {
     connect: async ({ nodeId: ref, address }) => {
       const nodeId = findPeer(node, ref);
@@ -65,9 +60,8 @@ export function peersApi(node: ApiNode): PeerMethods {
       return {};
     },
     peers: async () => {
-      const peers = new Map(node.peers.list().map((peer) => [peer.nodeId, peer]));
-      const known = new Set([...peers.keys(), ...[...node.channels.all()].map(({ data }) => hexOf(data.remoteNodeId))]);
-      return { peers: [...known].map((nodeId) => viewOf(nodeId, peers.get(nodeId))) };
+      const known = new Set([...node.peers.list(), ...node.channels.all()].map(({ nodeId }) => nodeId));
+      return { peers: [...known].map(view) };
     },
   };
 }

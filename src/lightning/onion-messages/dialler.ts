@@ -7,7 +7,7 @@ import { OnionMessageError } from './errors.ts';
 import { DIAL_RATE, LINGER_MS } from './limits.ts';
 
 export interface DiallerOptions {
-  readonly peers: Pick<PeerManager, 'connect' | 'disconnect' | 'list'>;
+  readonly peers: Pick<PeerManager, 'connect' | 'disconnect' | 'isApart'>;
   readonly clock: Clock;
   /** Whether the node has come to need the connection for something else. */
   readonly isNeeded: (nodeId: NodeId) => boolean;
@@ -30,7 +30,7 @@ export class Dialler {
     const { peers } = this.#options;
     const refusal = (why: string): OnionMessageError =>
       new OnionMessageError('message_no_way', `no path for onion messages leads to ${nodeId}, and ${why}`, { nodeId });
-    if (peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart))
+    if (peers.isApart(nodeId))
       throw refusal('`runnel disconnect --stay` blocks a connection to it');
     if (!this.#rate.take('all')) throw refusal('this node has made too many connections for messages just now');
     try {

@@ -98,6 +98,10 @@ export class PeerManager {
     return this.#peers.get(nodeId)?.info.isApart === true;
   }
 
+  info(nodeId: NodeId): PeerInfo | undefined {
+    return this.#peers.get(nodeId)?.info;
+  }
+
   list(): PeerInfo[] {
     return [...this.#peers.values()].map(({ info }) => info);
   }

@@ -66,7 +66,7 @@ export async function openRequests(
   await checkRelayed(chain, feeratePerKw);
   // The opener names the peers that could not be reached.
   await Promise.allSettled(
-    peers.filter((nodeId) => !isKeptApart(node, nodeId)).map((nodeId) => node.peers.connect(nodeId)),
+    peers.filter((nodeId) => !node.peers.isApart(nodeId)).map((nodeId) => node.peers.connect(nodeId)),
   );
   const promise = closeTo === undefined ? {} : { closeTo: promisedScript(node, closeTo, peers) };
   const feerates = {
@@ -83,9 +83,6 @@ export async function openRequests(
     ...feerates,
   }));
 }
-
-const isKeptApart = ({ peers }: ApiNode, nodeId: NodeId): boolean =>
-  peers.list().some((peer) => peer.nodeId === nodeId && peer.isApart);
 
 /** Returns the address's script, if a `shutdown` to these peers may name it (BOLT 2, "Closing Initiation: shutdown"). */
 function promisedScript({ options, peers }: ApiNode, address: string, nodeIds: readonly NodeId[]): Uint8Array {
