@@ -63,7 +63,7 @@ await withProcesses(async (group, state) => {
 
   for (const site of sites) {
     await site.grow(sizeOf(site), (peers) => site.open(peers));
-    await site.bringOnline(site.peers);
+    await site.bringOnline();
     await site.untilReconnected();
     say(`all peers of ${site.member.name} are online`);
   }

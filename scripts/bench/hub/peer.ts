@@ -1,3 +1,4 @@
+/** A peer of the hub: a whole node in this process, with real sockets and its database in memory. */
 import { createHash } from 'node:crypto';
 import { pino } from 'pino';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
@@ -24,7 +25,6 @@ import { rangeQuery } from '../../../src/lightning/gossip/sync-offer.ts';
 import { inlineSignatures } from '../../../src/lightning/gossip/verify/signature-checker.ts';
 import type { Network } from '../../../src/lightning/network/network.ts';
 import { spreadRetries } from '../../../src/lightning/peers/retry-spread.ts';
-/** A peer of the hub: a whole node in this process, with real sockets and its database in memory. */
 import type { Output } from '../../../src/sdk/client/client.ts';
 
 export interface PeerOptions {
@@ -43,6 +43,7 @@ const randomBytes = pooledRandomBytes();
 const logger = pino({ level: 'fatal' }, process.stderr);
 const behaviour = behaviourOf(loadConfig({ dataDir: import.meta.dirname, flags: { network: 'regtest' } }).config);
 const DAY_MS = 86_400_000;
+const RETRY_MS = 5_000;
 
 // The peers can reach only the hub, so their own DHT lookups would just waste time. kad-dht has no setting for this.
 const { QueryManager } = await import(new URL('query/manager.js', import.meta.resolve('@libp2p/kad-dht')).href);
@@ -94,6 +95,11 @@ export class Peer {
       method === 'getbestblockhash' && !this.#followsChain && node.feed.tip
         ? node.feed.tip.hash
         : rpc.call(method, params);
+    // Without polling, a peer would never read the chain after a failed call.
+    const onAvailability = (problem: Error | undefined): void => {
+      if (problem !== undefined) setTimeout(() => chain.refresh(), RETRY_MS);
+    };
+    const chain: RpcChain = new RpcChain({ rpc: { call }, clock, pollIntervalMs: DAY_MS, onAvailability });
     const node: Node = createNode({
       ...behaviour,
       version: '0.0.0',
@@ -101,7 +107,7 @@ export class Peer {
       dialable,
       database: this.database,
       signer: this.#signer,
-      chain: new RpcChain({ rpc: { call }, clock, pollIntervalMs: DAY_MS }),
+      chain,
       chainName: 'regtest',
       chainHash,
       network: this.#network(dialer, isMesh),
@@ -171,7 +177,7 @@ export class Peer {
       } catch {
         // A busy hub refuses the query.
       }
-      if (!this.isAnswered && this.#node?.peers.isUp(hub)) retry = setTimeout(() => void ask(hub), 5_000);
+      if (!this.isAnswered && this.#node?.peers.isUp(hub)) retry = setTimeout(() => void ask(hub), RETRY_MS);
     };
     gossip.peerDisconnected = () => {
       clearTimeout(retry);

@@ -20,7 +20,7 @@ export const PUSH_MSAT = toMsat(CHANNEL_SAT) / 2n;
 /** BOLT 7 announces a channel at this depth. */
 export const DEPTH = 6;
 const NUM_PAYERS = 10;
-const AT_ONCE = 8;
+const AT_ONCE = 24;
 const PATIENCE_MS = 600_000;
 
 export const say = (text: string): void => void process.stderr.write(`${process.uptime().toFixed(0)} s  ${text}\n`);
@@ -100,8 +100,9 @@ export class Site {
     );
   }
 
-  bringOnline(peers: readonly Peer[]): Promise<void> {
-    return forEachPeer(peers, async (peer) => {
+  /** The newest peers come first, before the hub has disabled their channels and must tell everyone twice. */
+  bringOnline(): Promise<void> {
+    return forEachPeer(this.peers.toReversed(), async (peer) => {
       await peer.start();
       await this.connect(peer);
     });
