@@ -1,5 +1,6 @@
 import type { z } from 'zod';
 import { defaultPolicy, type ChannelPolicy } from '../../machines/channel/policy.ts';
+import { toMsat } from '../../protocols/units.ts';
 import { featureOptionsOf } from '../features/all/contract.ts';
 import type { NodeOptions } from '../features/all/node.ts';
 import type { ContributionRule } from '../lightning/channels/opening/contributions.ts';
@@ -69,5 +70,6 @@ function channelPolicy({ channel }: Config, isLight: boolean): ChannelPolicy {
     minimumDepth: channel.minDepth,
     minFundingSatoshis: channel.minFundingSat,
     maxFundingSatoshis: channel.maxFundingSat,
+    maxDustHtlcExposureMsat: toMsat(channel.maxDustExposureSat),
   };
 }
