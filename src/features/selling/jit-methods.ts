@@ -11,7 +11,7 @@ import { newAlias } from '../../lightning/channels/opening/aliases.ts';
 import type { LspsHandlers } from '../../lightning/lsps/lsps-link.ts';
 import type { Selling } from './context.ts';
 import { CAPACITY_FACTOR, jitCapacitySat, LEAST_RECEIPT_MSAT, PRICE_VALID_MS } from './jit-payments.ts';
-import { checkQuota, rejection } from './quotas.ts';
+import { checkQuota, rejection, reservationQuota } from './quotas.ts';
 import type { Reservations } from './reservations.ts';
 
 export function jitMethods(
@@ -56,7 +56,7 @@ export function jitMethods(
       const { cltvExpiryDelta } = forwardingPolicy;
       return payments.inTurnApi.begin(() => {
         const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
-        checkQuota('reservations', reservations.counts(buyer), hasChannel);
+        checkQuota(reservationQuota(settings), reservations.counts(buyer), hasChannel);
         const shortChannelId = newAlias(channels, randomBytes);
         reservations.add({ shortChannelId, buyer, params, paymentMsat, cltvExpiryDelta, expiresAtMs });
         return { jit_channel_scid: shortChannelId, lsp_cltv_expiry_delta: cltvExpiryDelta, client_trusts_lsp: false };

@@ -8,7 +8,7 @@ import type { LspsHandlers } from '../../lightning/lsps/lsps-link.ts';
 import { SHORTAGES } from './capital.ts';
 import type { Selling } from './context.ts';
 import { BLOCK_MS } from './lease.ts';
-import { checkQuota, rejection } from './quotas.ts';
+import { checkQuota, ORDER_QUOTA, rejection } from './quotas.ts';
 import { CONFIRMS_WITHIN_BLOCKS } from './sale-feerates.ts';
 import type { Sale } from './sale-store.ts';
 
@@ -80,7 +80,7 @@ function createOrder(selling: Selling, buyer: NodeId, request: Request, feerateP
   const { settings, sales, capital, channels, payments, options } = selling;
   const { lsp_balance_sat: capacitySat, channel_expiry_blocks: leaseBlocks } = request;
   const hasChannel = channels.ofPeer(buyer).some(({ isConfirmed }) => isConfirmed);
-  checkQuota('unpaid orders', sales.unpaidOrders(buyer), hasChannel);
+  checkQuota(ORDER_QUOTA, sales.unpaidOrders(buyer), hasChannel);
   const shortage = capital.orderShortage(capacitySat, feeratePerKw);
   if (shortage !== undefined) throw rejection(shortage === 'losses' ? capital.refuse(shortage) : SHORTAGES[shortage]);
   const feeMsat = toMsat(priceSat(settings, capacitySat, feeratePerKw));

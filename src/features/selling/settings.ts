@@ -29,6 +29,12 @@ const provider = z
         'Limit on losses in any 24 hours, in sat. It applies to unpaid channels, and to dust and force closes of ' +
           'sold channels. Both kinds together can reach 1.5 times the limit',
       ),
+    maxReservations: integer(1, 1_000_000)
+      .default(50_000)
+      .describe(
+        'Number of unexpired just-in-time invoices of all buyers at which a buyer without a confirmed channel gets ' +
+          'no more; from half of this number, such a buyer may have two',
+      ),
     batchSeconds: integer(0, 300)
       .default(5)
       .describe('Seconds that a paid order waits to be batched with other orders in one funding transaction'),
