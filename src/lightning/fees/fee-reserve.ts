@@ -124,6 +124,15 @@ export class FeeReserve {
     return maxOf(count === 0 ? 0n : minReserveSat, this.enforcement().neededSat);
   }
 
+  /**
+   * Returns true if the wallet can be trusted to pay for a force close. A low `minReserveSat` lets the owner spend more,
+   * but does not make a force close cheaper, so the wallet must also hold `feeReserveSat`.
+   */
+  isFunded(): boolean {
+    const usualSat = feeReserveSat(this.#groups.count('needsReserve'));
+    return this.#options.wallet().availableForFeesSat() >= maxOf(this.neededSat(), usualSat);
+  }
+
   /** Tells whether any channel has an HTLC above the dust limit. This is much faster than `enforcement`. */
   get hasHtlcOutputs(): boolean {
     for (const channel of this.#options.channels.where(hasHtlcs)) {

@@ -116,7 +116,7 @@ export function createChain(
       streamClaims: () => streams.claims(),
       penaltyScript: (channel) => penaltyScript(wallet, channel),
       sweepScript: (channel) => coldPayout({ wallet, channels }, channel),
-      hasFeeReserve: () => wallet.availableForFeesSat() >= reserve.neededSat(),
+      hasFeeReserve: () => reserve.isFunded(),
       canRelayCommitment: ({ data }) => canRelayCommitment(options, data),
       sweeper,
       alarms,

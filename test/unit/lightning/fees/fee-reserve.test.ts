@@ -22,7 +22,7 @@ const incoming = (amountMsat: bigint, channelIndex = 1) => ({
 });
 
 /** At 10 sat/vB, a force close with one HTLC costs 7,800 sat, and 20,270 sat if the peer pads it to 30 outputs. */
-function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = []) {
+function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = [], minReserveSat?: bigint) {
   const world = { walletSat, changeSat: 0n };
   const { alarms, codes } = notedAlarms();
   const chain = { feeratePerKw: vi.fn(async (_target: number) => 1_000) };
@@ -40,6 +40,7 @@ function reserveOf(all: LiveChannel[], walletSat = 0n, accepted: object[] = []) 
       chain,
       alarms,
       maxUnbackedSat: 250_000n,
+      minReserveSat,
     }),
   );
   return { reserve, world, chain, alarms, codes };
@@ -151,6 +152,15 @@ describe('the fee reserve', () => {
     ['one with less', dualFunded(9_999n), 'confirming', 10_000n],
   ])('for %s', (_name, data, lifecycle, neededSat) => {
     expect(reserveOf([fakeChannel(data, { lifecycle })]).reserve.neededSat()).toBe(neededSat);
+  });
+
+  it.each([
+    [undefined, 10_000n],
+    [0n, 10_000n],
+    [50_000n, 50_000n],
+  ])('with channel.fee_reserve_sat = %s is funded from %s sat', (minReserveSat, fundedSat) => {
+    const isFunded = (walletSat: bigint) => reserveOf([fakeChannel()], walletSat, [], minReserveSat).reserve.isFunded();
+    expect([0n, fundedSat - 1n, fundedSat].map(isFunded)).toEqual([false, false, true]);
   });
 
   it('rises to what the HTLCs in flight need', () => {
