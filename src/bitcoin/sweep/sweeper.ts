@@ -86,6 +86,7 @@ export class Sweeper {
   readonly #alarms: RoundAlarms;
   readonly #strategies: StrategyChooser;
   readonly #fundingBumper: FundingBumper | undefined;
+  readonly #stopping = new AbortController();
   #next: SweepRequest | undefined;
   /**
    * The latest request, and the fee estimates used for it. Undefined until the transactions for that request are built.
@@ -93,7 +94,6 @@ export class Sweeper {
    */
   #last: { readonly request: SweepRequest; readonly estimates: FeeEstimates } | undefined;
   #running: Promise<void> | undefined;
-  #isStopped = false;
 
   constructor({
     database,
@@ -199,8 +199,12 @@ export class Sweeper {
 
   /** Stops the sweeper. After the promise resolves, the sweeper writes and broadcasts nothing more. */
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#stopping.abort();
     await this.#running;
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopping.signal.aborted;
   }
 
   /**
@@ -240,6 +244,7 @@ export class Sweeper {
       try {
         await this.#round(request);
       } catch (error) {
+        if (this.#isStopped && error === this.#stopping.signal.reason) return;
         this.#logger.error(
           { err: error },
           'could not sweep all outputs of closed channels; retrying at the next block',
@@ -262,7 +267,7 @@ export class Sweeper {
     const estimates = await this.#fees.estimates(height);
     if (estimates === undefined || this.#isStopped || this.#next !== undefined) return;
     const chosen = this.#strategies.choose(request, estimates);
-    await inSlices(this.#planner.plan(chosen, estimates), this.#schedule);
+    await inSlices(this.#planner.plan(chosen, estimates), this.#schedule, this.#stopping.signal);
     this.#last = { request, estimates };
     // Stop here if the chain backend is unavailable. The remaining steps depend on which broadcasts were rejected, and
     // without the backend that information may be outdated.

@@ -6,12 +6,21 @@ export type Steps<Result = void> = Generator<void, Result, void>;
 
 export const STEPS_PER_SLICE = 50;
 
-/** Runs the steps, and lets the event loop run after each slice. Work that fits into one slice runs synchronously. */
-export async function inSlices<Result>(steps: Steps<Result>, schedule: (run: () => void) => void): Promise<Result> {
+/**
+ * Runs the steps, and lets the event loop run after each slice. Work that fits into one slice runs synchronously. If
+ * `signal` is aborted during a pause, this skips the remaining steps and rejects with the signal's reason.
+ */
+export async function inSlices<Result>(
+  steps: Steps<Result>,
+  schedule: (run: () => void) => void,
+  signal?: AbortSignal,
+): Promise<Result> {
   for (let count = 1; ; count++) {
     const step = steps.next();
     if (step.done === true) return step.value;
-    if (count % STEPS_PER_SLICE === 0) await new Promise<void>((resolve) => schedule(resolve));
+    if (count % STEPS_PER_SLICE !== 0) continue;
+    await new Promise<void>((resolve) => schedule(resolve));
+    signal?.throwIfAborted();
   }
 }
 

@@ -11,11 +11,16 @@ import { FeeSource } from '../../../../src/bitcoin/sweep/fee-source.ts';
 import { SweepBook } from '../../../../src/bitcoin/sweep/sweep-book.ts';
 import type { ChannelClaim, Sweep } from '../../../../src/bitcoin/sweep/sweep.ts';
 import { Sweeper } from '../../../../src/bitcoin/sweep/sweeper.ts';
+import { STEPS_PER_SLICE } from '../../../../src/common/runtime/slices.ts';
 import { bytes, drained, fake, notedAlarms, notedLog, outpoint } from '../../../harness/chain/fakes.ts';
 import { claimOf, commitmentOf, estimatesOf, leaving, sweepOf, weighing } from '../../../harness/sweep/fakes.ts';
 import { walletWith } from '../../../harness/wallet/many-coins.ts';
 
-function sweeping({ light, split }: { light?: object; split?: Sweep } = {}) {
+function sweeping({
+  light,
+  split,
+  schedule,
+}: { light?: object; split?: Sweep; schedule?: (run: () => void) => void } = {}) {
   const database = openDatabase({ path: ':memory:' });
   const { wallet } = walletWith([500_000n, 400_000n]);
   if (split !== undefined) new SweepBook(database, wallet).make(split, undefined, () => split);
@@ -35,7 +40,7 @@ function sweeping({ light, split }: { light?: object; split?: Sweep } = {}) {
   };
   const { alarms, codes } = notedAlarms();
   const { logger, lines } = notedLog();
-  const sweeper = new Sweeper(fake({ database, chain, wallet, sign: () => bytes(1, 64), alarms, logger }));
+  const sweeper = new Sweeper(fake({ database, chain, wallet, sign: () => bytes(1, 64), alarms, logger, schedule }));
   /** Runs a round, and returns the sizes of the packages that it has offered. */
   async function round(claims: ChannelClaim[], height = 100, bumps: object[] = []) {
     offered.length = 0;
@@ -65,6 +70,14 @@ describe('a round of the sweeper', () => {
     void round([claimOf(1)]);
     await sweeper.stop();
     expect([offered, sweeper.status(outpoint(1))]).toEqual([[], undefined]);
+  });
+
+  it('builds no further slice once the sweeper stops, and logs no error', async () => {
+    const { sweeper, round, lines } = sweeping({ schedule: (run) => (void sweeper.stop(), run()) });
+    const claims = Array.from({ length: STEPS_PER_SLICE + 1 }, (_, id) => ({ ...claimOf(id + 1), isApart: true }));
+    expect(await round(claims)).toEqual([]);
+    expect(claims.filter(({ claim }) => sweeper.status(claim.outpoint))).toHaveLength(STEPS_PER_SLICE);
+    expect(lines.join()).not.toContain('could not sweep');
   });
 
   it('offers nothing further once the sweeper stops', async () => {
