@@ -12,7 +12,8 @@ const MAX_PEERS = 100_000;
 
 /**
  * Reserves handshakes for peers with channels, outside of the limits for strangers. Until a handshake ends, only its
- * host is known. So a peer's handshakes are reserved at its last host, and only that host can use them up.
+ * host is known. So a peer's handshakes are reserved at its last host, and only that host can use them up. All
+ * peers of an onion service share one host, so an unknown peer among them can use up the handshakes of the others.
  */
 export class ReservedHandshakes {
   readonly #hostOfPeer = new BoundedMap<NodeId, string>(MAX_PEERS);
