@@ -40,7 +40,10 @@ interface Source {
   readonly holder: Sweep | undefined;
 }
 
-const MAX_PIECES = 25;
+/** A split has at most `USUAL_PIECES` outputs, unless very many urgent sweeps wait: see `maxPieces`. */
+const USUAL_PIECES = 25;
+/** This many outputs keep a split below 10,000 vB. */
+const MAX_PIECES = 250;
 /**
  * When we split a UTXO to fund a sweep, each new output is at least this multiple of the sweep's current fee. The
  * margin leaves room for RBF.
@@ -66,6 +69,12 @@ const COSTLY_WEIGHT = 4_000;
 
 /** Fee-bumps a sweep to `feeratePerKw`, unless it already pays that much. Returns true if the sweep can now confirm. */
 export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
+
+/**
+ * Returns the maximum number of outputs of a split. Each output funds one sweep per block, so a split with one output
+ * for every four urgent sweeps funds them all within four blocks of its confirmation.
+ */
+const maxPieces = (numUrgent: number): number => Math.min(Math.max(Math.ceil(numUrgent / 4), USUAL_PIECES), MAX_PIECES);
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
   const left = blocksLeft({ deadline, height }) ?? Infinity;
@@ -121,7 +130,11 @@ export class UtxoSupply {
     const { split } = book;
     if (split === undefined) {
       const spared = this.#spared(first.job, urgent.length, round, bumpSweep);
-      for (const source of this.#sources(first, shortages.length, round))
+      // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
+      // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
+      // sweep.
+      const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length));
+      for (const source of this.#sources(first, wantedPieces, round))
         if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
       return;
     }
@@ -195,7 +208,7 @@ export class UtxoSupply {
    * Returns the UTXOs that we could split to fund the planned sweep `job`, largest first. If several planned sweeps
    * lack UTXOs, the caller passes the sweep with the highest priority.
    */
-  #sources({ job, feeratePerKw }: Shortage, numJobs: number, round: Round): Source[] {
+  #sources({ job, feeratePerKw }: Shortage, wantedPieces: number, round: Round): Source[] {
     const { book, wallet } = this.#options;
     const { singlesSat = [], shares } = wallet.reserve.enforcement() ?? {};
     // The fee reserve for a zero-fee channel must be available in a single UTXO. If no free UTXO is large enough, the
@@ -204,10 +217,7 @@ export class UtxoSupply {
     const sourceOf = (utxo: Outpoint, holder: Sweep | undefined): Source => {
       const marginSat = PIECE_MARGIN * maxOf(costSat(job, feeratePerKw), holder?.feeSat ?? 0n);
       const pieceSat = wallet.utxoSat(utxo) < singleSat ? marginSat : maxOf(marginSat, singleSat);
-      // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
-      // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
-      // sweep.
-      const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), numJobs + 2, MAX_PIECES);
+      const pieces = Math.min(Number(wallet.utxoSat(utxo) / pieceSat), wantedPieces);
       return { utxo, pieces: Math.max(pieces, 1), holder };
     };
     const { height, estimates } = round;

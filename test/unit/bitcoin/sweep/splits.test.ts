@@ -106,13 +106,27 @@ describe('a transaction whose fee is too large to pay twice', () => {
 
 describe('a split of unconfirmed change', () => {
   it.each([
+    [667, 10, 167],
+    [4_000, 10, 250],
+    [667, 19, 25],
+  ])('for %i jobs, all but one with %i blocks left, has %i pieces', (count, blocks, pieces) => {
+    const others = Array<ChannelClaim>(count - 1).fill(urgent(2, 100_000n, blocks));
+    expect(supplyOf({ 99: 100_000_000n }).provide([urgent(1), ...others])).toMatchObject([{ pieces }]);
+  });
+
+  it.each([
     [
       'has a piece for each job, and two more',
       { 11: 1_000_000n },
       [urgent(1), urgent(2)],
       [{ id: 11, pieces: 4, minFeeSat: 0n, feeratePerKw: 1_000 }],
     ],
-    ['has 25 pieces at most', { 99: 1_000_000n }, Array.from({ length: 24 }, (_, id) => urgent(id)), [{ pieces: 25 }]],
+    [
+      'has 25 pieces at most, unless over 100 jobs are urgent',
+      { 99: 1_000_000n },
+      Array.from({ length: 24 }, (_, id) => urgent(id)),
+      [{ pieces: 25 }],
+    ],
     ['has pieces of four times the fee', { 11: 8n * COST_SAT }, [urgent(1)], [{ pieces: 2 }]],
     ['has no smaller ones', { 11: 8n * COST_SAT - 1n }, [urgent(1)], [{ pieces: 1 }]],
     ['takes the largest UTXO', { 11: 50_000n, 12: 90_000n, 13: 70_000n }, [urgent(1)], [{ id: 12 }]],
