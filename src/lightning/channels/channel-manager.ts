@@ -22,7 +22,6 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { KnownTexts } from '../../../protocols/json.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
@@ -35,8 +34,9 @@ import { ChannelOutbox, type ChannelEffectHandlers } from './channel-outbox.ts';
 import { mustHaveJournal, mustLoad, type ChannelStore } from './channel-store.ts';
 import { ChannelTable, type KeysOf } from './channel-table.ts';
 import { checkedSend, eventWhileFrozen } from './checked-send.ts';
-import { defaultJournalLimits, hashState, htlcChanges, rowText, type JournalLimits } from './journal.ts';
+import type { JournalLimits } from './journal.ts';
 import { LiveChannel } from './live-channel.ts';
+import { writeChannel } from './write-channel.ts';
 
 /** The state that a channel had before this turn, and the HTLCs that changed during the turn. */
 interface Touched {
@@ -380,45 +380,4 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
       throw this.#freeze(channel, error);
     }
   }
-}
-
-interface ChannelWriting {
-  readonly store: ChannelStore;
-  readonly clock: Clock;
-  readonly journalLimits?: JournalLimits;
-}
-
-/**
- * Caches the JSON for the unchanged parts of channel data. Caching is safe because channel data is never mutated in
- * place. If the data were mutated, a journal replay would detect the stale JSON, because a replay does not use this
- * cache.
- */
-const partsOfRows: KnownTexts = new WeakMap();
-
-/** Writes the channel's row, its changed HTLCs, and the turn's journal entries. Returns the HTLC changes. */
-function writeChannel(options: ChannelWriting, channel: LiveChannel): readonly HtlcChange[] {
-  const { store } = options;
-  const { data, value } = channel;
-  const row = rowText({ value, data }, partsOfRows);
-  const stateHash = hashState(row);
-  const changes = channel.htlcs.takeChanges();
-  store.save(data, row, stateHash, channel.isEnded);
-  store.htlcs.save(data, changes);
-  store.append(channel.index, channel.takeEntries(stateHash, htlcChanges(changes)));
-  writeCheckpoint(options, channel, stateHash);
-  return changes;
-}
-
-/**
- * Writes a checkpoint and prunes old entries, if the journal has grown by `checkpointEntries` since the last
- * checkpoint.
- */
-function writeCheckpoint(
-  { store, clock, journalLimits: { checkpointEntries, keepEntries } = defaultJournalLimits }: ChannelWriting,
-  channel: LiveChannel,
-  stateHash: Uint8Array,
-): void {
-  if (channel.entriesSinceCheckpoint < checkpointEntries) return;
-  store.append(channel.index, [channel.takeCheckpoint(stateHash, clock.now())]);
-  if (keepEntries > 0) store.pruneJournal(channel.index, keepEntries);
 }
