@@ -334,6 +334,19 @@ describe('the height of the first broadcast', () => {
     since.refused(job, rejection, 100);
     expect(since.of(job, 100)).toBe(expected);
   });
+
+  it.each([
+    ['moves on while a commitment waits for its first UTXO', false, 18, 100],
+    ['stays if the commitment has had a CPFP transaction', true, 18, 90],
+    ["stays while the commitment's deadline is far", false, 19, 90],
+  ])('%s', (_name, hadCpfp, blocks, expected) => {
+    const since = new FirstBroadcasts();
+    const job = { ...cpfp(), deadline: leaving(blocks) };
+    since.begin(roundWith([], [commitmentOf(1)], 90));
+    if (hadCpfp) since.note(keyOf(1), 90);
+    since.unfunded(job, 100);
+    expect(since.of(job, 100)).toBe(expected);
+  });
 });
 
 // At 10 sat/vB a force close with one HTLC costs 7,800 sat, and each further output 430 sat.

@@ -109,6 +109,25 @@ describe('a commitment that pays enough', () => {
       expect(rig.plan([], height, [commitmentOf(1, { ...atStake, ...members })], planner)).toEqual(sweeps);
     expect([rig.numBuilt(), rig.codes()]).toEqual([sweeps.length, []]);
   });
+
+  const plannerOf = (rig: object) => new SweepPlanner(fake({ ...rig, lacksCarveOut: () => true }));
+
+  it('gets the only spare UTXO if it has the most at stake', () => {
+    const rig = planning();
+    Object.defineProperty(rig.supply, 'hasSpareUtxo', { get: () => rig.numBuilt() === 0 });
+    const bumps = [200_000n, 900_000n, 300_000n].map((valueAtStakeSat, index) => {
+      const own = { ...commitmentOf(index + 1).anchor, witness: anchor.witness };
+      return commitmentOf(index + 1, { ...atStake, anchor: own, valueAtStakeSat });
+    });
+    expect(rig.plan([], 100, bumps, plannerOf(rig))).toEqual(['2 at 1500']);
+  });
+
+  it('gets no UTXO while a claim lacks one', () => {
+    const rig = planning();
+    rig.world.refuse = ({ parent }) => parent === undefined && NO_UTXOS;
+    const claim = htlcClaimOf(2, 50_000n, leaving(18));
+    expect(rig.plan([claim], 100, [commitmentOf(1, atStake)], plannerOf(rig))).toEqual([]);
+  });
 });
 
 describe('a refused transaction', () => {

@@ -135,6 +135,13 @@ describe('the HTLCs at stake', () => {
     const asked = [1_000_000n, 2_000_000n].map((amountMsat) => ({ channelIndex: 1, amountMsat }));
     expect(allHtlcs(fake(channels), fake(asked))).toMatchObject([{ amountMsat: 6_354_000n, count: 5 }]);
   });
+
+  it('include a forward that is about to enter an idle channel', () => {
+    const asked = [{ channelIndex: 1, amountMsat: 1_000_000n }];
+    expect(allHtlcs(fake(channelsOf([fakeChannel()])), fake(asked))).toMatchObject([
+      { amountMsat: 1_000_000n, count: 1 },
+    ]);
+  });
 });
 
 describe('the fee reserve', () => {

@@ -213,6 +213,12 @@ describe('a forward', () => {
     expect([forwards(100_000n), forwards(100_001n), forwards(546_000n)]).toEqual([true, false, true]);
   });
 
+  it("of dust names the idle channels that get dust in this turn, since an LSP's budget skips the others", () => {
+    const mayCarryDust = fake((_channel, _added, changed = []) => [...changed].includes(2));
+    const { forwards } = setUp([fakeChannel(1), fakeChannel(2)], { mayCarryDust });
+    expect(forwards(20n, [{ channelIndex: 2, amountMsat: 10n }])).toBe(true);
+  });
+
   it("of dust fits an LSP's budget together with the other dust of this turn", () => {
     const mayCarryDust = fake((channel, added) => added(channel) <= 30n);
     const { forwards } = setUp([fakeChannel(1)], { mayCarryDust });

@@ -241,3 +241,10 @@ describe('the limits on money at risk', () => {
     expect([counted(stakes), counted(stakes, undefined, false)]).toEqual([1_050n, 1_510n]);
   });
 });
+
+it('the balance of an idle zero-conf channel is at stake until minimum_depth', () => {
+  const channels = fakeChannels([fakeChannel(1, { data: { isZeroConf: true, isOpener: false, toLocalMsat: 7_000n } })]);
+  const amountsAt = (height: number) =>
+    channelStakes(channels, [], { ...conditions, height }).map(({ amountMsat }) => amountMsat);
+  expect([101, 102].map(amountsAt)).toEqual([[7_000n], []]);
+});
