@@ -124,7 +124,9 @@ export class LightningGossip {
   }
 
   async #flush(): Promise<void> {
-    const batch = this.#batch.splice(0);
+    // The chain tells every peer that a channel is closed. If a third of a hub's channels close, repeating that to each
+    // peer would cost more than claiming the funds.
+    const batch = this.#batch.splice(0).filter((news) => !news.isSpent());
     for (const partner of this.#prompt.values()) partner.flush();
     for (const [nodeId, partner] of [...this.#partners].filter(([each]) => !this.#prompt.has(each))) {
       if (batch.length > 0) await this.#turns.next();

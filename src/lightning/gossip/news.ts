@@ -7,7 +7,7 @@ import type { GossipNews, Introduction } from '../network/network.ts';
 import { knownNode } from './known-node.ts';
 import type { GossipStore } from './store.ts';
 
-type Known = Pick<GossipStore, 'graph' | 'announcement' | 'update' | 'nodeAnnouncement'>;
+type Known = Pick<GossipStore, 'graph' | 'channel' | 'announcement' | 'update' | 'nodeAnnouncement'>;
 
 /**
  * Returns what peers should hear once a message is in the store. BOLT 7: a channel's announcement is sent with its
@@ -20,10 +20,11 @@ export function newsOf(gossip: Gossip, from: NodeId, store: Known): GossipNews |
     // If both nodes have sent updates, peers have heard of the channel before. If only one has, this node does not
     // remember whether they have, and treats the update as the first.
     const isFirst = store.graph.policy(shortChannelId, updateDirection(gossip.message) === 0 ? 1 : 0) === undefined;
-    return { gossip, from, isFirst, introduction: once(() => introductionOf(shortChannelId, store)) };
+    const isSpent = (): boolean => store.channel(shortChannelId)?.spentHeight !== undefined;
+    return { gossip, from, isFirst, introduction: once(() => introductionOf(shortChannelId, store)), isSpent };
   }
   if (isGossip(gossip, 'node_announcement') && isToldOf(hexOf(gossip.message.nodeId), store)) {
-    return { gossip, from, isFirst: false, introduction: () => undefined };
+    return { gossip, from, isFirst: false, introduction: () => undefined, isSpent: () => false };
   }
   return undefined;
 }

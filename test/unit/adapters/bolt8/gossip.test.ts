@@ -229,3 +229,13 @@ it("sends a hub's own update at once to some peers and to the channel's peer, an
   expect(await numUpdatesWithin(defaultNetworkLimits.gossipFlushMs)).toBe(11);
   expect(await numUpdatesWithin(defaultNetworkLimits.gossipFlushMs)).toBe(0);
 });
+
+it("does not repeat a closed channel's last update to all of a hub's peers", async () => {
+  for (let index = 1; index < MAX_PROMPT_PEERS + 10; index++) start(`peer ${index}`);
+  await tell(announcement(ourChannel, self, bob), self);
+  await tell(update(ourChannel, self, bob), self);
+  node.service.store.setSpent(ourChannel, 200);
+  const types = await toldAfter(defaultNetworkLimits.gossipFlushMs);
+  for (let round = 0; round < 2 * MAX_PROMPT_PEERS; round++) types.push(...(await toldAtOnce()));
+  expect(types.filter((type) => type === 'channel_update')).toHaveLength(MAX_PROMPT_PEERS);
+});
