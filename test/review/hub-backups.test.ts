@@ -128,6 +128,20 @@ describe("a hub's backups", { timeout: 120_000 }, () => {
     expect(sent.map(({ to }) => to)).toEqual([first]);
   });
 
+  it('have the keys of each channel checked once, however many peers return it', () => {
+    const { sender, ring } = hubOf(40);
+    const checks = vi.spyOn(secp256k1, 'isPublicKey');
+    onTestFinished(() => checks.mockRestore());
+    const [first = 0, second] = all.slice(0, 2).map((channel) => {
+      const holder = peerOf(channel);
+      sender.peerChanged(holder, true);
+      checks.mockClear();
+      sender.returned(holder, encodePeerBackup(peerBackupFor(ring, holder), owner, holder, nonce));
+      return checks.mock.calls.length;
+    });
+    expect([first > 400, second]).toEqual([true, 1]);
+  });
+
   it('fit into one file, whose JSON is that of earlier versions', () => {
     const content = backupOf(all);
     const text = encodeJson(content);

@@ -102,8 +102,20 @@ const stream: z.ZodType<BackupStream> = z.strictObject({
 });
 
 type Indexed = { readonly channelIndex: number };
-const indexesIn = ({ channels, streams = [] }: { channels: Indexed[]; streams?: Indexed[] | undefined }): number[] =>
-  [...channels, ...streams].map((each) => each.channelIndex);
+interface Indexes {
+  readonly nextChannelIndex: number;
+  readonly channels: readonly Indexed[];
+  readonly streams?: readonly Indexed[] | undefined;
+}
+
+/** Returns what is wrong with a backup's channel indexes, or undefined. */
+export function indexFault({ nextChannelIndex, channels, streams = [] }: Indexes): string | undefined {
+  const indexes = [...channels, ...streams].map((each) => each.channelIndex);
+  if (new Set(indexes).size < indexes.length) return 'expected no channel index twice';
+  return indexes.some((index) => index >= nextChannelIndex)
+    ? 'expected no channel index above the next one'
+    : undefined;
+}
 
 /** The schema that validates a backup's content, which is untrusted input. */
 export const backupContent: z.ZodType<BackupContent> = z
@@ -115,9 +127,7 @@ export const backupContent: z.ZodType<BackupContent> = z
     channels: z.array(backupChannel).max(MAX_CHANNELS),
     streams: z.array(stream).min(1).max(MAX_CHANNELS).optional(),
   })
-  .refine((content) => new Set(indexesIn(content)).size === indexesIn(content).length, {
-    error: 'expected no channel index twice',
-  })
-  .refine((content) => indexesIn(content).every((index) => index < content.nextChannelIndex), {
-    error: 'expected no channel index above the next one',
+  .superRefine((content, context) => {
+    const fault = indexFault(content);
+    if (fault !== undefined) context.addIssue(fault);
   }) as z.ZodType<BackupContent>;

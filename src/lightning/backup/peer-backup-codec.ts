@@ -6,7 +6,7 @@ import type { NodeId } from '../../../protocols/units.ts';
 import { memoized } from '../../common/memoized.ts';
 import { deflateBytes, inflateText } from '../../common/storage/deflate.ts';
 import { NONCE_BYTES, TAG_BYTES, type BackupOwner } from './backup-codec.ts';
-import { backupContent, type BackupContent } from './backup-content.ts';
+import { backupChannel, backupContent, indexFault, type BackupChannel, type BackupContent } from './backup-content.ts';
 import { contentJson, entryJson, type BackupEntry } from './backup-json.ts';
 import { BackupRing } from './backup-ring.ts';
 
@@ -88,6 +88,7 @@ export function decodePeerBackup(
   blob: Uint8Array,
   owner: BackupOwner,
   holder: NodeId,
+  decoded: DecodedChannels = new Map(),
 ): BackupContent | 'foreign' | 'unreadable' {
   if (blob.length !== PEER_BACKUP_BYTES) return 'foreign';
   const plain = owner.cipher.open(blob.subarray(NONCE_BYTES), blob.subarray(0, NONCE_BYTES), headerOf(owner, holder));
@@ -95,5 +96,25 @@ export function decodePeerBackup(
   const [version, high = 0, low = 0] = plain;
   if (version !== VERSION) return 'unreadable';
   const text = inflateText(plain.subarray(HEAD_BYTES, HEAD_BYTES + ((high << 8) | low)));
-  return backupContent.safeParse(decodeJson(text)).data ?? 'unreadable';
+  const { channels: raw, ...rest } = JSON.parse(text) as { readonly channels?: unknown };
+  const content = backupContent.safeParse(decodeJson(JSON.stringify({ ...rest, channels: [] }))).data;
+  if (content === undefined || !Array.isArray(raw)) return 'unreadable';
+  const channels = raw.map((each) => decodeChannel(JSON.stringify(each), decoded));
+  if (!channels.every((channel) => channel !== undefined)) return 'unreadable';
+  return indexFault({ ...content, channels }) === undefined ? { ...content, channels } : 'unreadable';
+}
+
+/**
+ * The channels of earlier backups, by their JSON. Validating a channel's keys is most of the cost of decoding, and over
+ * a hundred of a hub's peers return the same channel.
+ */
+export interface DecodedChannels {
+  get(json: string): BackupChannel | undefined;
+  set(json: string, channel: BackupChannel): void;
+}
+
+function decodeChannel(json: string, decoded: DecodedChannels): BackupChannel | undefined {
+  const channel = decoded.get(json) ?? backupChannel.safeParse(decodeJson(json)).data;
+  if (channel !== undefined) decoded.set(json, channel);
+  return channel;
 }

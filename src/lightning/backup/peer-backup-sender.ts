@@ -10,11 +10,12 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { NodeId } from '../../../protocols/units.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
 import { encodeMessage } from '../../../protocols/wire/messages.ts';
+import { BoundedMap } from '../../common/runtime/bounded-map.ts';
 import { LiveActor } from '../../common/runtime/live-actor.ts';
 import { RateLimiter, type Rate } from '../../common/runtime/rate-limiter.ts';
 import type { LightningOptions } from '../options.ts';
 import { NONCE_BYTES } from './backup-codec.ts';
-import type { BackupContent } from './backup-content.ts';
+import type { BackupChannel, BackupContent } from './backup-content.ts';
 import { BackupRing } from './backup-ring.ts';
 import {
   peerBackupFor,
@@ -71,6 +72,7 @@ interface Connection {
  */
 const SENDS: Rate = { burst: 10, perSecond: 1 / 60 };
 const MAX_RATED_PEERS = 10_000;
+const MAX_DECODED_CHANNELS = 10_000;
 /**
  * A changed channel goes at once to this many connected peers: its own peer, and those just before it in the ring. The
  * other peers can wait, because their outdated backups still lead a restore to these peers.
@@ -81,6 +83,7 @@ const URGENT_HOLDERS = 4;
 export class PeerBackupSender {
   readonly #options: PeerBackupSenderOptions;
   readonly #connections = new Map<NodeId, Connection>();
+  readonly #decoded = new BoundedMap<string, BackupChannel>(MAX_DECODED_CHANNELS);
   readonly #sends: RateLimiter;
   readonly #queue: UploadQueue;
   /**
@@ -122,7 +125,7 @@ export class PeerBackupSender {
     let isOnRecord = false;
     tried(() => (isOnRecord = store.confirm(nodeId, blobHash, clock.now())));
     if (isOnRecord) return this.#step(nodeId, { type: 'returned', isNeeded: false });
-    const content = decodePeerBackup(blob, backups.owner, nodeId);
+    const content = decodePeerBackup(blob, backups.owner, nodeId, this.#decoded);
     if (content === 'foreign') return;
     // An upload that is still queued must not overwrite a backup that we need.
     this.#queue.delete(nodeId);

@@ -3,6 +3,7 @@ import type { StaticChannel } from '../../../machines/channel/connection/recover
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import type { ChannelSigner } from '../../bitcoin/keys/signer-api.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import { memoized } from '../../common/memoized.ts';
 import type { BackupChannel, BackupContent } from './backup-content.ts';
 import type { BackupStream } from './backup-stream.ts';
 import { channelIdIn, type KnownInBackup } from './backup-writer.ts';
@@ -57,10 +58,13 @@ export function planRestore(content: BackupContent, known: KnownChannels, signer
   };
 }
 
+/** A hub compares each backup that a peer returns with all its channels. */
+const keyOf = memoized(outpointKey);
+
 /** Returns a test for whether one of the `known` channels has the same keys or the same funding output as a channel. */
 export function isAmong(known: KnownChannels): (channel: KnownInBackup) => boolean {
   const indexes = new Set(known.map(({ channelIndex }) => channelIndex));
-  const outpoints = new Set(known.map(({ funding }) => funding && outpointKey(funding)));
+  const outpoints = new Set(known.map(({ funding }) => funding && keyOf(funding)));
   return ({ channelIndex, funding }) => indexes.has(channelIndex) || outpoints.has(outpointKey(funding));
 }
 

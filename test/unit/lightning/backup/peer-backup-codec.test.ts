@@ -38,6 +38,14 @@ describe('a copy of the backup for a peer', () => {
     ]).toEqual(Array.from({ length: 8 }, () => 'foreign'));
   });
 
+  it('is unreadable with a channel of a later version, or with an index twice', () => {
+    const [first] = content.channels;
+    for (const other of [{ ...backupChannel('alice', 1), unknown: 1 }, first]) {
+      const later = encodePeerBackup({ ...content, channels: [first!, other!] }, alice, bob, nonce);
+      expect(decodePeerBackup(later, alice, bob)).toBe('unreadable');
+    }
+  });
+
   it('is unreadable, and not foreign, with fields of a later version', () => {
     const later = { ...content, splices: [] };
     expect(decodePeerBackup(encodePeerBackup(later, alice, bob, nonce), alice, bob)).toBe('unreadable');
