@@ -1,5 +1,5 @@
 import { RunnelError } from '../../protocols/errors.ts';
-import { hexOf } from '../../protocols/hex.ts';
+import { inSlices, type Steps } from '../common/runtime/slices.ts';
 import { compactOldRows } from '../lightning/payments/storage/compaction.ts';
 import { takeUpFees } from '../lightning/policies/balance-fees.ts';
 import { blockHandlers, networkHandlers } from './handlers.ts';
@@ -45,7 +45,7 @@ export class NodeLifecycle {
     const { network, recovery } = options;
     const { signal } = this.#parts.tasks;
     await this.#parts.unverifiedChannels.start();
-    await backups.start(recovery ?? {});
+    await backups.start(recovery ?? {}, signal);
     signal.throwIfAborted();
     // Contact our watchtowers first, since they may reveal that our database is stale. We must find out before a block
     // or a peer can trigger a force close, or we might broadcast a revoked commitment.
@@ -63,7 +63,8 @@ export class NodeLifecycle {
     // shutdown, so we must stop the network here.
     if (signal.aborted) await network.stop();
     signal.throwIfAborted();
-    for (const channel of channels.all()) peers.want(hexOf(channel.data.remoteNodeId));
+    await inSlices(this.#wantPeers(), options.schedule, signal);
+    signal.throwIfAborted();
     peers.dialNamed();
     this.#parts.discovery?.start();
     peerStreams.start();
@@ -74,6 +75,10 @@ export class NodeLifecycle {
     dispatcher.run((turn) => turn.afterCommit(() => this.#parts.announcer.resumeNode()));
     void backups.reachPeers();
     compactOldRows(options.database, this.#parts.tasks, options.logger);
+  }
+
+  *#wantPeers(): Steps {
+    for (const { nodeId } of this.#parts.channels.all()) yield this.#parts.peers.want(nodeId);
   }
 
   /** Stops the node. Resolves once all work in progress is on disk. */

@@ -137,7 +137,10 @@ export class Backups {
    * node starts following the chain and joins the mesh. If the restore is refused, throws `BackupError` without
    * changing anything.
    */
-  async start({ backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery): Promise<void> {
+  async start(
+    { backup, scanFromHeight, birthHeight, addressGap, seed }: Recovery,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const { chain, chainName, logger, feed, wallet, schedule } = this.#options;
     const gap = addressGap ?? this.#options.addressGap ?? RESTORE_GAP;
     const isFirstStart = feed.tip === undefined;
@@ -153,6 +156,7 @@ export class Backups {
     const aside = await inSlices(
       this.#writer.start((each) => isStored()(each)),
       schedule,
+      signal,
     );
     if (aside !== undefined)
       logger.warn(

@@ -4,6 +4,11 @@ import type { Tasks } from '../../common/runtime/tasks.ts';
 export const MAX_DIALS_AT_ONCE = 16;
 /** A dial stops counting after this time, so that unreachable peers cannot hold up the others. */
 const SLOT_MS = 1_000;
+/**
+ * That time is split into this many timers, each of which waits for the event loop. An overloaded node therefore keeps
+ * its slots longer. With one timer, it would start further dials just because it is too busy to finish the earlier ones.
+ */
+const WAITS = 20;
 
 /** A dial must not reject. */
 type Dial = () => Promise<void>;
@@ -35,8 +40,10 @@ export class DialQueue {
       this.#tasks.cancel(slot);
       if (this.#running.delete(slot)) this.#next();
     };
+    const wait = (left: number): void =>
+      left === 0 ? free() : this.#tasks.after(SLOT_MS / WAITS, () => wait(left - 1), slot);
     this.#running.add(slot);
-    this.#tasks.after(SLOT_MS, free, slot);
+    wait(WAITS);
     void dial().then(free);
   }
 }

@@ -2,6 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { formatOf } from '../../../machines/channel/opening/channel-type.ts';
 import { hexOf } from '../../../protocols/hex.ts';
 import { hasFeature } from '../../../protocols/wire/features.ts';
+import { STEPS_PER_SLICE } from '../../../src/common/runtime/slices.ts';
 import { StorageError } from '../../../src/common/storage/database.ts';
 import { Mesh } from '../../../src/devnet/testing/simulated/mesh.ts';
 import {
@@ -114,6 +115,21 @@ describe('a node that is stopped while it starts', () => {
     });
     await expect(new NodeLifecycle(parts).join()).rejects.toThrow('stopped');
     expect(calls).not.toContain(next);
+  });
+
+  it("dials a hub's peers in slices, and no further ones after a stop", async () => {
+    const stopping = new AbortController();
+    const schedule = (run: () => void): void => {
+      stopping.abort(new Error('stopped'));
+      run();
+    };
+    const { parts, calls } = notingParts({
+      tasks: { signal: stopping.signal },
+      channels: { all: () => Array.from({ length: 200 }, (_, index) => ({ index })) },
+      options: { schedule },
+    });
+    await expect(new NodeLifecycle(parts).join()).rejects.toThrow('stopped');
+    expect(calls.filter((call) => call === 'peers.want')).toHaveLength(STEPS_PER_SLICE);
   });
 
   it('stops a network that was still starting, and dials nobody', async () => {

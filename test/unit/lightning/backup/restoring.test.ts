@@ -160,6 +160,15 @@ describe('a start', () => {
     expect(file.writes).toBe(1);
   });
 
+  it('writes no file if the node stops while it reads its many channels', async () => {
+    const [file, stopping] = [new FakeBackupFile(), new AbortController()];
+    const parts = partsOf({ file, schedule: (run: () => void) => run() });
+    parts.channels.all = () => Array.from({ length: 200 }, (_, index) => ({ index, lifecycle: 'opening' }));
+    stopping.abort(new Error('stopped'));
+    await expect(new Backups(parts).start({}, stopping.signal)).rejects.toThrow('stopped');
+    expect(file.writes).toBe(0);
+  });
+
   it('raises an alarm while the backup cannot be written, and tries again with each block', async () => {
     const file = Object.assign(new FakeBackupFile(), { failure: fake(new Error('the disk is full')) });
     const parts = partsOf({ file });

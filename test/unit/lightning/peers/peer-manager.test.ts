@@ -514,6 +514,16 @@ it('reconnects to a few peers at a time, first to those with HTLCs, and not to o
   expect(network.dials.slice(MAX_DIALS_AT_ONCE).map(({ nodeId }) => nodeId)).toEqual([bob, others.at(-1)]);
 });
 
+it('starts no further dials because its event loop was blocked', async () => {
+  const { manager, network, clock } = setUp();
+  const setTimer = clock.setTimer.bind(clock);
+  // Each round of the event loop takes a second.
+  clock.setTimer = (delayMs, callback) => setTimer(Math.max(delayMs, 1_000), callback);
+  for (let index = 0; index <= MAX_DIALS_AT_ONCE; index++) manager.want(String(index).padStart(66, '0'));
+  clock.advance(5_000);
+  expect(network.dials).toHaveLength(MAX_DIALS_AT_ONCE);
+});
+
 it("lets a hub's peers redial at different times", () => {
   const peers = Array.from({ length: 1_000 }, (_, index) => (65 * index).toString(16).padStart(66, '0'));
   const seconds = peers.map((nodeId) => Math.floor(spreadRetries(nodeId).longestRetryMs / 1_000));
