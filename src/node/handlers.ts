@@ -351,6 +351,7 @@ export function networkHandlers(parts: NodeParts): NetworkHandlers {
     onGossipDistrusted: (nodeId) => keepsMisbehavingPeer(parts, nodeId),
     isKept,
     isSought: (nodeId) => peers.isSought(nodeId),
+    isRedialled: (nodeId) => peers.isRedialled(nodeId),
     mayLink: (nodeId) => peers.mayLink(nodeId),
     onSyncRequest: (from, request) => gossip.onSyncRequest(from, request),
   };

@@ -7,7 +7,7 @@ export const LOOKUPS_OF_ALL: Rate = { burst: 32, perSecond: 1 / 10 };
 const MAX_PEERS = 100_000;
 
 /**
- * Limits the DHT lookups for channel peers that are offline. Each such peer is redialled every minute, and a lookup
+ * Limits the DHT lookups for offline peers that the node redials. Each such peer is dialled every minute, and a lookup
  * that finds nothing opens some twenty connections. A peer that comes back dials this node anyway.
  */
 export class LookupRate {

@@ -30,6 +30,8 @@ export interface GossipNews {
   readonly isFirst: boolean;
   /** Returns the introduction of an update's channel, or undefined for other gossip. It reads from the disk. */
   introduction(): Introduction | undefined;
+  /** Returns whether the funding output of an update's channel is spent by now. */
+  isSpent(): boolean;
 }
 
 export interface LinkInfo {
@@ -84,6 +86,8 @@ export interface NetworkHandlers {
   isKept(nodeId: NodeId): boolean;
   /** Whether the node wants a link with the peer. The network then makes one as soon as the peer's relay is back. */
   isSought?(nodeId: NodeId): boolean;
+  /** Whether the node dials the peer again and again while it is offline. The network then limits its lookups. */
+  isRedialled?(nodeId: NodeId): boolean;
   /** Whether the node would accept a link that the network makes by itself, as it does with a bootstrap peer. */
   mayLink?(nodeId: NodeId): boolean;
   /** Answers a peer's query or `gossip_timestamp_filter` with a stream of BOLT 7 messages. */

@@ -3,6 +3,7 @@ import { peersApi } from '../../../../src/api/answers/peers-api.ts';
 import { findPayee } from '../../../../src/api/answers/refs/find-node.ts';
 import type { ApiNode } from '../../../../src/api/core-parts.ts';
 import { Mesh } from '../../../../src/devnet/testing/simulated/mesh.ts';
+import { networkHandlers } from '../../../../src/node/handlers.ts';
 import { knownNodes } from '../../../harness/api/known-nodes.ts';
 import { someParts } from '../../../harness/api/some-parts.ts';
 import { idOf } from '../../../harness/node/bench.ts';
@@ -50,6 +51,7 @@ describe('connect', () => {
       keepApart: vi.fn(),
       name: vi.fn(),
       unname: vi.fn(),
+      info: () => peer,
       list: () => [peer],
     };
     const node = someParts({
@@ -97,6 +99,7 @@ describe('connect', () => {
     expect([await isUpAfter(alice), await isUpAfter(bob)]).toEqual([true, true]);
     // The peer stays chosen, and gets none of the shares that a channel earns.
     expect([alice.node.chosenPeers.has(bob.nodeId), alice.node.isKept(bob.nodeId)]).toEqual([true, false]);
+    expect(networkHandlers(alice.node).isRedialled?.(bob.nodeId)).toBe(true);
     // A channel that ends does not end the connection.
     alice.node.peers.want(bob.nodeId);
     alice.node.peers.unwant(bob.nodeId);
