@@ -96,7 +96,7 @@ export interface SweepWallet {
   buildSplit(request: SplitRequest): { readonly transaction: Transaction; readonly feeSat: Sat };
   readonly reserve: Pick<
     ReserveRule,
-    'utxos' | 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat'
+    'utxos' | 'availableSat' | 'enforcement' | 'afterSweepSat' | 'neededSat' | 'worthSat' | 'maxInputs'
   >;
   balance(): { readonly confirmedSat: Sat };
   listUnspent(): ListedUtxo[];

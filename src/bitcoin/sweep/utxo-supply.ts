@@ -42,8 +42,6 @@ interface Source {
 
 /** A split has at most `USUAL_PIECES` outputs, unless very many urgent sweeps wait: see `maxPieces`. */
 const USUAL_PIECES = 25;
-/** This many outputs keep a split below 10,000 vB. */
-const MAX_PIECES = 250;
 /**
  * When we split a UTXO to fund a sweep, each new output is at least this multiple of the sweep's current fee. The
  * margin leaves room for RBF.
@@ -72,9 +70,13 @@ export type BumpSweep = (sweep: Sweep, feeratePerKw: number) => boolean;
 
 /**
  * Returns the maximum number of outputs of a split. Each output funds one sweep per block, so a split with one output
- * for every four urgent sweeps funds them all within four blocks of its confirmation.
+ * for every four urgent sweeps funds them all within four blocks of its confirmation. Only a limited number of UTXOs
+ * count towards the fee reserve, though, and the open channels still need that reserve.
  */
-const maxPieces = (numUrgent: number): number => Math.min(Math.max(Math.ceil(numUrgent / 4), USUAL_PIECES), MAX_PIECES);
+function maxPieces(numUrgent: number, reserve: SweepWallet['reserve']): number {
+  const wanted = Math.ceil(numUrgent / 4);
+  return wanted <= USUAL_PIECES ? USUAL_PIECES : Math.max(Math.min(wanted, reserve.maxInputs()), USUAL_PIECES);
+}
 
 function isInLastBlocks({ deadline }: Job, height: number): boolean {
   const left = blocksLeft({ deadline, height }) ?? Infinity;
@@ -133,7 +135,7 @@ export class UtxoSupply {
       // The split transaction gets one output for each sweep that lacks a UTXO, plus two extra outputs. If the split
       // replaces a sweep by RBF, the first extra output lets us fund that sweep again. The second is kept for a future
       // sweep.
-      const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length));
+      const wantedPieces = Math.min(shortages.length + 2, maxPieces(urgent.length, wallet.reserve));
       for (const source of this.#sources(first, wantedPieces, round))
         if (!spared.has(source.holder) && this.#split(source, estimate, budgetSat, height)) return;
       return;

@@ -103,8 +103,13 @@ export class ReserveRule {
     if (!paysSingles(utxos, singlesSat)) return worthForFees(utxos, this.#feeratePerKw, 1);
     // The maximum number of inputs in a CPFP transaction depends on our channels' commitment formats. Look that limit
     // up only if we have more UTXOs than the strictest format allows. Usually we have fewer.
-    const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.#options.maxFeeInputs?.() : undefined;
-    return worthForFees(utxos, this.#feeratePerKw, maxInputs ?? MAX_FEE_INPUTS.anchors);
+    const maxInputs = utxos.length > MAX_FEE_INPUTS.zero_fee ? this.maxInputs() : MAX_FEE_INPUTS.anchors;
+    return worthForFees(utxos, this.#feeratePerKw, maxInputs);
+  }
+
+  /** Returns how many UTXOs count towards the reserve: as many as any of our channels' CPFP transactions may spend. */
+  maxInputs(): number {
+    return this.#options.maxFeeInputs?.() ?? MAX_FEE_INPUTS.anchors;
   }
 
   /** Returns the amount that the wallet can pay in fees after a sweep, counting the sweep's change. */

@@ -34,7 +34,7 @@ function supplyOf(utxos: Record<number, bigint>, sweeps: Sweep[] = [], confirmed
     ownChange: () =>
       all.filter(({ id }) => !sweeps.some(({ transaction }) => transaction.ins.some(({ hash }) => hash[0] === id))),
     balance: () => ({ confirmedSat }),
-    reserve: { enforcement: vi.fn(), utxos: () => [{ amountSat: confirmedSat }] },
+    reserve: { enforcement: vi.fn(), maxInputs: vi.fn(), utxos: () => [{ amountSat: confirmedSat }] },
     isBuiltOn: vi.fn(() => false),
     buildSplit: vi.fn(
       ({
@@ -106,13 +106,19 @@ describe('a transaction whose fee is too large to pay twice', () => {
 
 describe('a split of unconfirmed change', () => {
   it.each([
-    [667, 10, 167],
-    [4_000, 10, 250],
-    [667, 19, 25],
-  ])('for %i jobs, all but one with %i blocks left, has %i pieces', (count, blocks, pieces) => {
-    const others = Array<ChannelClaim>(count - 1).fill(urgent(2, 100_000n, blocks));
-    expect(supplyOf({ 99: 100_000_000n }).provide([urgent(1), ...others])).toMatchObject([{ pieces }]);
-  });
+    [400, 10, 140, 100],
+    [667, 10, 140, 140],
+    [667, 10, 12, 25],
+    [667, 19, 140, 25],
+  ])(
+    'for %i jobs with %i blocks left, if %i UTXOs count as reserve, has %i pieces',
+    (count, blocks, maxInputs, pieces) => {
+      const others = Array<ChannelClaim>(count - 1).fill(urgent(2, 100_000n, blocks));
+      const { wallet, provide } = supplyOf({ 99: 100_000_000n });
+      wallet.reserve.maxInputs.mockReturnValue(maxInputs);
+      expect(provide([urgent(1), ...others])).toMatchObject([{ pieces }]);
+    },
+  );
 
   it.each([
     [
