@@ -3,21 +3,26 @@ import { expect, it, onTestFinished } from 'vitest';
 import { Mesh } from '../../src/devnet/testing/simulated/mesh.ts';
 import { nodeApi } from '../../src/features/all/node.ts';
 
-async function withSlowBackend(delayMs: number) {
-  const mesh = await Mesh.create({ seed: 'slow backend', nodes: ['alice', 'bob'] });
+async function withSlowBackend(delayMs: number, zeroFee = false) {
+  const mesh = await Mesh.create({ seed: 'slow backend', nodes: ['alice', 'bob'], zeroFee });
   onTestFinished(() => mesh.end());
   const [alice, bob] = [mesh.named('alice'), mesh.named('bob')];
   await mesh.outcome(mesh.connect(alice, bob));
   const { chain, clock } = alice.node.options;
-  const broadcast = chain.broadcast.bind(chain);
-  chain.broadcast = (transaction) =>
-    new Promise<void>((resolve) => clock.setTimer(delayMs, resolve)).then(() => broadcast(transaction));
+  const [broadcast, submitPackage] = [chain.broadcast.bind(chain), chain.submitPackage.bind(chain)];
+  const pause = () => new Promise<void>((resolve) => clock.setTimer(delayMs, resolve));
+  chain.broadcast = (transaction) => pause().then(() => broadcast(transaction));
+  chain.submitPackage = (transactions) => pause().then(() => submitPackage(transactions));
   const inMempoolAfter = (call: Promise<unknown>) => mesh.outcome(call.then(() => mesh.chain.hasUnconfirmed));
   return { mesh, api: nodeApi(alice.node), nodeId: bob.nodeId, inMempoolAfter };
 }
 
-it.each([0n, 1_000n])('open with a push of %d msat and a force close return after the broadcast', async (pushMsat) => {
-  const { mesh, api, nodeId, inMempoolAfter } = await withSlowBackend(1_000);
+it.each([
+  ['dual-funded', 0n, false],
+  ['single-funded', 1_000n, false],
+  ['zero-fee', 0n, true],
+])('the open and the force close of a %s channel return after the broadcast', async (_, pushMsat, zeroFee) => {
+  const { mesh, api, nodeId, inMempoolAfter } = await withSlowBackend(1_000, zeroFee);
   expect(await inMempoolAfter(api.open({ nodeId, amountSat: 500_000n, pushMsat }))).toBe(true);
   await mesh.mine(6);
   await mesh.runFor(2_000);

@@ -29,6 +29,7 @@ import type { AlarmCode, AlarmDetails, Alarms } from '../../common/alarms/alarms
 import type { Logger } from '../../common/logging.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import { Tasks } from '../../common/runtime/tasks.ts';
+import { withResolvers } from '../../common/runtime/with-resolvers.ts';
 import type { ChannelManager } from '../channels/channel-manager.ts';
 import type { ChannelTest } from '../channels/channel-table.ts';
 import { isOnChain } from '../channels/channel-tests.ts';
@@ -164,6 +165,7 @@ export class OnchainResolver {
   #upstreamExpiries: UpstreamExpiries = () => undefined;
   #isWithheld: (commitment: Transaction) => boolean = () => false;
   #isScheduled = false;
+  #updated: Promise<void> = Promise.resolve();
   readonly #tasks: Tasks;
   /** A sequence number for mempool queries, so that a late response cannot override the response to a newer query. */
   #polls = 0;
@@ -191,13 +193,20 @@ export class OnchainResolver {
   update(): void {
     if (this.#isScheduled || this.#tasks.isStopped || !this.#options.isCurrent()) return;
     this.#isScheduled = true;
+    const { promise, resolve } = withResolvers<void>();
+    this.#updated = promise;
     this.#options.schedule(() => {
       this.#isScheduled = false;
-      if (this.#tasks.isStopped) return;
+      if (this.#tasks.isStopped) return resolve();
       const { channels } = this.#options;
       for (const channel of channels.hasFrozen ? channels.all() : channels.where(mayNeedAlarm)) this.#warn(channel);
-      void this.#poll();
+      resolve(this.#poll());
     });
+  }
+
+  /** Resolves when the sweeper has made the broadcasts of the latest `update`. */
+  updated(): Promise<void> {
+    return this.#updated;
   }
 
   stop(): void {
@@ -241,12 +250,13 @@ export class OnchainResolver {
       logger.warn({ err: error }, "the peers' commitments in the mempool could not be stored");
     }
     const request = this.#request(mempool);
-    void sweeper.update(request);
+    const swept = sweeper.update(request);
     this.#tasks.cancel('poll');
     const waiting = [...request.claims.map(({ claim }) => claim), ...request.bumps.map(({ bump }) => bump)];
     const hasOpenOffer = this.#closing().some(({ data }) => data.outputs.some(isOpenOffer));
     if (hasOpenOffer || waiting.some(({ deadline }) => deadline !== undefined))
       this.#tasks.after(POLL_INTERVAL_MS, () => this.update(), 'poll');
+    await swept;
   }
 
   #closing(): LiveChannel[] {

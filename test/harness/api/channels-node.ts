@@ -40,7 +40,8 @@ function nodeOf(bench: Bench): ApiNode {
         return done;
       },
     },
-    funding: { broadcast: async () => {} },
+    funding: { broadcast: async () => {}, submitted: async () => {} },
+    onchainResolver: { updated: async () => {} },
     wallet: bench.wallet,
     reserve: new FeeReserve({
       channels: bench.channels,

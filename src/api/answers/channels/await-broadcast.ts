@@ -5,6 +5,7 @@ import type { ApiNode } from '../../core-parts.ts';
 const PATIENCE_MS = 5_000;
 
 /** Waits until the chain backend has our transactions. A script may mine a block as soon as its call returns. */
-export async function awaitBroadcast({ funding, options }: ApiNode): Promise<void> {
-  await answerWithin(options.clock, PATIENCE_MS, funding.submitted());
+export async function awaitBroadcast({ funding, onchainResolver, options }: ApiNode): Promise<void> {
+  // A zero-fee commitment is broadcast by the sweeper, together with its CPFP transaction.
+  await answerWithin(options.clock, PATIENCE_MS, Promise.all([funding.submitted(), onchainResolver.updated()]));
 }
