@@ -352,7 +352,8 @@ class Libp2pNetwork implements Network {
     const given = address === undefined ? undefined : addressOf(peerId, address);
     if (given !== undefined) relays.noteDial(nodeId, given);
     reserved.dialled(nodeId, given && sourceOf(given));
-    const mayLookUp = (): boolean => handlers.isRedialled?.(nodeId) !== true || this.#lookups.take(nodeId);
+    const mayLookUp = (): boolean =>
+      handlers.isRedialled?.(nodeId) !== true || this.#lookups.take(nodeId, handlers.isSought?.(nodeId) === true);
     return dialPeer(node, peerId, { given, mayLookUp, lastRelay, signal, lookupTimeoutMs, clock: this.#clock });
   }
 

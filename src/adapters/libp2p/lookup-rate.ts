@@ -8,7 +8,7 @@ const MAX_PEERS = 100_000;
 
 /**
  * Limits the DHT lookups for offline peers that the node redials. Each such peer is dialled every minute, and a lookup
- * that finds nothing opens some twenty connections. A peer that comes back dials this node anyway.
+ * that finds nothing opens some twenty connections. A channel peer that comes back dials this node anyway.
  */
 export class LookupRate {
   readonly #ofPeer: RateLimiter;
@@ -16,12 +16,13 @@ export class LookupRate {
 
   constructor(clock: Clock) {
     this.#ofPeer = new RateLimiter(clock, LOOKUPS_PER_PEER, MAX_PEERS);
-    this.#ofAll = new RateLimiter(clock, LOOKUPS_OF_ALL, 1);
+    this.#ofAll = new RateLimiter(clock, LOOKUPS_OF_ALL, 2);
   }
 
-  take(nodeId: NodeId): boolean {
+  /** Peers with channels have their own share, which other peers cannot use up. */
+  take(nodeId: NodeId, hasChannel: boolean): boolean {
     if (!this.#ofPeer.take(nodeId)) return false;
-    if (this.#ofAll.take('all')) return true;
+    if (this.#ofAll.take(hasChannel ? 'channel peers' : 'others')) return true;
     this.#ofPeer.giveBack(nodeId, 1);
     return false;
   }

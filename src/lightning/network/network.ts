@@ -86,7 +86,7 @@ export interface NetworkHandlers {
   isKept(nodeId: NodeId): boolean;
   /** Whether the node wants a link with the peer. The network then makes one as soon as the peer's relay is back. */
   isSought?(nodeId: NodeId): boolean;
-  /** Whether the node dials the peer again and again while it is offline. The network then limits its lookups. */
+  /** Whether a dial to the peer is one of the node's endless retries. The network limits the lookups for those. */
   isRedialled?(nodeId: NodeId): boolean;
   /** Whether the node would accept a link that the network makes by itself, as it does with a bootstrap peer. */
   mayLink?(nodeId: NodeId): boolean;

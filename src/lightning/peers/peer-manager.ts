@@ -88,9 +88,8 @@ export class PeerManager {
     return peer !== undefined && peer.isWanted && !peer.info.isApart;
   }
 
-  /** Whether the peer has a channel, or the user has named it. Either makes this node reconnect by itself. */
   isRedialled(nodeId: NodeId): boolean {
-    return this.isWanted(nodeId) || this.#peers.get(nodeId)?.isNamed === true;
+    return this.#peers.get(nodeId)?.isRedialled === true;
   }
 
   /** Whether a new connection with the peer would stay. */

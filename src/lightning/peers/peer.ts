@@ -112,6 +112,11 @@ export class Peer {
     return this.#actor.getSnapshot().value.interest === 'wanted';
   }
 
+  /** The chart reconnects to this peer by itself, and no caller of `connect` waits for it. */
+  get isRedialled(): boolean {
+    return (this.isWanted || this.isNamed) && this.#callers.count === 0;
+  }
+
   /** Nothing needs this peer: it is neither connected nor wanted, and nobody waits for it. */
   get isIdle(): boolean {
     return this.#actor.getSnapshot().value.link === 'down' && !this.isWanted && this.#callers.count === 0;

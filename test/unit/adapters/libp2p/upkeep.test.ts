@@ -117,7 +117,7 @@ it('a pause of this process costs no connection, but a silent peer loses its own
 it('lookups of offline peers are limited for each peer and in total', () => {
   const rate = new LookupRate(new VirtualClock());
   const allowed = (idOf: (index: number) => string): number =>
-    Array.from({ length: 100 }).filter((_, index) => rate.take(idOf(index))).length;
+    Array.from({ length: 100 }).filter((_, index) => rate.take(idOf(index), true)).length;
   expect(allowed(() => 'one')).toBe(LOOKUPS_PER_PEER.burst);
   rate.connected('one');
   expect(allowed(() => 'one')).toBe(LOOKUPS_PER_PEER.burst);
