@@ -26,6 +26,12 @@ const MAX_WAITING_FOR_STRANGERS = 300_000;
 export const MAX_PROMPT_PEERS = 50;
 /** The limit on other nodes' messages in the batch. Peers find any further messages when they sync. */
 const MAX_BATCH = 10_000;
+/**
+ * The limit on updates of spent channels in the batch. Such an update tells a close from a splice. If hundreds of a hub's
+ * channels close at once, sending all updates to all peers would cost more than claiming the funds. A payer that misses
+ * one loses at most an attempt.
+ */
+export const MAX_SPENT_IN_BATCH = 20;
 
 /**
  * Gossip over Lightning links (BOLT 7): filters and queries in both directions, and news that are passed on in flushes.
@@ -124,9 +130,8 @@ export class LightningGossip {
   }
 
   async #flush(): Promise<void> {
-    // The chain tells every peer that a channel is closed. If a third of a hub's channels close, repeating that to each
-    // peer would cost more than claiming the funds.
-    const batch = this.#batch.splice(0).filter((news) => !news.isSpent());
+    let numSpent = 0;
+    const batch = this.#batch.splice(0).filter((news) => !news.isSpent() || ++numSpent <= MAX_SPENT_IN_BATCH);
     for (const partner of this.#prompt.values()) partner.flush();
     for (const [nodeId, partner] of [...this.#partners].filter(([each]) => !this.#prompt.has(each))) {
       if (batch.length > 0) await this.#turns.next();

@@ -40,6 +40,7 @@ function news(
     gossip: of(update(scid(block), from, to, { timestamp }), 'channel_update'),
     from: 'somebody',
     isFirst,
+    isSpent: () => false,
     introduction: () => ({
       announcement: of(announcement(scid(block), alice, bob, Uint8Array.from(features)), 'channel_announcement'),
       updates: updates.map((raw) => of(raw, 'channel_update')),

@@ -1,6 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { decodeMessage, encodeMessage } from '../../../../protocols/wire/messages.ts';
-import { LightningGossip, MAX_PROMPT_PEERS } from '../../../../src/adapters/bolt8/lightning-gossip.ts';
+import {
+  LightningGossip,
+  MAX_PROMPT_PEERS,
+  MAX_SPENT_IN_BATCH,
+} from '../../../../src/adapters/bolt8/lightning-gossip.ts';
 import type { BytePipe } from '../../../../src/adapters/tcp/byte-pipe.ts';
 import { FrameCodec } from '../../../../src/adapters/tcp/framing.ts';
 import { PeerLink } from '../../../../src/adapters/tcp/peer-link.ts';
@@ -230,12 +234,17 @@ it("sends a hub's own update at once to some peers and to the channel's peer, an
   expect(await numUpdatesWithin(defaultNetworkLimits.gossipFlushMs)).toBe(0);
 });
 
-it("does not repeat a closed channel's last update to all of a hub's peers", async () => {
-  for (let index = 1; index < MAX_PROMPT_PEERS + 10; index++) start(`peer ${index}`);
-  await tell(announcement(ourChannel, self, bob), self);
-  await tell(update(ourChannel, self, bob), self);
-  node.service.store.setSpent(ourChannel, 200);
+it("sends a hub's further peers only some updates of channels that close at once", async () => {
+  for (let index = 1; index <= MAX_PROMPT_PEERS; index++) start(`peer ${index}`);
+  const count = MAX_SPENT_IN_BATCH + 2;
+  for (let index = 0; index < count; index++) {
+    const closed = scid(50 + index);
+    node.chain.fund(closed, self, bob);
+    await tell(announcement(closed, self, bob), self);
+    await tell(update(closed, self, bob), self);
+    node.service.store.setSpent(closed, 200);
+  }
   const types = await toldAfter(defaultNetworkLimits.gossipFlushMs);
-  for (let round = 0; round < 2 * MAX_PROMPT_PEERS; round++) types.push(...(await toldAtOnce()));
-  expect(types.filter((type) => type === 'channel_update')).toHaveLength(MAX_PROMPT_PEERS);
+  for (let round = 0; round < 4 * MAX_PROMPT_PEERS; round++) types.push(...(await toldAtOnce()));
+  expect(types.filter((type) => type === 'channel_update')).toHaveLength(count * MAX_PROMPT_PEERS + MAX_SPENT_IN_BATCH);
 });

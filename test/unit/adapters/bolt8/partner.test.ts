@@ -72,6 +72,7 @@ const news = (gossip: Update): GossipNews => ({
   gossip,
   from: 'somebody',
   isFirst: false,
+  isSpent: () => false,
   introduction: () => undefined,
 });
 /** Updates of as many channels, of which only one is signed. */

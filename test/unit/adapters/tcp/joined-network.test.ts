@@ -131,6 +131,7 @@ it('what the mesh tells before Lightning runs, or after it has stopped, is judge
     gossip: decodeGossip(nodeAnnouncement(self)) as GossipOf<'node_announcement'>,
     from: peer,
     isFirst: false,
+    isSpent: () => false,
     introduction: () => undefined,
   });
   expect(verdicts).toEqual(['accept', 'accept', 'accept']);
