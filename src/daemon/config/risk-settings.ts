@@ -20,7 +20,9 @@ export const riskSettings = {
   // limit on fee exposure, which includes this one.
   maxDustExposureSat: amount(0n, 500_000n)
     .default(toSatFloor(defaultPolicy.maxDustHtlcExposureMsat))
-    .describe('Limit on dust HTLCs in flight in one channel, in sat. A force close turns them into mining fees'),
+    .describe(
+      'Limit on dust HTLCs in flight in one channel, in sat. A force close turns them into mining fees. A channel above the limit sends no further HTLCs',
+    ),
   maxPending: integer(1, 100_000)
     .default(100)
     .describe(

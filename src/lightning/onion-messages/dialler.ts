@@ -30,8 +30,7 @@ export class Dialler {
     const { peers } = this.#options;
     const refusal = (why: string): OnionMessageError =>
       new OnionMessageError('message_no_way', `no path for onion messages leads to ${nodeId}, and ${why}`, { nodeId });
-    if (peers.isApart(nodeId))
-      throw refusal('`runnel disconnect --stay` blocks a connection to it');
+    if (peers.isApart(nodeId)) throw refusal('`runnel disconnect --stay` blocks a connection to it');
     if (!this.#rate.take('all')) throw refusal('this node has made too many connections for messages just now');
     try {
       await peers.connect(nodeId);
