@@ -114,7 +114,7 @@ export interface DecodedChannels {
 }
 
 function decodeChannel(json: string, decoded: DecodedChannels): BackupChannel | undefined {
-  const channel = decoded.get(json) ?? backupChannel.safeParse(decodeJson(json)).data;
+  const channel = decoded.get(json) ?? (backupChannel.safeParse(decodeJson(json)).data as BackupChannel | undefined);
   if (channel !== undefined) decoded.set(json, channel);
   return channel;
 }

@@ -41,7 +41,7 @@ export class DialQueue {
       if (this.#running.delete(slot)) this.#next();
     };
     const wait = (left: number): void =>
-      left === 0 ? free() : this.#tasks.after(SLOT_MS / WAITS, () => wait(left - 1), slot);
+      left === 0 ? free() : void this.#tasks.after(SLOT_MS / WAITS, () => wait(left - 1), slot);
     this.#running.add(slot);
     wait(WAITS);
     void dial().then(free);
