@@ -234,8 +234,8 @@ export const channelsMethods = {
       channels: z.array(channelSummary),
       total: count
         .optional()
-        .meta({ description: 'With `limit`, `search` or `attention`: the number of channels that match' }),
-      numNeedingAttention: count.optional().meta({ description: 'How many of the `total` `attention` lists' }),
+        .meta({ description: 'With `limit`, `offset`, `search` or `attention`: the number of channels that match' }),
+      numNeedingAttention: count.optional().meta({ description: 'Number of matching channels that need attention' }),
     }),
     cli: { args: [], example: 'runnel channels' },
     example: { input: {}, output: { channels: [exampleSummary] } },

@@ -42,6 +42,7 @@ describe("a hub's list of channels", () => {
 
   it('comes in pages only on request', () => {
     expect(Object.keys(listChannels(node, {}))).toEqual(['channels']);
+    expect(listChannels(node, { offset: 99 })).toMatchObject({ channels: [], total: expect.any(Number) });
     expect(listChannels(node, { limit: 1, offset: 1 })).toMatchObject({
       channels: [{ nodeId: peers[1] }],
       total: 3,

@@ -35,7 +35,7 @@ export function listChannels(node: ApiNode, input: Input<'channels'>): Output<'c
       const [summary, codes] = [summaryOf(node, shown, here), alarms.get(shown.snapshot.data.channelIndex)];
       return codes === undefined ? summary : { ...summary, alarms: [...codes] };
     }),
-    ...((limit ?? attention ?? input.search) !== undefined && {
+    ...((limit ?? input.offset ?? attention ?? input.search) !== undefined && {
       total: listed.length,
       numNeedingAttention: urgent.length,
     }),
