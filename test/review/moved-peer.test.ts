@@ -1,10 +1,10 @@
+/** The limits on DHT lookups must not hide a peer that has moved. All sockets are on 127.0.0.1. */
 import { createHash } from 'node:crypto';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createLibp2pNetwork, type Libp2pNetworkOptions } from '../../src/adapters/libp2p/libp2p-network.ts';
 import { LOOKUPS_OF_ALL, LOOKUPS_PER_PEER } from '../../src/adapters/libp2p/lookup-rate.ts';
 import { openDatabase } from '../../src/adapters/sqlite/sqlite-database.ts';
 import { Dialer } from '../../src/adapters/tcp/dialer.ts';
-/** The limits on DHT lookups must not hide a peer that has moved. All sockets are on 127.0.0.1. */
 import { withResolvers } from '../../src/common/runtime/with-resolvers.ts';
 import { VirtualClock } from '../../src/devnet/testing/virtual-clock.ts';
 import type { Network, NetworkHandlers } from '../../src/lightning/network/network.ts';

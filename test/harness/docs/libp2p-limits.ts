@@ -11,8 +11,8 @@ const SOURCES: readonly Source[] = [
     'connection-manager/constants connection-manager/constants.defaults connection-monitor registrar address-manager/index',
     {
       'MAX_CONNECTIONS|INBOUND_CONNECTION_THRESHOLD|MAX_INCOMING':
-        'Off, since they would refuse channel peers. The `connections` settings apply.',
-      'PARALLEL_DIALS|DIAL_QUEUE': 'Off, so that no channel peer waits behind the DHT.',
+        'No limit, since they would refuse channel peers. The `connections` settings apply.',
+      'PARALLEL_DIALS|DIAL_QUEUE': 'No limit, so that no channel peer waits behind the DHT.',
       DIAL_TIMEOUT: '30 s, or 90 s with Tor.',
       UPGRADE_TIMEOUT: '15 s, or 30 s with Tor.',
       RECONNECTS: 'Unused. The peer statechart reconnects.',
@@ -24,7 +24,7 @@ const SOURCES: readonly Source[] = [
     '@libp2p/peer-store',
     'constants',
     {
-      _AGE: 'Off, since they hide connected peers. Records of peers that are neither connected nor DHT contacts expire after 3 hours, or beyond 2,000.',
+      _AGE: 'Disabled, since they also expire connected peers. Runnel keeps at most 2,000 records of peers that are neither connected nor DHT contacts, for 3 hours each.',
     },
   ],
   [
@@ -44,11 +44,10 @@ const SOURCES: readonly Source[] = [
     '@libp2p/gossipsub',
     'constants message/decodeRpc score/peer-score-params score/peer-score-thresholds',
     {
-      GossipFactor:
-        'At most 16 peers. A node with more than 64 peers also stops sending its own messages to all of them.',
+      GossipFactor: 'IHAVE messages go to at most 16 peers. With over 64 peers, flood publishing is off.',
       'SeenTTL|TimeCache': 'Also limited to 50,000 messages.',
       'History(Length|Gossip)': 'Unchanged. After these heartbeats, only a sync recovers a missed message.',
-      retainScore: '60 s, since past visitors count against their host.',
+      retainScore: '60 s, since disconnected peers still count towards the IP colocation penalty.',
       ColocationFactorThreshold: '64, and no limit for private addresses.',
       behaviourPenaltyThreshold: '6.',
       'timeInMeshCap|firstMessageDeliveriesCap': '100.',
@@ -63,7 +62,7 @@ const SOURCES: readonly Source[] = [
       STORE_SIZE: '`relay.max_reservations`.',
       RESERVATION_TTL: '1 hour.',
       REFRESH_: 'A reservation is renewed every 30 s.',
-      '(DURATION|DATA)_LIMIT': 'Off, since they would interrupt channels.',
+      '(DURATION|DATA)_LIMIT': 'No limit, since they would interrupt channels.',
       HOP_TIMEOUT: '15 s.',
       COMPLETION: '10 s.',
       MAX_CONNECTIONS: '`relay.max_circuits_per_peer`.',
