@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, findApi, type Client } from '../../../src/sdk/client/client.ts';
 import type { Contender, Seat } from '../payments/nodes/member.ts';
+import { untilAccepted } from '../payments/nodes/runnel.ts';
 import type { Peer } from './peer.ts';
 import type { Reading } from './probe.ts';
 import { CHANNEL_SAT, PUSH_MSAT, Site, until, untilAll } from './site.ts';
@@ -34,7 +35,7 @@ export class Hub extends Site {
 
   async open(peers: readonly Peer[]): Promise<void> {
     const channels = peers.map(({ id }) => ({ nodeId: id, amountSat: CHANNEL_SAT }));
-    await this.api.openmany({ channels, pushMsat: PUSH_MSAT });
+    await untilAccepted(() => this.api.openmany({ channels, pushMsat: PUSH_MSAT }));
   }
 
   /** Restarts the daemon, and returns its whole cost until every peer is back and has the reply to its gossip query. */
@@ -72,7 +73,7 @@ export class Hub extends Site {
 
   /** Gives `use` a function that waits until the hub has processed the chain's tip. Polling would cost the hub time. */
   async withBlocks<Result>(use: (atTip: () => Promise<void>) => Promise<Result>): Promise<Result> {
-    const events = (await this.api.events(['block']))[Symbol.asyncIterator]();
+    const events = (await untilAccepted(() => this.api.events(['block'])))[Symbol.asyncIterator]();
     try {
       return await use(async () => {
         const height = await this.chain.height();

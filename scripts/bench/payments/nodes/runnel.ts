@@ -35,6 +35,19 @@ export async function runnelIn(checkout: string, title: string): Promise<Contend
   };
 }
 
+/**
+ * Repeats a call that the node refused because the request arrived too slowly. That happens while this process is
+ * overloaded, and the node has not carried out such a call.
+ */
+export async function untilAccepted<Result>(call: () => Promise<Result>): Promise<Result> {
+  try {
+    return await call();
+  } catch (error) {
+    if ((error as { code?: unknown }).code !== 'request_timeout') throw error;
+    return untilAccepted(call);
+  }
+}
+
 async function start(program: string, library: typeof ClientModule, seat: Seat, meshPort: number): Promise<Member> {
   const { createClient, findApi } = library;
   const { name, dataDir, chain, maxHtlcs, proxyFor } = seat;
@@ -58,12 +71,13 @@ async function start(program: string, library: typeof ClientModule, seat: Seat, 
   await waitUntil(`${name} takes peers`, START_TIMEOUT_MS, async () => {
     guard.assertRunning();
     const api = findApi(dataDir);
-    return api !== undefined && (await createClient(api).getinfo()).addresses.length > 0 ? undefined : 'not yet';
+    const info = api && (await untilAccepted(() => createClient(api).getinfo()));
+    return info !== undefined && info.addresses.length > 0 ? undefined : 'not yet';
   });
   const api = findApi(dataDir);
   if (api === undefined) throw guard.failure();
   const client = createClient(api);
-  const { nodeId: id, version } = await client.getinfo();
+  const { nodeId: id, version } = await untilAccepted(() => client.getinfo());
   return {
     name,
     id,
@@ -73,7 +87,7 @@ async function start(program: string, library: typeof ClientModule, seat: Seat, 
     meshAddress,
     client,
     process: { pid: childrenOf(guard.pid)[0] },
-    till: await runnelTill({ client }),
+    till: await untilAccepted(() => runnelTill({ client })),
     blockHeight: async () => (await client.getinfo()).blockHeight,
     newAddress: async () => (await client.newaddress()).address,
     onchain: async () => (await client.balance()).onchain,
