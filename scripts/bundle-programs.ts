@@ -14,6 +14,7 @@ import { leftOut } from './bundling/left-out.ts';
 import { licences } from './bundling/licences.ts';
 import { inAscii } from './bundling/one-byte.ts';
 import { oneCopy } from './bundling/one-copy.ts';
+import { withZodNamespace } from './bundling/zod-namespace.ts';
 
 const DIST = resolve('dist');
 const OUT = join(DIST, 'programs');
@@ -38,9 +39,6 @@ const ONCE_A_PROCESS = ['vitest'];
 const COMMON_JS_ON_DEMAND = ['socks', 'yaml'];
 /** Only the build lays out charts, so an installed package has no ELK. */
 const BUILD_ONLY = ['elkjs'];
-
-/** esbuild keeps all of the object `z`, with the messages of sixty languages, but only the used parts of a namespace. */
-const withZodNamespace = (code: string): string => code.replace("import { z } from 'zod'", "import * as z from 'zod'");
 
 /** Gives each module the URL that it has in `dist`, since it finds pages and workers from there. */
 const ownUrls: Plugin = {

@@ -1,5 +1,5 @@
 /** Bundles a module into one classic script. A page that is opened from disk can start no worker that is a module. */
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { basename, resolve } from 'node:path';
 import { build, type Metafile, type Plugin } from 'esbuild';
@@ -7,6 +7,7 @@ import { packageVersion } from '../../src/adapters/process/version.ts';
 import { API_METHODS, apiMethodsModule } from './api-methods.ts';
 import { BITCORE_BUILTINS, bitcoreInterpreter } from './bitcore-interpreter.ts';
 import { inlineWasm } from './inline-wasm.ts';
+import { withZodNamespace } from './zod-namespace.ts';
 
 export interface BrowserBundle {
   readonly script: string;
@@ -36,12 +37,12 @@ const apiMethods: Plugin = {
   },
 };
 
-/** esbuild cannot tell that nothing uses `z.locales`, whose translations are more than half of zod. */
-const englishZod: Plugin = {
-  name: 'english-zod',
+const usedZod: Plugin = {
+  name: 'used-zod',
   setup(bundler) {
-    bundler.onLoad({ filter: /zod.v4.locales.index\.js$/ }, () => ({
-      contents: `export { default as en } from './en.js';`,
+    bundler.onLoad({ filter: /\.ts$/, namespace: 'file' }, ({ path }) => ({
+      contents: withZodNamespace(readFileSync(path, 'utf8')),
+      loader: 'ts',
     }));
   },
 };
@@ -64,7 +65,7 @@ export async function browserBundle(entry: string, globalName?: string): Promise
     external: ['node:*'],
     inject: [BITCORE_BUILTINS],
     define: { RUNNEL_VERSION: JSON.stringify(packageVersion()), 'import.meta.url': 'location.href' },
-    plugins: [browserVariants, apiMethods, inlineWasm, englishZod, bitcoreInterpreter],
+    plugins: [browserVariants, apiMethods, inlineWasm, usedZod, bitcoreInterpreter],
     metafile: true,
     logLevel: 'warning',
   });
