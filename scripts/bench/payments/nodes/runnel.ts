@@ -39,12 +39,12 @@ export async function runnelIn(checkout: string, title: string): Promise<Contend
  * Repeats a call that the node refused because the request arrived too slowly. That happens while this process is
  * overloaded, and the node has not carried out such a call.
  */
-export async function untilAccepted<Result>(call: () => Promise<Result>): Promise<Result> {
+export async function untilAccepted<Result>(call: () => Promise<Result>, attempts = 5): Promise<Result> {
   try {
     return await call();
   } catch (error) {
-    if ((error as { code?: unknown }).code !== 'request_timeout') throw error;
-    return untilAccepted(call);
+    if ((error as { code?: unknown }).code !== 'request_timeout' || attempts === 1) throw error;
+    return untilAccepted(call, attempts - 1);
   }
 }
 
