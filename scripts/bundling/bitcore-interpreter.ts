@@ -3,9 +3,10 @@ import type { Plugin } from 'esbuild';
 
 export const BITCORE_BUILTINS = resolve('src/adapters/bitcore/builtins.browser.ts');
 
+/** The bundled files of bitcore-lib call only these, and `sortBy` to build a multisig script, which Runnel never does. */
 const LODASH_FUNCTIONS = ['each', 'extend', 'isFunction', 'isNumber', 'isObject', 'isString', 'isUndefined'];
 
-/** The keys are what bitcore-lib and its users import, and the values what they get in a browser. */
+/** The keys are what bitcore-lib and its users import, and the values what they get in a bundle. */
 const MODULES: Partial<Record<string, string>> = {
   'bitcore-lib': `module.exports = {
     Script: require('bitcore-lib/lib/script'),
