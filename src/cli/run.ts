@@ -1,4 +1,3 @@
-/** Runs a verb against a node and prints the answer. */
 import { z } from 'zod';
 import { ApiError } from '../api/errors.ts';
 import type { VerbSpec } from '../api/method.ts';
@@ -14,6 +13,8 @@ import { readNamedFile, writeNamedFile } from './files.ts';
 import { createProgress } from './follow.ts';
 import type { Surroundings } from './main.ts';
 import { feeShare } from './render/wallet.ts';
+/** Runs a verb against a node and prints the answer. */
+import { warningOfSkippedRows } from './skipped-rows.ts';
 import { spendingOnce } from './spend-once.ts';
 import { commandOf, render } from './topics.ts';
 import type { VerbCall } from './verbs.ts';
@@ -38,7 +39,7 @@ export async function runVerb(asked: VerbCall, settings: Settings): Promise<void
     json: asJson,
     verbose,
     surroundings,
-    client: spendingOnce(createClient(await settings.findNode())),
+    client: spendingOnce(warningOfSkippedRows(createClient(await settings.findNode()), (text) => call.note(text))),
     progress: createProgress(asJson ? undefined : surroundings.terminal),
     note: (text) => (asJson ? undefined : surroundings.err(text)),
     warned(output) {

@@ -44,6 +44,7 @@ import { networkLimitsOf } from './config/connection-settings.ts';
 import { logCrypto } from './crypto-notice.ts';
 import { DATABASE_FILE, towerFlagOf } from './data-files.ts';
 import { dialableOf, discoveryOf } from './discovery.ts';
+import { ROW_CHECKS } from './doctor/row-checks.ts';
 import { loggedEvents } from './event-log.ts';
 import type { RunningNode, StartNode } from './facade.ts';
 import { loadSigner } from './load-signer.ts';
@@ -204,7 +205,12 @@ async function startWith(
     // A working copy is checked by its folder, also while this machine does not lead.
     if (lent === undefined)
       release.push(
-        checkInBackground(database, (message) => started.alarms.raise('storage_damaged', 'node', { message })),
+        checkInBackground(
+          database,
+          (message) => started.alarms.raise('storage_damaged', 'node', { message }),
+          systemClock,
+          ROW_CHECKS,
+        ),
       );
     const beside = config.tower.enabled
       ? (await import('./open-tower.ts')).openTower(config, {

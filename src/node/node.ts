@@ -1,6 +1,7 @@
 import { hexOf } from '../../protocols/hex.ts';
 import type { NodeOptions, StreamRows } from '../api/core-parts.ts';
 import { TokenStore } from '../api/tokens/token-store.ts';
+import { DamagedRowsAlarm } from '../common/alarms/damaged-rows-alarm.ts';
 import { joined } from '../common/joined.ts';
 import { Dispatcher } from '../common/runtime/dispatcher.ts';
 import { Gate } from '../common/runtime/gate.ts';
@@ -57,6 +58,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const options = gatedOptions({ ...given, ...terms }, gate, (transaction) =>
     parts.unverifiedChannels.withholds(transaction),
   );
+  const damagedRows = new DamagedRowsAlarm(options.database, options.logger);
   const tasks = new Tasks(options.clock);
   const nodeId = hexOf(options.signer.node.nodeId);
   const dispatcher = new Dispatcher({ database: options.database, schedule: options.schedule });
@@ -65,6 +67,7 @@ export function* buildNode(given: NodeOptions, features: Readonly<Record<string,
   const rows: StreamRows = loadStreams(options, (outpoint) => chain.sweeper.status(outpoint)?.feeSat);
   const accepted = (): AcceptedHtlc[] => payments.acceptedHtlcs();
   const chain = createChain(options, { ...channels, ...rows, dispatcher, moneyFeed, slots, accepted }, tasks.signal);
+  damagedRows.start(chain.alarms);
   const risk: RiskAccount = new RiskAccount(options, {
     ...channels,
     ...chain,

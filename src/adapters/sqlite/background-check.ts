@@ -1,3 +1,8 @@
+import { readFileSync, writeFileSync } from 'node:fs';
+import { deserialize, serialize } from 'node:v8';
+import { systemClock, type Clock } from '../../common/runtime/clock.ts';
+import { Tasks } from '../../common/runtime/tasks.ts';
+import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
 /**
  * Checks a large database for damage. The check reads every row, and verifies that the row appears in the indexes of
  * its table.
@@ -6,11 +11,7 @@
  * - They hold one read transaction open for minutes, during which the write-ahead log keeps growing.
  * - They would have to start over whenever the node restarts.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { deserialize, serialize } from 'node:v8';
-import { systemClock, type Clock } from '../../common/runtime/clock.ts';
-import { Tasks } from '../../common/runtime/tasks.ts';
-import { StorageError, type Database, type SqlValue } from '../../common/storage/database.ts';
+import { type AnyRowReader } from '../../common/storage/row-reader.ts';
 import { isSmall, noteDamage, progressPathOf } from './start-check.ts';
 
 /**
@@ -36,16 +37,20 @@ interface Progress {
   readonly table?: string;
   readonly after?: readonly SqlValue[];
   readonly endedAtMs?: number;
+  /** The number of rows that the last step has checked. */
+  readonly rows?: number;
 }
 
 /**
  * Starts checking the database in the background, and returns a function that stops the check. Every message passed to
- * `onDamage` describes all the damage found so far.
+ * `onDamage` describes all the damage found so far. The `readers` also decode the rows of their tables, and report
+ * damaged ones to `onDamagedRow`.
  */
 export function checkInBackground(
   database: Database,
   onDamage: (message: string) => void,
   clock: Clock = systemClock,
+  readers: readonly AnyRowReader[] = [],
 ): () => void {
   const { path } = database;
   const tasks = new Tasks(clock);
@@ -58,7 +63,7 @@ export function checkInBackground(
   async function check(): Promise<void> {
     if (Math.abs(clock.now() - (progress.endedAtMs ?? -Infinity)) < REST_MS || isSmall(database)) return;
     let [sliceAtMs, savedAtMs] = [performance.now(), clock.now()];
-    for (progress of checkTables(database, progress, found)) {
+    for (progress of checkTables(database, progress, found, { readers })) {
       const tookMs = performance.now() - sliceAtMs;
       if (tookMs < SLICE_MS) continue;
       if (Math.abs(clock.now() - savedAtMs) >= SAVE_INTERVAL_MS) {
@@ -84,19 +89,27 @@ export function checkInBackground(
  * Checks the tables for damage, resuming at the position `from`. This generator yields its current position every few
  * rows, and keeps no transaction open while it is suspended.
  */
-export function* checkTables(database: Database, from: Progress, found: (what: string) => void): Generator<Progress> {
+export function* checkTables(
+  database: Database,
+  from: Progress,
+  found: (what: string) => void,
+  { readers = [], withIndexes = true }: { readers?: readonly AnyRowReader[]; withIndexes?: boolean } = {},
+): Generator<Progress> {
   const tables = namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY rowid");
   for (const table of tables.slice(Math.max(0, tables.indexOf(from.table ?? '')))) {
     let after = (table === from.table && from.after) || [];
-    let read = readerOf(database, table, true);
+    const key = keyOf(database, table);
+    const own = readers.filter((reader) => reader.table === table);
+    let read = readerOf(database, table, key, withIndexes);
     for (let last = read(after); last?.length !== 0; last = read(after)) {
       if (last === undefined) {
-        read = readerOf(database, table, false);
+        read = readerOf(database, table, key, false);
         last = read(after);
         found(last === undefined ? `the table ${table}` : `an index of ${table}`);
         if (last === undefined || last.length === 0) break;
       }
-      yield { table, after: (after = last) };
+      const rows = decodeRows(database, table, own, key, after);
+      yield { table, after: (after = last), rows };
     }
   }
 }
@@ -112,27 +125,60 @@ const namesOf = (database: Database, sql: string, ...parameters: string[]): stri
  */
 type Reader = (after: readonly SqlValue[]) => SqlValue[] | undefined;
 
-function readerOf(database: Database, table: string, withIndexes: boolean): Reader {
-  const columns = (rest: string): string[] =>
-    namesOf(database, `SELECT '"' || name || '"' AS name FROM pragma_table_info(?) ${rest}`, table);
-  const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
-  const key = hasRowid ? ['_rowid_'] : columns('WHERE pk > 0 ORDER BY pk');
+/** The columns that order the rows of a table. */
+interface Key {
+  readonly columns: readonly string[];
+  /** A flipped bit can make a text invalid UTF-8. We read a text as bytes, or we would never get past its row. */
+  readonly isText: readonly boolean[];
+}
+
+function keyOf(database: Database, table: string): Key {
+  if (database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined)
+    return { columns: ['_rowid_'], isText: [false] };
+  const sql = 'SELECT name, type FROM pragma_table_info(?) WHERE pk > 0 ORDER BY pk';
+  const rows = database.all<{ name: string; type: string }>(sql, table);
+  return { columns: rows.map(({ name }) => `"${name}"`), isText: rows.map(({ type }) => type === 'TEXT') };
+}
+
+/** Returns the SQL condition for the rows after the key `after`. */
+const following = ({ columns, isText }: Key, after: readonly SqlValue[]): string =>
+  after.length === 0 ? '1' : `(${columns.join()}) > (${isText.map((text) => (text ? 'CAST(? AS TEXT)' : '?')).join()})`;
+
+/** Passes the batch of rows after the key `after` to each reader, and returns the size of the batch. */
+function decodeRows(
+  database: Database,
+  table: string,
+  readers: readonly AnyRowReader[],
+  key: Key,
+  after: readonly SqlValue[],
+): number {
+  const batch = `FROM "${table}" WHERE ${following(key, after)} ORDER BY ${key.columns.join()} LIMIT ${ROWS_AT_ONCE}`;
+  // One read transaction keeps a row consistent with the rows that belong to it, while another process writes.
+  return database.reading(() => {
+    for (const reader of readers) reader.all(database, database.all(`SELECT ${reader.columns} ${batch}`, ...after));
+    return database.all(`SELECT 1 ${batch}`, ...after).length;
+  });
+}
+
+function readerOf(database: Database, table: string, key: Key, withIndexes: boolean): Reader {
+  const columns = namesOf(database, `SELECT '"' || name || '"' AS name FROM pragma_table_info(?)`, table);
+  const keys = key.columns.map((column, index) => (key.isText[index] === true ? `CAST(${column} AS BLOB)` : column));
   const conditions = [
     // Comparing a column with itself forces SQLite to read every page on which the value is stored.
-    ...columns('').map((column) => `${column} IS ${column}`),
-    ...(withIndexes ? indexConditions(database, table, key) : []),
+    ...columns.map((column) => `${column} IS ${column}`),
+    ...(withIndexes ? indexConditions(database, table, key.columns) : []),
   ];
   return (after) => {
-    const follows = after.length === 0 ? '1' : `(${key.join()}) > (${key.map(() => '?').join()})`;
+    const follows = following(key, after);
     // We give each key column an alias that ends in `_sat`, because that suffix makes `Database` return integers as
     // signed bigints. The keys are not really amounts.
     //
     // The `follows` condition requires a row's key to be greater than `after`. The WHERE clause already contains this
     // condition, but a damaged B-tree may return rows out of order, so `is_sound` checks the condition again for each
     // row.
-    const sql = `SELECT ${key.map((column, index) => `${column} AS c${index}_sat`).join()},
+    const sql = `SELECT ${keys.map((column, index) => `${column} AS c${index}_sat`).join()},
         ${[follows, ...conditions].join(' AND ')} AS is_sound
-      FROM "${table}" a WHERE ${follows} ORDER BY ${key.join()} LIMIT ${ROWS_AT_ONCE}`;
+      FROM "${table}" a WHERE ${follows} ORDER BY ${key.columns.join()} LIMIT ${ROWS_AT_ONCE}`;
     try {
       const rows = database.all<Record<string, SqlValue>>(sql, ...after, ...after);
       return rows.every((row) => row.is_sound === 1) ? Object.values(rows.at(-1) ?? {}).slice(0, -1) : undefined;

@@ -25,9 +25,16 @@ export function feedApi(node: ApiNode): Pick<NodeApi, 'feed'> {
         if (page.next >= moneyFeed.endFor(filter)) await nextEntry(node, deadlineMs, hangup);
         page = await moneyFeed.after(page.next, filter, limit);
       }
+      const events = eventsOf(page.entries);
+      // A reader may take a short page for the end of the feed, so we make up for the damaged entries.
+      for (let wanted = limit; page.entries.length === wanted && events.length < limit;) {
+        wanted = limit - events.length;
+        page = await moneyFeed.after(page.next, filter, wanted);
+        events.push(...eventsOf(page.entries));
+      }
       // The token may have been revoked while the call waited.
       if (caller !== undefined) tokens.valid(caller.id);
-      return { events: eventsOf(page.entries), next: page.next };
+      return { events, next: page.next };
     },
   };
 }

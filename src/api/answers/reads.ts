@@ -17,7 +17,7 @@ export interface NodeNames {
 /** The node's channels, both live ones and those that are over. */
 export interface OwnChannels {
   readonly channels: Pick<ChannelManager, 'all' | 'get' | 'isFrozen'>;
-  readonly channelStore: Pick<ChannelStore, 'indexes' | 'load' | 'journal' | 'journalHead'>;
+  readonly channelStore: Pick<ChannelStore, 'indexes' | 'loadIfSound' | 'journal' | 'journalHead'>;
 }
 
 /** These parts know the progress and cost of each channel's on-chain resolution. */

@@ -22,7 +22,7 @@ import { channelState } from './channel-state.ts';
 import { channelDetail, channelSummary, journalEntry, localPolicy } from './channel-types.ts';
 import { ADDRESS, BOB, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID, SECRET } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
-import { channelFilters } from './lists.ts';
+import { channelFilters, skippedRows } from './lists.ts';
 import { openingOptions, unsignedWarning } from './openings.ts';
 import { dualFunding } from './pending-types.ts';
 
@@ -232,6 +232,7 @@ export const channelsMethods = {
     }),
     output: z.object({
       channels: z.array(channelSummary),
+      ...skippedRows,
       total: count
         .optional()
         .meta({ description: 'With `limit`, `offset`, `search` or `attention`: the number of channels that match' }),
@@ -270,6 +271,7 @@ export const channelsMethods = {
       channelId,
       first: count.meta({ description: 'Number of the oldest entry that is still in the journal' }),
       total: count.meta({ description: 'Number of entries ever written' }),
+      ...skippedRows,
       entries: z.array(journalEntry),
     }),
     cli: { args: ['channel'], example: `runnel journal ${SCID} --from 10 --limit 20` },

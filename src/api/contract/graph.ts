@@ -1,10 +1,11 @@
-/** Shows the nodes and channels of the network, as learned from gossip. */
 import { z } from 'zod';
 import { hex, nodeId, nodeRef, sat, shortChannelId, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { policy } from './channel-types.ts';
 import { ALICE, BOB, SCID } from './examples.ts';
+/** Shows the nodes and channels of the network, as learned from gossip. */
+import { skippedRows } from './lists.ts';
 
 const announcedPolicy = policy.extend(withIso({ updatedAt: unixSeconds })).meta({ id: 'AnnouncedPolicy' });
 
@@ -62,7 +63,7 @@ export const graphMethods = {
         .optional()
         .meta({ description: 'Only this node, its channels and its neighbours (default: the whole network)' }),
     }),
-    output: z.object({ nodes: z.array(graphNode), channels: z.array(graphChannel) }),
+    output: z.object({ nodes: z.array(graphNode), channels: z.array(graphChannel), ...skippedRows }),
     cli: { args: ['nodeId'], example: 'runnel graph' },
     example: {
       input: {},

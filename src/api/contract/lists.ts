@@ -29,8 +29,17 @@ export const paidWithin = {
   paidUntil: until.optional().meta({ description: 'Only entries that were paid at this time or earlier' }),
 };
 
+/** A list or a total declares this field, and `withSkippedRows` fills it. */
+export const skippedRows = {
+  skippedRows: z
+    .array(z.string())
+    .optional()
+    .meta({ description: 'Damaged database rows that this response lacks (at most 100); absent if there are none' }),
+};
+
 /** The end of a page. */
 export const pageEnd = {
+  ...skippedRows,
   next: cursor.optional().meta({ description: '`cursor` of the next page; absent on the last page' }),
 };
 

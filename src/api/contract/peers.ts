@@ -1,9 +1,10 @@
-/** Methods that list peers, connect to them and disconnect from them. */
 import { z } from 'zod';
 import { count, hex, nodeId, nodeRef, peerAddress, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB } from './examples.ts';
+/** Methods that list peers, connect to them and disconnect from them. */
+import { skippedRows } from './lists.ts';
 
 const peer = z
   .object({
@@ -88,7 +89,7 @@ export const peersMethods = {
     http: { method: 'GET', path: '/v1/peers' },
     needs: ['read'],
     input: z.strictObject({}),
-    output: z.object({ peers: z.array(peer) }),
+    output: z.object({ peers: z.array(peer), ...skippedRows }),
     cli: { args: [], example: 'runnel peers' },
     example: {
       input: {},

@@ -18,7 +18,7 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB, HASH } from './examples.ts';
-import { paging } from './lists.ts';
+import { paging, skippedRows } from './lists.ts';
 import { exampleRoute, failure, learnt, limitFlags, limitsOfPayment, route, tokenId } from './payments.ts';
 
 export const probeStatus = z.enum(['inFlight', 'arrived', 'failed']).meta({
@@ -156,7 +156,7 @@ export const probesMethods = {
       status: probeStatus.optional().meta({ description: 'Only probes with this status' }),
       ...paging,
     }),
-    output: z.object({ total: count, probes: z.array(probe) }),
+    output: z.object({ total: count, probes: z.array(probe), ...skippedRows }),
     cli: { args: ['paymentHash'], example: 'runnel probes --status failed' },
     example: { input: { status: 'arrived' }, output: { total: 1, probes: [exampleProbe] } },
   }),

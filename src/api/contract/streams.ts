@@ -1,4 +1,3 @@
-/** Methods for stream channels: one-way channels in which each payment is one signature. */
 import { z } from 'zod';
 import { MAX_STREAM_TEXT_BYTES } from '../../../protocols/stream/text-limit.ts';
 import {
@@ -19,6 +18,8 @@ import {
 import { withIso } from '../iso-times.ts';
 import { method, methodForPrograms } from '../method.ts';
 import { BOB, FUNDING_TXID, OUTPOINT } from './examples.ts';
+/** Methods for stream channels: one-way channels in which each payment is one signature. */
+import { skippedRows } from './lists.ts';
 import { dayLimits } from './purchase-terms.ts';
 import { shop } from './purchases.ts';
 
@@ -116,7 +117,7 @@ export const streamsMethods = {
     input: z.strictObject({
       all: z.boolean().optional().meta({ description: 'Include closed stream channels' }),
     }),
-    output: z.object({ streams: z.array(stream) }),
+    output: z.object({ streams: z.array(stream), ...skippedRows }),
     cli: { args: [], example: 'runnel streams' },
     example: { input: {}, output: { streams: [exampleStream] } },
   }),

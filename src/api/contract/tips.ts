@@ -1,9 +1,10 @@
-/** Methods that tip several payees at once, as podcast players do. */
 import { z } from 'zod';
 import { count, msat, nodeId, nodeRef, u32, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { ALICE, BOB } from './examples.ts';
+/** Methods that tip several payees at once, as podcast players do. */
+import { skippedRows } from './lists.ts';
 
 const text = (max: number, description: string) =>
   z
@@ -35,7 +36,10 @@ const waiting = z
   })
   .meta({ id: 'Tip' });
 
-const output = z.object({ tips: z.array(waiting).meta({ description: 'Tips that are queued or in flight' }) });
+const output = z.object({
+  tips: z.array(waiting).meta({ description: 'Tips that are queued or in flight' }),
+  ...skippedRows,
+});
 const exampleTip = {
   nodeId: ALICE,
   owedMsat: '95000',

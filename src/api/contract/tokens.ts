@@ -1,10 +1,11 @@
-/** Methods that make, list and revoke restricted tokens. */
 import { z } from 'zod';
 import { periodsMs, type Period } from '../../lightning/payments/budgets/budget.ts';
 import { count, hash32, integer, msat, sat, unixSeconds } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { rights } from '../rights.ts';
+/** Methods that make, list and revoke restricted tokens. */
+import { skippedRows } from './lists.ts';
 import { topic } from './mail-fields.ts';
 
 export const period = z.enum(Object.keys(periodsMs) as [Period, ...Period[]]);
@@ -118,7 +119,7 @@ export const tokensMethods = {
     http: { method: 'GET', path: '/v1/tokens' },
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ tokens: z.array(token) }),
+    output: z.object({ tokens: z.array(token), ...skippedRows }),
     cli: { args: [], verb: 'token list', example: 'runnel token list' },
     example: { input: {}, output: { tokens: [exampleToken] } },
   }),

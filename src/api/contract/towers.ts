@@ -1,9 +1,10 @@
-/** Methods by which a node uses watchtowers. `tower.ts` has those of a tower itself. */
 import { z } from 'zod';
 import { blockHeight, count, sat, unixMs } from '../fields.ts';
 import { withIso } from '../iso-times.ts';
 import { method } from '../method.ts';
 import { BOB } from './examples.ts';
+/** Methods by which a node uses watchtowers. `tower.ts` has those of a tower itself. */
+import { skippedRows } from './lists.ts';
 
 /** The names `.` and `..` would change the path of a request. */
 export const towerName = z
@@ -112,7 +113,7 @@ export const towersMethods = {
     // The address of a tower is a ticket to it.
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ towers: z.array(tower), cover }),
+    output: z.object({ towers: z.array(tower), cover, ...skippedRows }),
     cli: { args: [], example: 'runnel towers' },
     example: { input: {}, output: { towers: [exampleTower], cover: exampleCover } },
   }),

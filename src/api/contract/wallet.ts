@@ -22,7 +22,7 @@ import { method } from '../method.ts';
 import { ADDRESS, CHANNEL, FUNDING_TXID, HASH, OUTPOINT, SCID } from './examples.ts';
 import { keyFlag, spendingKey } from './idempotency.ts';
 import { label } from './labels.ts';
-import { history, pageEnd } from './lists.ts';
+import { history, pageEnd, skippedRows } from './lists.ts';
 import { risk } from './risk.ts';
 
 export const onchainBalance = z.object({
@@ -160,7 +160,7 @@ export const walletMethods = {
     http: { method: 'GET', path: '/v1/wallet/utxos' },
     needs: ['read'],
     input: z.strictObject({}),
-    output: z.object({ utxos: z.array(utxo) }),
+    output: z.object({ utxos: z.array(utxo), ...skippedRows }),
     cli: { args: [], example: 'runnel utxos' },
     example: {
       input: {},

@@ -4,8 +4,9 @@ import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { Clock, RandomBytes } from '../../common/runtime/clock.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
-import type { Period } from '../../lightning/payments/budgets/budget.ts';
-import type { Right } from '../rights.ts';
+import { oneOf, RowReader } from '../../common/storage/row-reader.ts';
+import { periodsMs, type Period } from '../../lightning/payments/budgets/budget.ts';
+import { rights, type Right } from '../rights.ts';
 import type { Token, TokenLimits } from './token.ts';
 
 /**
@@ -79,6 +80,7 @@ export class TokenStore {
   readonly #options: TokenStoreOptions;
   readonly #byId = new Map<number, Token>();
   readonly #bySecret = new Map<string, Token>();
+  #lastId = 0;
 
   constructor(options: TokenStoreOptions) {
     this.#options = options;
@@ -91,7 +93,7 @@ export class TokenStore {
     const { database, clock, randomBytes } = this.#options;
     const { can, budget, topics, expiresAtMs } = limits;
     // Rows are never deleted.
-    const id = this.#byId.size + 1;
+    const id = this.#lastId + 1;
     const name = limits.name ?? `${stem}-${id}`;
     if (this.list().some((token) => token.name === name)) {
       throw new TokenError('token_name_taken', `a token with the name ${name} is in use`, { name });
@@ -166,7 +168,9 @@ export class TokenStore {
     this.#byId.clear();
     this.#bySecret.clear();
     for (const row of this.#options.database.all<TokenRow>('SELECT * FROM tokens ORDER BY id')) {
-      const token = fromRow(row);
+      this.#lastId = row.id;
+      const token = tokenRows.ifSound(this.#options.database, row);
+      if (token === undefined) continue;
       this.#byId.set(token.id, token);
       this.#bySecret.set(hexOf(row.secret_hash), token);
     }
@@ -177,6 +181,17 @@ const unknown = (nameOrId: string | number): TokenError =>
   new TokenError('token_unknown', `no token has the name or number ${nameOrId}`, { token: nameOrId });
 
 const hashOf = (secret: string): Uint8Array => sha256(new TextEncoder().encode(secret));
+
+/** A damaged token is refused, since its rights and its budget are unknown. */
+export const tokenRows = new RowReader<TokenRow, Token>({
+  table: 'tokens',
+  key: ['id'],
+  formats: {
+    can: (list: string) => list.split(',').every((right) => rights.includes(right as Right)),
+    budget_per: oneOf(Object.keys(periodsMs)),
+  },
+  decode: fromRow,
+});
 
 function fromRow(row: TokenRow): Token {
   const { budget_msat: amountMsat, budget_per: per } = row;

@@ -1,5 +1,6 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Sat } from '../../../protocols/units.ts';
+import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import { atomically, type Database } from '../../common/storage/database.ts';
 import type { ChainEvent } from '../chain/chain.ts';
 import type { Descriptor } from './descriptor.ts';
@@ -26,6 +27,8 @@ export class ColdAddresses {
    */
   readonly #id: string;
   readonly #hasAddresses: boolean;
+  /** The scripts that were derived, by index. */
+  readonly #scripts = new Map<number, Uint8Array>();
 
   constructor(database: Database, wallet: ColdWallet | undefined) {
     this.#database = database;
@@ -49,13 +52,13 @@ export class ColdAddresses {
    */
   scriptFor(purpose: string): Uint8Array | undefined {
     const database = this.#database;
-    const kept = database.get<{ script: Uint8Array }>(
-      `SELECT script FROM wallet_cold_purposes JOIN wallet_cold_addresses USING (script)
+    const kept = database.get<{ address_index: number }>(
+      `SELECT address_index FROM wallet_cold_purposes JOIN wallet_cold_addresses USING (script)
        WHERE purpose = ? AND descriptor = ? AND script NOT IN (SELECT script FROM wallet_cold_outputs)`,
       purpose,
       this.#id,
     );
-    if (kept !== undefined) return kept.script;
+    if (kept !== undefined && kept.address_index >= 0) return this.#scriptAt(kept.address_index);
     const { script } = this.next() ?? {};
     if (script === undefined) return undefined;
     atomically(database, () => {
@@ -70,9 +73,20 @@ export class ColdAddresses {
     if (this.#wallet === undefined) return undefined;
     const lastPaid = this.#lastPaid();
     const index = Math.min(Math.max(lastPaid, this.#last('is_given = 1')) + 1, lastPaid + this.#wallet.gapLimit);
-    const sql = 'SELECT script FROM wallet_cold_addresses WHERE descriptor = ? AND address_index = ?';
-    const row = this.#database.get<{ script: Uint8Array }>(sql, this.#id, index);
-    return row && { index, script: row.script };
+    const script = this.#scriptAt(index);
+    return script && { index, script };
+  }
+
+  /** Derives a script that is to be paid from the descriptor, since funds sent to a damaged script would be lost. */
+  #scriptAt(index: number): Uint8Array | undefined {
+    const script = this.#scripts.get(index) ?? this.#wallet?.descriptor.scriptAt(index);
+    if (script === undefined) return undefined;
+    this.#scripts.set(index, script);
+    const sql = 'SELECT 1 FROM wallet_cold_addresses WHERE script = ? AND descriptor = ? AND address_index = ?';
+    if (this.#database.get(sql, script, this.#id, index) !== undefined) return script;
+    reportDamage(this.#database, ['wallet_cold_addresses', index], 'it does not match the descriptor', true);
+    this.#database.run('INSERT OR REPLACE INTO wallet_cold_addresses VALUES (?, ?, ?, 1)', script, this.#id, index);
+    return script;
   }
 
   wasGiven(script: Uint8Array): boolean {
@@ -86,7 +100,7 @@ export class ColdAddresses {
    */
   receivedSat(): Sat {
     const sql = `SELECT SUM(amount_sat) AS received_sat FROM wallet_cold_outputs JOIN wallet_cold_addresses USING (script)
-      WHERE is_given = 1`;
+      WHERE is_given = 1 AND amount_sat > 0`;
     return this.#database.get<{ received_sat: Sat | null }>(sql)?.received_sat ?? 0n;
   }
 
@@ -131,7 +145,9 @@ export class ColdAddresses {
     const before = known.size;
     for (let index = firstIndex, last = this.#lastPaid() + gapLimit; index <= last; index++) {
       if (known.has(index)) continue;
-      const sql = 'INSERT INTO wallet_cold_addresses (script, descriptor, address_index) VALUES (?, ?, ?)';
+      // The script is already there if the other columns of its row are damaged.
+      const sql = `INSERT INTO wallet_cold_addresses (script, descriptor, address_index) VALUES (?, ?, ?)
+        ON CONFLICT (script) DO UPDATE SET descriptor = excluded.descriptor, address_index = excluded.address_index`;
       this.#database.run(sql, descriptor.scriptAt(index), this.#id, index);
       known.add(index);
     }

@@ -1,7 +1,9 @@
-import { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
-import type { Sweep } from './sweep.ts';
+import { checkColumns, RowReader } from '../../common/storage/row-reader.ts';
+import { storedTransaction } from '../chain/stored-transaction.ts';
+import { outpointKey, type Sweep } from './sweep.ts';
 
 export const sweepMigrations: readonly Migration[] = [
   {
@@ -59,19 +61,13 @@ export class SweepStore {
 
   /** Returns all transactions, oldest first. */
   all(): Sweep[] {
-    return this.#database.all<SweepRow>('SELECT * FROM sweeps ORDER BY rowid').map((row) => ({
-      txid: row.txid,
-      transaction: Transaction.fromBuffer(row.raw),
-      claimed: this.#claimed(row.txid),
-      feeSat: row.fee_sat,
-      feeratePerKw: row.feerate_per_kw,
-      firstHeight: row.first_height,
-      madeHeight: row.made_height,
-      endedHeight: row.ended_height ?? undefined,
-    }));
+    return sweepRows.all(this.#database, this.#database.all('SELECT * FROM sweeps ORDER BY rowid'));
   }
 
   add({ txid, transaction, claimed, feeSat, feeratePerKw, firstHeight, madeHeight }: Sweep): void {
+    // The sweeper may make the very transaction again whose row is damaged.
+    this.remove(txid);
+    this.#database.run('DELETE FROM sweep_inputs WHERE txid = ?', txid);
     this.#database.run(
       `INSERT INTO sweeps (txid, raw, fee_sat, feerate_per_kw, first_height, made_height) VALUES (?, ?, ?, ?, ?, ?)`,
       txid,
@@ -99,13 +95,29 @@ export class SweepStore {
   remove(txid: DisplayTxid): void {
     this.#database.run('DELETE FROM sweeps WHERE txid = ?', txid);
   }
-
-  #claimed(txid: DisplayTxid): Sweep['claimed'] {
-    return this.#database
-      .all<{ outpoint: string; channel_index: number }>(
-        'SELECT outpoint, channel_index FROM sweep_inputs WHERE txid = ? ORDER BY position',
-        txid,
-      )
-      .map((row) => ({ key: row.outpoint, channelIndex: row.channel_index }));
-  }
 }
+
+/** Without its row, a sweep is made again from the outputs that the channels have yet to claim. */
+export const sweepRows = new RowReader<SweepRow, Sweep>({
+  table: 'sweeps',
+  key: ['txid'],
+  decode(row, database) {
+    const transaction = storedTransaction(row);
+    const sql = 'SELECT outpoint, channel_index FROM sweep_inputs WHERE txid = ? ORDER BY position';
+    const inputs = database.all<{ outpoint: string; channel_index: number }>(sql, row.txid);
+    const spent = new Set(transaction.ins.map(({ hash, index }) => outpointKey({ txid: hash, outputIndex: index })));
+    if (inputs.length === 0 || inputs.some(({ outpoint }) => !spent.has(outpoint)))
+      throw new InvalidValue('its inputs do not match its transaction');
+    for (const input of inputs) checkColumns(input);
+    return {
+      txid: row.txid,
+      transaction,
+      claimed: inputs.map((input) => ({ key: input.outpoint, channelIndex: input.channel_index })),
+      feeSat: row.fee_sat,
+      feeratePerKw: row.feerate_per_kw,
+      firstHeight: row.first_height,
+      madeHeight: row.made_height,
+      endedHeight: row.ended_height ?? undefined,
+    };
+  },
+});

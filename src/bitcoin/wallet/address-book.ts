@@ -161,8 +161,10 @@ export class AddressBook {
     return { isReused: true, ...this.#at({ chain, index }) };
   }
 
+  /** Derives an address that is to be given out from the seed, since funds sent to a damaged script would be lost. */
   #at(path: AddressPath): WalletAddress {
-    const script = this.scriptAt(path);
+    const script = this.#derive(path);
+    this.#store.ensureWatched(script, path);
     return { script, address: this.addressOf(script), index: path.index };
   }
 

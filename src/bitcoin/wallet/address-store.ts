@@ -1,4 +1,6 @@
+import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
+import { plainRows } from '../../common/storage/row-reader.ts';
 import type { AddressPath } from '../keys/signer-api.ts';
 
 const NEXT_COLUMN = ['next_receive', 'next_change'] as const;
@@ -15,7 +17,7 @@ export class AddressStore {
 
   /** Returns the index of the next address to give out on `chain` (0 for receiving addresses, 1 for change). */
   nextIndex(chain: 0 | 1): number {
-    return this.#database.get<{ next: number }>(`SELECT ${NEXT_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
+    return this.#state(NEXT_COLUMN[chain]) ?? 0;
   }
 
   setNextIndex(chain: 0 | 1, index: number): void {
@@ -24,7 +26,7 @@ export class AddressStore {
 
   /** Returns the index at which the next search for a reusable address starts. */
   reusedIndex(chain: 0 | 1): number {
-    return this.#database.get<{ next: number }>(`SELECT ${REUSED_COLUMN[chain]} AS next FROM wallet_state`)?.next ?? 0;
+    return this.#state(REUSED_COLUMN[chain]) ?? 0;
   }
 
   setReusedIndex(chain: 0 | 1, index: number): void {
@@ -69,8 +71,9 @@ export class AddressStore {
   }
 
   watch(script: Uint8Array, { chain, index }: AddressPath): void {
+    // The script is already there if the other columns of its row are damaged.
     this.#database.run(
-      'INSERT INTO wallet_scripts (script, chain, address_index) VALUES (?, ?, ?)',
+      'INSERT OR REPLACE INTO wallet_scripts (script, chain, address_index) VALUES (?, ?, ?)',
       script,
       chain,
       index,
@@ -95,8 +98,7 @@ export class AddressStore {
 
   /** Returns the index of the change address set aside for funds from closed channels, if there is one. */
   payoutIndex(): number | undefined {
-    const row = this.#database.get<{ payout_index: number | null }>('SELECT payout_index FROM wallet_state');
-    return row?.payout_index ?? undefined;
+    return this.#state('payout_index');
   }
 
   setPayoutIndex(index: number): void {
@@ -114,4 +116,21 @@ export class AddressStore {
       ) !== undefined
     );
   }
+
+  /** Makes sure that we watch `script` at `path`. A damaged row would hide a payment to the address. */
+  ensureWatched(script: Uint8Array, path: AddressPath): void {
+    const { chain, index } = path;
+    const known = this.pathOf(script);
+    if ((known?.chain === chain && known.index === index) || index >= this.watchedCount(chain)) return;
+    reportDamage(this.#database, ['wallet_scripts', chain, index], 'it does not match the seed', true);
+    this.watch(script, path);
+  }
+
+  /** A damaged index counts as absent. At worst, the wallet then gives out an address again. */
+  #state(column: string): number | undefined {
+    const row = this.#database.get<Record<string, number | null>>(`SELECT id, ${column} FROM wallet_state`);
+    return stateRows.ifSound(this.#database, row)?.[column] ?? undefined;
+  }
 }
+
+const stateRows = plainRows<Record<string, number | null>>('wallet_state', ['id']);

@@ -1,8 +1,9 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Replaceable } from './records.ts';
 import type { CpfpTransaction } from './types.ts';
+import { rawRows } from './wallet-rows.ts';
 
 /** A transaction that spends only the wallet's own UTXOs. */
 export interface OwnTransaction {
@@ -28,12 +29,12 @@ export class BumpStore {
    * its inputs is not ours.
    */
   ownTransaction(txid: DisplayTxid): OwnTransaction | undefined {
-    const row = this.#database.get<{ raw: Uint8Array; fee_sat: Sat }>(
-      'SELECT raw, fee_sat FROM wallet_transactions WHERE txid = ? AND raw IS NOT NULL AND fee_sat IS NOT NULL',
+    const row = this.#database.get<{ txid: DisplayTxid; raw: Uint8Array; fee_sat: Sat }>(
+      'SELECT txid, raw, fee_sat FROM wallet_transactions WHERE txid = ? AND raw IS NOT NULL AND fee_sat IS NOT NULL',
       txid,
     );
-    if (row === undefined) return undefined;
-    const transaction = Transaction.fromBuffer(row.raw);
+    const transaction = rawRows.ifSound(this.#database, row);
+    if (row === undefined || !transaction) return undefined;
     return { transaction, weight: transaction.weight(), feeSat: row.fee_sat };
   }
 
@@ -85,16 +86,16 @@ export class BumpStore {
    * - The child's locktime shows that we created the child before the parent confirmed.
    */
   childFeeSat(txid: DisplayTxid): Sat {
-    const rows = this.#database.all<{ raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(
-      `SELECT DISTINCT t.raw, t.fee_sat, p.block_height AS parent_height FROM wallet_inputs i
+    const rows = this.#database.all<{ txid: DisplayTxid; raw: Uint8Array; fee_sat: Sat; parent_height: number | null }>(
+      `SELECT DISTINCT t.txid, t.raw, t.fee_sat, p.block_height AS parent_height FROM wallet_inputs i
        JOIN wallet_transactions t ON t.txid = i.txid JOIN wallet_transactions p ON p.txid = i.spent_txid
        JOIN wallet_replaceable r ON r.txid = t.txid
        WHERE i.spent_txid = ? AND t.conflict_height IS NULL AND t.raw IS NOT NULL AND r.fee_output = 0 AND r.sends_all = 0`,
       txid,
     );
-    const children = rows.filter(({ raw, parent_height: parentHeight }) => {
-      const { outs, locktime } = Transaction.fromBuffer(raw);
-      return outs.length === 1 && locktime < (parentHeight ?? Infinity);
+    const children = rows.filter((row) => {
+      const child = rawRows.ifSound(this.#database, row);
+      return child?.outs.length === 1 && child.locktime < (row.parent_height ?? Infinity);
     });
     return sumOf(children.map((row) => row.fee_sat));
   }

@@ -1,5 +1,6 @@
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
+import { plainRows, RowReader } from '../../common/storage/row-reader.ts';
 import type { Outpoint } from './records.ts';
 
 /** One transaction in the wallet's history. */
@@ -97,7 +98,7 @@ export class WalletHistory {
     const last = rows.length > limit ? rows[limit - 1] : undefined;
     return {
       total,
-      movements: rows.slice(0, limit).map(toMovement),
+      movements: movementRows.all(this.#database, rows.slice(0, limit)),
       next: last && `${last.block_height ?? 2_147_483_647}.${last.position}.${total}`,
     };
   }
@@ -120,7 +121,7 @@ export class WalletHistory {
   paidToCold(): Map<DisplayTxid, Sat> {
     const sql = 'SELECT txid, SUM(amount_sat) AS paid_sat FROM wallet_cold_outputs GROUP BY txid';
     const rows = this.#database.all<{ txid: DisplayTxid; paid_sat: Sat }>(sql);
-    return new Map(rows.map((row) => [row.txid, row.paid_sat]));
+    return new Map(coldRows.all(this.#database, rows).map((row) => [row.txid, row.paid_sat]));
   }
 
   /**
@@ -167,7 +168,8 @@ export class WalletHistory {
     return this.#database
       .all<{ height: number }>(
         `SELECT DISTINCT block_height AS height FROM wallet_transactions
-         WHERE block_height IS NOT NULL AND block_height NOT IN (SELECT height FROM wallet_block_times)`,
+         WHERE block_height BETWEEN 0 AND IFNULL((SELECT tip_height FROM wallet_state), block_height)
+           AND block_height NOT IN (SELECT height FROM wallet_block_times WHERE unix_time >= 0)`,
       )
       .map(({ height }) => height);
   }
@@ -179,7 +181,7 @@ export class WalletHistory {
 
   /** Returns the time of a block, if it is stored. */
   blockTimeMs(height: number): number | undefined {
-    const sql = 'SELECT unix_time FROM wallet_block_times WHERE height = ?';
+    const sql = 'SELECT unix_time FROM wallet_block_times WHERE height = ? AND unix_time >= 0';
     const row = this.#database.get<{ unix_time: number }>(sql, height);
     return row && row.unix_time * 1_000;
   }
@@ -202,3 +204,10 @@ const toMovement = (row: MovementRow): Movement => ({
   feeSat: row.fee_sat ?? undefined,
   label: row.label ?? undefined,
 });
+
+const movementRows = new RowReader<MovementRow, Movement>({
+  table: 'wallet_transactions',
+  key: ['txid'],
+  decode: toMovement,
+});
+const coldRows = plainRows<{ txid: DisplayTxid; paid_sat: Sat }>('wallet_cold_outputs', ['txid']);

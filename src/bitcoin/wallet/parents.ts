@@ -1,9 +1,10 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Txid } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Chain } from '../chain/chain.ts';
 import { WalletError } from './errors.ts';
+import { parentRows } from './wallet-rows.ts';
 
 /**
  * The size limit for `prevtx`. It leaves room for the other fields of `tx_add_input` within the maximum message size
@@ -42,7 +43,7 @@ export class Parents {
        FROM wallet_transactions t LEFT JOIN wallet_parents p ON p.txid = t.txid WHERE t.txid = ?`,
       txid,
     );
-    const kept = row?.raw ? Transaction.fromBuffer(row.raw) : undefined;
+    const kept = row?.raw ? parentRows.ifSound(this.#database, { txid, raw: row.raw }) : undefined;
     const transaction = kept ?? (row?.block_height ? await fromBlock(txid, row.block_height, chain) : undefined);
     if (transaction === undefined)
       throw new WalletError('unknown_transaction', `the transaction ${txid} is no longer confirmed`, { txid });

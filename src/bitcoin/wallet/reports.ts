@@ -1,4 +1,3 @@
-import { Transaction } from 'bitcoinjs-lib';
 import { sumOf, type DisplayTxid, type Sat } from '../../../protocols/units.ts';
 import type { AddressBook } from './address-book.ts';
 import type { WalletHistory } from './history.ts';
@@ -50,7 +49,7 @@ export class WalletReports {
   amountOf(txid: DisplayTxid): Sat {
     const { store, addresses, waitingClose } = this.#parts;
     const close = waitingClose(txid)?.transaction;
-    const waiting = store.unconfirmedRaw().map((raw) => Transaction.fromBuffer(raw));
+    const waiting = store.unconfirmedOwn();
     const { outs = [] } = close ?? waiting.find((each) => each.getId() === txid) ?? {};
     const paidSat = (isOurs: boolean): Sat =>
       sumOf(outs.filter(({ script }) => (addresses.pathOf(script) !== undefined) === isOurs).map(({ value }) => value));

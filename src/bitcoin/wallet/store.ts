@@ -1,7 +1,9 @@
+import type { Transaction } from 'bitcoinjs-lib';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import type { Database } from '../../common/storage/database.ts';
 import type { Utxo, HistoryEntry, Outpoint, OwnOutput, StoredTransaction } from './records.ts';
 import { walletMigrations } from './schema.ts';
+import { outputRows, rawRows } from './wallet-rows.ts';
 
 interface UtxoRow {
   txid: DisplayTxid;
@@ -50,19 +52,16 @@ export class WalletStore {
 
   /** Returns one of our outputs, spent or not. */
   output({ txid, outputIndex }: Outpoint): OwnOutput | undefined {
-    const row = this.#database.get<{ amount_sat: Sat; chain: 0 | 1; address_index: number }>(
-      'SELECT amount_sat, chain, address_index FROM wallet_outputs WHERE txid = ? AND output_index = ?',
-      txid,
-      outputIndex,
-    );
+    const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? AND output_index = ?';
+    const row = outputRows<UtxoRow>().ifSound(this.#database, this.#database.get(sql, txid, outputIndex));
     return row && { amountSat: row.amount_sat, chain: row.chain, index: row.address_index };
   }
 
   /** Returns the outputs of `txid` that pay the wallet, whether spent or not. */
   outputsOf(txid: DisplayTxid): StoredTransaction['outputs'] {
     const sql = 'SELECT * FROM wallet_outputs WHERE txid = ? ORDER BY output_index';
-    return this.#database
-      .all<Pick<UtxoRow, 'output_index' | 'amount_sat' | 'chain' | 'address_index'>>(sql, txid)
+    return outputRows<UtxoRow>()
+      .all(this.#database, this.#database.all(sql, txid))
       .map((row) => ({
         outputIndex: row.output_index,
         amountSat: row.amount_sat,
@@ -78,11 +77,8 @@ export class WalletStore {
 
   /** Returns the unspent outputs, oldest first. */
   utxos(): Utxo[] {
-    return this.#database
-      .all<UtxoRow>(
-        `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`,
-      )
-      .map(toUtxo);
+    const sql = `SELECT ${UTXO_COLUMNS} FROM wallet_coins ORDER BY block_height IS NULL, block_height, txid, output_index`;
+    return outputRows<UtxoRow>().all(this.#database, this.#database.all(sql)).map(toUtxo);
   }
 
   /** Inserts or updates a transaction. If it was marked as replaced or double-spent, clears that mark. */
@@ -287,13 +283,10 @@ export class WalletStore {
    * Returns the raw bytes of the unconfirmed transactions, parents before children. Skips a transaction if it was
    * replaced or double-spent, or if its bytes are not stored.
    */
-  unconfirmedRaw(): Uint8Array[] {
-    return this.#database
-      .all<{ raw: Uint8Array }>(
-        `SELECT raw FROM wallet_transactions
-         WHERE block_height IS NULL AND conflict_height IS NULL AND raw IS NOT NULL ORDER BY rowid`,
-      )
-      .map(({ raw }) => raw);
+  unconfirmedOwn(): Transaction[] {
+    const sql = `SELECT txid, raw FROM wallet_transactions
+      WHERE block_height IS NULL AND conflict_height IS NULL AND raw IS NOT NULL ORDER BY rowid`;
+    return rawRows.all(this.#database, this.#database.all(sql)).filter((transaction) => transaction !== null);
   }
 
   /** Returns the transactions newest first, starting with the unconfirmed ones. */

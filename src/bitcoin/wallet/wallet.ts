@@ -1,4 +1,4 @@
-import { Transaction, type Network } from 'bitcoinjs-lib';
+import { type Transaction, type Network } from 'bitcoinjs-lib';
 import { displayTxid } from '../../../protocols/hex.ts';
 import type { DisplayTxid, Sat } from '../../../protocols/units.ts';
 import { atomically, dryRun, type Database } from '../../common/storage/database.ts';
@@ -410,7 +410,7 @@ export class Wallet implements SweepWallet {
 
   /** Returns our own unconfirmed transactions, parents first. They are broadcast again after a restart or a reorg. */
   unconfirmedTransactions(): Transaction[] {
-    return this.#store.unconfirmedRaw().map((raw) => Transaction.fromBuffer(raw));
+    return this.#store.unconfirmedOwn();
   }
 
   #write<T>(work: () => T): T {

@@ -41,7 +41,7 @@ export function applyMigrations(database: Database, component: string, migration
  * Returns true if all migrations have been applied. This check writes nothing, so an up-to-date database can be opened
  * with a read-only connection.
  */
-function isUpToDate(database: Database, component: string, migrations: readonly Migration[]): boolean {
+export function isUpToDate(database: Database, component: string, migrations: readonly Migration[]): boolean {
   const applied = appliedNames(database, component);
   for (const [sequence, bytes] of applied.entries()) {
     const known = migrations[sequence]?.name;
@@ -71,8 +71,12 @@ function isNameOf(stored: Uint8Array, name: string): boolean {
 function appliedNames(database: Database, component: string): Uint8Array[] {
   const table = database.get("SELECT name FROM sqlite_schema WHERE type = 'table' AND name = 'migrations'");
   if (table === undefined) return [];
-  const sql = 'SELECT sequence, CAST(name AS BLOB) AS bytes FROM migrations WHERE component = ? ORDER BY sequence';
-  const rows = database.all<{ sequence: number; bytes: Uint8Array }>(sql, component);
+  // A flipped bit in the component must not hide a migration, which would then run a second time.
+  const sql = `SELECT sequence, CAST(component AS BLOB) AS owner, CAST(name AS BLOB) AS bytes FROM migrations
+    WHERE length(CAST(component AS BLOB)) = length(CAST(? AS BLOB)) ORDER BY sequence`;
+  const rows = database
+    .all<{ sequence: number; owner: Uint8Array; bytes: Uint8Array }>(sql, component)
+    .filter(({ owner }) => isNameOf(owner, component));
   const missing = rows.findIndex(({ sequence }, at) => sequence !== at);
   if (missing >= 0) throw damagedError(database.path, `its migrations table lacks number ${missing} of ${component}`);
   return rows.map((row) => row.bytes);

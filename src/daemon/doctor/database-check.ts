@@ -1,36 +1,93 @@
+import { join, resolve } from 'node:path';
+import { checkTables } from '../../adapters/sqlite/background-check.ts';
+import { ConnectedDatabase } from '../../adapters/sqlite/connected-database.ts';
+import { openCheckedFile } from '../../adapters/sqlite/database-file.ts';
+import { damageOf } from '../../adapters/sqlite/repair.ts';
+import { onDamagedRow, type DamagedRow } from '../../common/storage/damaged-rows.ts';
+import { StorageError, type Database } from '../../common/storage/database.ts';
 /** Checks a data folder's whole database for `runnel doctor --data`. It only reads, so the node may be running. */
-import { join } from 'node:path';
-import { openFile } from '../../adapters/sqlite/database-file.ts';
-import { damagedError, StorageError, toStorageError } from '../../common/storage/errors.ts';
+import { isUpToDate } from '../../common/storage/migrations.ts';
+import { counted } from '../../common/text.ts';
+import { NODE_MIGRATIONS } from '../../features/all/node.ts';
 import { DATABASE_FILE } from '../data-files.ts';
-import { failed, ok, type Finding } from './finding.ts';
+import { failed, ok, warning, type Finding } from './finding.ts';
+import { adviceFor } from './row-advice.ts';
+import { ROW_CHECKS } from './row-checks.ts';
+
+type OnProgress = (done: number, total: number) => void;
+
+/** Beyond this many damaged rows of one table, we report only their number. */
+const MAX_LISTED = 20;
+const CHECK_DISK = 'check the disk, and if it is faulty, stop the node and move its whole data folder to another disk';
+const AFTER_ACCIDENT = '"After an accident" in docs/operating/backup.md';
 
 /** Returns one `ok` finding if the database is sound, and otherwise one finding for each problem. */
-export async function checkDatabase(
-  dataDir: string,
-  onProgress: (done: number, total: number) => void,
-): Promise<Finding[]> {
-  const path = join(dataDir, DATABASE_FILE);
-  onProgress(0, 1);
+export async function checkDatabase(dataDir: string, onProgress: OnProgress): Promise<Finding[]> {
+  const path = resolve(join(dataDir, DATABASE_FILE));
+  let database: Database | undefined;
   try {
-    checkIntegrity(path);
-    return [ok(`${DATABASE_FILE} has passed SQLite's integrity check`)];
+    database = new ConnectedDatabase(openCheckedFile(path, true, undefined), path, true);
+    return findingsOf(database, onProgress);
   } catch (error) {
     if (!(error instanceof StorageError)) throw error;
-    return [failed(error.message, 'see `runnel help backup`')];
+    if (error.code !== 'storage_damaged') return [failed(error.message, 'correct that, and repeat the check')];
+    return [
+      failed(error.message, `if the node runs, close its channels before you stop it; then see ${AFTER_ACCIDENT}`),
+    ];
   } finally {
-    onProgress(1, 1);
+    database?.close();
   }
 }
 
-function checkIntegrity(path: string): void {
-  const connection = openFile(path, true, undefined);
+export function findingsOf(database: Database, onProgress: OnProgress): Finding[] {
+  onProgress(0, 1);
+  // This throws if a restart could not repair the file.
+  const damage = damageOf(database);
+  if (damage !== undefined)
+    return [
+      failed(
+        `${DATABASE_FILE} is damaged: ${damage.finding}`,
+        `restart the node, which repairs this, and repeat the check; ${CHECK_DISK}`,
+      ),
+    ];
+  if (!Object.entries(NODE_MIGRATIONS).every(([component, list]) => isUpToDate(database, component, list)))
+    return [
+      warning(
+        `${DATABASE_FILE} is intact, but its rows were written by an earlier version of Runnel, and were not checked`,
+        'start the node once with this version, and repeat the check',
+      ),
+    ];
+
+  const damaged = new Map<string, DamagedRow>();
+  const stop = onDamagedRow(database, (row) => damaged.set(row.name, row));
+  const total = countRows(database);
+  let done = 0;
   try {
-    const [found] = connection.prepare('PRAGMA integrity_check(1)').get() as [string];
-    if (found !== 'ok') throw damagedError(path, found);
-  } catch (error) {
-    throw toStorageError(error, path, 'checking');
+    for (const { rows = 0 } of checkTables(database, {}, () => {}, { readers: ROW_CHECKS, withIndexes: false }))
+      onProgress(Math.min((done += rows), total), total);
   } finally {
-    connection.close();
+    stop();
   }
+  if (damaged.size === 0) return [ok(`no damage was found in ${counted(done, 'row')}`)];
+  const tables = new Set([...damaged.values()].map(({ table }) => table));
+  return [...tables].flatMap((table) => ofTable([...damaged.values()].filter((row) => row.table === table)));
+}
+
+function ofTable(rows: readonly DamagedRow[]): Finding[] {
+  const listed = rows
+    .slice(0, MAX_LISTED)
+    .map(({ table, name, cause, isCorrected }) =>
+      isCorrected
+        ? warning(`${name}: ${cause}, which the node corrects by the row's checksum`, CHECK_DISK)
+        : failed(`${name}: ${cause}`, adviceFor(table)),
+    );
+  const [next] = rows.slice(MAX_LISTED);
+  if (next === undefined) return listed;
+  return [...listed, failed(`${next.table} has ${counted(rows.length - MAX_LISTED, 'more damaged row')}`, CHECK_DISK)];
+}
+
+function countRows(database: Database): number {
+  const tables = database.all<{ name: string }>("SELECT name FROM sqlite_schema WHERE type = 'table'");
+  const countOf = (name: string): number => database.get<{ n: number }>(`SELECT count(*) AS n FROM "${name}"`)?.n ?? 0;
+  return tables.reduce((sum, { name }) => sum + countOf(name), 0);
 }

@@ -1,8 +1,11 @@
-/** Keeps the sums that the books have in place of the entries of archived payments, receipts and forwards. */
 import type { Msat } from '../../../protocols/units.ts';
+/** Keeps the sums that the books have in place of the entries of archived payments, receipts and forwards. */
+import { ColumnsChecksum } from '../../common/storage/checksum.ts';
+import { reportDamage } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
+import { isSigned, oneOf, RowReader } from '../../common/storage/row-reader.ts';
 import type { BookedChannel } from './booked-channel.ts';
-import { UNASSIGNED, type BookEntry, type EntryKind } from './entry.ts';
+import { entryKinds, UNASSIGNED, type BookEntry, type EntryKind } from './entry.ts';
 
 /** Every zone's day begins at a quarter of an hour of UTC. */
 export const QUARTER_HOUR_MS = 900_000;
@@ -14,6 +17,25 @@ interface SumRow {
   readonly amount_msat: Msat;
   readonly entries: number;
 }
+
+export const sumRows = new RowReader<SumRow, SumRow>({
+  table: 'archived_sums',
+  key: ['time_ms', 'channel_index'],
+  formats: { channel_index: isSigned, amount_msat: isSigned, kind: oneOf(entryKinds) },
+  decode: (row) => row,
+});
+
+type Limits = Readonly<Record<'cut_ms' | 'summed_ms', number>>;
+
+/** With a wrong time, the ledger would count entries twice, or records would be archived without their sums. */
+const CHECKSUM = new ColumnsChecksum(['cut_ms', 'summed_ms']);
+
+export const limitRows = new RowReader<Limits & { readonly checksum: number | null }, Limits>({
+  table: 'archived_until',
+  key: [],
+  formats: CHECKSUM.formats,
+  decode: (row, database) => CHECKSUM.verified(database, ['archived_until'], row),
+});
 
 type Channels = ReadonlyMap<number, BookedChannel>;
 
@@ -30,19 +52,22 @@ export class ArchivedSums {
 
   /** Before this time the books have only sums. It is 0 if nothing is archived. */
   get cutMs(): number {
-    return this.#database.get<{ cut_ms: number }>('SELECT cut_ms FROM archived_until')?.cut_ms ?? 0;
+    return this.#limits().cut_ms;
   }
 
   /** The entries before this time are added up. */
   get summedMs(): number {
-    return this.#database.get<{ summed_ms: number }>('SELECT summed_ms FROM archived_until')?.summed_ms ?? 0;
+    return this.#limits().summed_ms;
   }
 
   /**
    * Adds up the entries from `summedMs` to before `endMs`, which come oldest first. A sum has one account, kind, sign
-   * and quarter of an hour. The caller has opened the transaction.
+   * and quarter of an hour. `skipped` names the damaged rows that the entries lack, so that later reports can name them
+   * too. The caller has opened the transaction.
    */
-  add(entries: readonly BookEntry[], channels: Channels, endMs: number): void {
+  add(entries: readonly BookEntry[], channels: Channels, endMs: number, skipped: readonly string[] = []): void {
+    for (const name of skipped)
+      this.#database.run('INSERT INTO archived_gaps VALUES (?, ?, ?)', this.summedMs, endMs, name);
     const indexes = new Map([...channels].map(([index, { account }]) => [account, index]));
     const sums = new Map<string, readonly [timeMs: number, index: number, EntryKind, Msat, entries: number]>();
     for (const { timeMs, account, kind, amountMsat } of entries.filter(isOfRecord)) {
@@ -51,12 +76,12 @@ export class ArchivedSums {
       sums.set(key, [timeMs, indexes.get(account) ?? -1, kind, sumMsat + amountMsat, count + 1]);
     }
     for (const sum of sums.values()) this.#database.run('INSERT INTO archived_sums VALUES (?, ?, ?, ?, ?)', ...sum);
-    this.#database.run('UPDATE archived_until SET summed_ms = ?', endMs);
+    this.#saveLimits({ cut_ms: this.cutMs, summed_ms: endMs });
   }
 
   /** Lets the books read the sums that were added. This is a step of its own, since it ends the reports under way. */
   replaceEntries(): void {
-    this.#database.run('UPDATE archived_until SET cut_ms = summed_ms');
+    this.#saveLimits({ cut_ms: this.summedMs, summed_ms: this.summedMs });
   }
 
   /** Returns where a window must end so that it has about `rows` sums. */
@@ -68,7 +93,16 @@ export class ArchivedSums {
 
   within(fromMs: number, endMs: number, channels: Channels): BookEntry[] {
     const sql = 'SELECT * FROM archived_sums WHERE time_ms >= ? AND time_ms < ?';
-    return this.#database.all<SumRow>(sql, fromMs, endMs).map((row) => ({
+    const gaps = this.#database.all<{ name: string }>(
+      'SELECT name FROM archived_gaps WHERE from_ms < ? AND end_ms > ?',
+      endMs,
+      fromMs,
+    );
+    for (const { name } of gaps) {
+      const [table = '', ...key] = name.split('/');
+      reportDamage(this.#database, [table, ...key], 'the sums of the archived entries lack it');
+    }
+    return sumRows.all(this.#database, this.#database.all(sql, fromMs, endMs)).map((row) => ({
       timeMs: row.time_ms,
       account: channels.get(row.channel_index)?.account ?? UNASSIGNED,
       kind: row.kind,
@@ -78,5 +112,15 @@ export class ArchivedSums {
       description: row.entries === 1 ? 'an archived entry' : `the sum of ${row.entries} archived entries`,
       numArchived: row.entries,
     }));
+  }
+
+  #limits(): Limits {
+    const row = this.#database.get<Limits & { checksum: number | null }>('SELECT * FROM archived_until');
+    return row === undefined ? { cut_ms: 0, summed_ms: 0 } : limitRows.one(this.#database, row);
+  }
+
+  #saveLimits(limits: Limits): void {
+    const sql = 'UPDATE archived_until SET cut_ms = ?, summed_ms = ?, checksum = ?';
+    this.#database.run(sql, limits.cut_ms, limits.summed_ms, CHECKSUM.of(limits));
   }
 }

@@ -38,7 +38,7 @@ export function bookedChannel(
   index: number,
   wallet: WalletTransactions,
 ): BookedChannel | undefined {
-  const snapshot = store.load(index);
+  const snapshot = store.loadIfSound(index);
   if (snapshot === undefined) return undefined;
   const { data } = snapshot;
   const first = onFirstFunding(data);
@@ -73,7 +73,7 @@ const firstAfterPush = (store: ChannelStore, data: ChannelData): Msat | undefine
 
 /** Earlier versions noted the push only in the journal. */
 function firstOfJournal(store: ChannelStore, data: ChannelData): Msat | undefined {
-  for (const { entry } of store.journal(data.channelIndex, 0, OPENING_ENTRIES)) {
+  for (const { entry } of store.journal(data.channelIndex, 0, OPENING_ENTRIES, true)) {
     if (entry.sequence >= OPENING_ENTRIES) break;
     if (entry.event.type === 'open') return toMsat(data.fundingSatoshis) - entry.event.pushMsat;
     const message = entry.wire && decodeMessage(entry.wire);

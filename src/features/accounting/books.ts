@@ -301,7 +301,7 @@ function earlyFunding(
   if (!data.isOpener || data.isZeroConf !== true || value.lifecycle === 'abandoned') return undefined;
   const { funding } = onFirstFunding(data);
   const movement = funding && wallet.get(displayTxid(funding.txid));
-  const [opening] = store.journal(data.channelIndex, 0, 1);
+  const [opening] = store.journal(data.channelIndex, 0, 1, true);
   if (movement === undefined || movement.spentSat === 0n || opening?.entry.sequence !== 0) return undefined;
   const { txid: reference, label } = movement;
   const timeMs = opening.entry.time;
@@ -330,7 +330,7 @@ async function lostFundings(
   if (lost.length === 0) return entries;
   const shares = await sharesAt(store, bookings, channels, endMs);
   for (const [index, { data, account, peer, firstMsat }] of lost) {
-    const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1);
+    const [last] = store.journal(index, (store.journalHead(index)?.length ?? 1) - 1, 1, true);
     const share = shares.get(index);
     if (last === undefined || last.entry.time >= endMs || share === undefined || data.funding === undefined) continue;
     entries.set(index, {

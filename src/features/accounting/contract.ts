@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Msat } from '../../../protocols/units.ts';
 import { ALICE, BOB, CHANNEL, HASH, SCID } from '../../api/contract/examples.ts';
-import { day } from '../../api/contract/lists.ts';
+import { day, skippedRows } from '../../api/contract/lists.ts';
 import { exchangeRate, fiatPrice } from '../../api/contract/rates.ts';
 import {
   blockHeight,
@@ -113,6 +113,7 @@ export const methods = {
         }),
       }),
       isBalanced: z.boolean().meta({ description: 'Whether all accounts reconcile without a remainder' }),
+      ...skippedRows,
       ...balances,
       accounts: z.array(
         z.object({
@@ -171,7 +172,7 @@ export const methods = {
         .optional()
         .meta({ description: "Time zone of the days, such as Europe/Berlin (default: the node's)" }),
     }),
-    output: z.object({ days: z.array(z.object({ day, sums })) }),
+    output: z.object({ days: z.array(z.object({ day, sums })), ...skippedRows }),
     example: {
       input: { ...QUARTER, zone: 'UTC' },
       output: { days: [{ day: '2026-02-02', sums: exampleBalances.sums }] },
@@ -188,6 +189,7 @@ export const methods = {
     }),
     output: z.object({
       entries: z.array(bookEntry),
+      ...skippedRows,
       next: cursor.optional().meta({ description: '`cursor` of the next page; absent on the last page' }),
     }),
     example: {

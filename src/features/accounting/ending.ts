@@ -1,4 +1,3 @@
-/** Books what the chain did with a channel's money, from the transaction that closed it to the last sweep. */
 import { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
@@ -19,6 +18,8 @@ import {
 } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { WalletHistory } from '../../bitcoin/wallet/history.ts';
+/** Books what the chain did with a channel's money, from the transaction that closed it to the last sweep. */
+import { unexplainedOutputs } from '../../lightning/chain/unexplained-outputs.ts';
 import { untrackedCpfpOf } from '../../lightning/channels/anchor-cpfp.ts';
 import { ownFeeOf } from '../../lightning/channels/own-fee.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';
@@ -102,8 +103,14 @@ export class Ending {
     const lackMsat = this.shareMsat - gotMsat;
     const anchors = isMutual || !data.isOpener ? [] : outs.filter(({ value }) => value === ANCHOR_SAT).slice(0, 2);
     const feeSat: Sat = ownFeeOf(data, this.#transaction) + ANCHOR_SAT * BigInt(anchors.length);
-    if (data.ending?.perCommitmentSecret !== undefined && !isMutual)
-      return [this.#entry('closeFee', -toMsat(feeSat)), this.#entry('penalty', toMsat(feeSat) - lackMsat)];
+    if (data.ending?.perCommitmentSecret !== undefined && !isMutual) {
+      const lostMsat = toMsat(sumOf(unexplainedOutputs(data).map(({ amountSat }) => amountSat)));
+      return [
+        this.#entry('closeFee', -toMsat(feeSat)),
+        this.#entry('penalty', toMsat(feeSat) - lackMsat + lostMsat),
+        this.#entry('penaltyLoss', -lostMsat),
+      ];
+    }
     // The transaction's fee includes the peer's dust, which has cost us nothing.
     const feeMsat = toMsat(maxOf(0n, minOf(feeSat, toSatFloor(lackMsat))));
     const restMsat = feeMsat - lackMsat;

@@ -18,6 +18,7 @@ export const entryKinds = [
   'coldStorage',
   'push',
   'penalty',
+  'penaltyLoss',
   'htlcOnChain',
   'fundingLost',
   'openFee',

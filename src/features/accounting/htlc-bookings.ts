@@ -5,8 +5,8 @@ import type { HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails } from '../../../machines/htlc/htlc.machine.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
-import { PART_MSAT } from '../../lightning/payments/storage/compact-texts.ts';
-import { CIRCUIT_COLUMNS, PAID_PART, type CircuitRow } from './lightning-entries.ts';
+import { PAID_PART, PART_MSAT } from '../../lightning/payments/storage/compact-texts.ts';
+import { CIRCUIT_COLUMNS, type CircuitRow } from './lightning-entries.ts';
 
 /** An HTLC that was fulfilled, in one of our channels. */
 export interface Leg extends Pick<HtlcDetails, 'direction' | 'id' | 'amountMsat'> {

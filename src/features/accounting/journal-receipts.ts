@@ -42,7 +42,7 @@ export class JournalReceipts {
   async *#fulfilled(channelIndex: number): AsyncGenerator<MessageOf<'update_add_htlc'>> {
     const open = new Map<bigint, MessageOf<'update_add_htlc'>>();
     for (let from = 0; ; await letOthersWork()) {
-      const entries = this.#store.journal(channelIndex, from, ENTRIES_AT_ONCE);
+      const entries = this.#store.journal(channelIndex, from, ENTRIES_AT_ONCE, true);
       if (entries.length === 0) return;
       for (const { event, wire, sequence } of entries.map(({ entry }) => entry)) {
         from = sequence + 1;

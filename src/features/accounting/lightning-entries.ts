@@ -1,8 +1,12 @@
-/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
 import { hexOf } from '../../../protocols/hex.ts';
 import { sumOf, type Msat, type NodeId } from '../../../protocols/units.ts';
+import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
-import { PART_FEE_MSAT, PART_MSAT } from '../../lightning/payments/storage/compact-texts.ts';
+import { checkColumns, isNodeId } from '../../common/storage/row-reader.ts';
+import { PAID_PART, readRoute } from '../../lightning/payments/storage/compact-texts.ts';
+import { readPrice, readTakenParts } from '../../lightning/payments/storage/invoice-rows.ts';
+/** Books payments, receipts and forwards from their own tables, which outlive the journals. */
+import { readOutcome } from '../../lightning/payments/storage/payment-rows.ts';
 import type { Conversion } from '../../lightning/rates/rate.ts';
 import type { BookedChannel } from './booked-channel.ts';
 import { UNASSIGNED, type BookEntry } from './entry.ts';
@@ -24,7 +28,7 @@ export interface CircuitRow {
 export const CIRCUIT_COLUMNS = `payment_hash, state, incoming_channel, incoming_htlc_u64, incoming_msat, outgoing_channel,
   outgoing_htlc_u64, outgoing_msat, finished_ms, preimage IS NOT NULL AS has_preimage`;
 
-export const PAID_PART = "outcome ->> '$.kind' = 'succeeded'";
+const FORMATS = { payee: isNodeId };
 
 const PAYMENTS = 'payments INDEXED BY payments_succeeded';
 const INVOICES = 'invoices INDEXED BY invoices_received';
@@ -57,9 +61,9 @@ interface Described {
 
 interface PartRow extends Described {
   readonly payee: NodeId;
-  readonly channel_index: number;
-  readonly total_msat: Msat;
-  readonly fee_msat: Msat;
+  readonly channel_index: number | null;
+  readonly outcome: string | null;
+  readonly route: string | null;
   readonly is_order: number;
 }
 
@@ -114,23 +118,37 @@ export class LightningEntries {
   }
 
   #payments(fromMs: number, endMs: number): BookEntry[] {
-    const parts = this.#sources.database.all<PartRow>(
+    const { database, nodeId } = this.#sources;
+    const parts = database.all<PartRow>(
       `SELECT finished_ms AS time_ms, payment_hash, payee, description, ${labelOf('payment', 'payments')},
-         channel_index, ${PART_MSAT} AS total_msat, ${PART_FEE_MSAT} AS fee_msat, ${IS_ORDER}
-       FROM ${PAYMENTS} CROSS JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID} AND ${PAID_PART}`,
+         channel_index, outcome, IIF(${PAID_PART}, route, NULL) AS route, ${IS_ORDER}
+       FROM ${PAYMENTS} LEFT JOIN payment_parts USING (created_ms, payment_hash) WHERE ${PAID}`,
       fromMs,
       endMs,
     );
-    return parts.flatMap((row): BookEntry[] => {
-      const isRebalance = row.payee === this.#sources.nodeId;
-      const { account, counterparty: peer } = this.#channel(row.channel_index);
-      const common = { account, counterparty: isRebalance ? peer : row.payee, ...described(row) };
-      const kind = row.is_order === 1 ? 'liquidityFee' : 'payment';
-      return [
-        { kind: isRebalance ? 'rebalance' : kind, amountMsat: row.fee_msat - row.total_msat, ...common },
-        { kind: isRebalance ? 'rebalanceFee' : 'paymentFee', amountMsat: -row.fee_msat, ...common },
-      ];
-    });
+    return parts.flatMap((row) =>
+      this.#ofRow(['payments', row.payment_hash], row, () => {
+        if (readOutcome(row.outcome ?? '').kind !== 'succeeded') return [];
+        const { totalAmountMsat, totalFeeMsat } = readRoute(row.route ?? '', row.payee);
+        const isRebalance = row.payee === nodeId;
+        const { account, counterparty: peer } = this.#channel(row.channel_index);
+        const common = { account, counterparty: isRebalance ? peer : row.payee, ...described(row) };
+        const kind = row.is_order === 1 ? 'liquidityFee' : 'payment';
+        return [
+          { kind: isRebalance ? 'rebalance' : kind, amountMsat: totalFeeMsat - totalAmountMsat, ...common },
+          { kind: isRebalance ? 'rebalanceFee' : 'paymentFee', amountMsat: -totalFeeMsat, ...common },
+        ];
+      }),
+    );
+  }
+
+  /** Returns what `read` makes of a row, or nothing if the row is damaged. */
+  #ofRow<Item>(id: RowId, row: object, read: () => Item[]): Item[] {
+    const checked = (): Item[] => {
+      checkColumns(row, FORMATS);
+      return read();
+    };
+    return unlessDamaged(() => readRow(this.#sources.database, id, checked)) ?? [];
   }
 
   async #receipts(fromMs: number, endMs: number): Promise<BookEntry[]> {
@@ -146,13 +164,18 @@ export class LightningEntries {
       endMs,
     );
     const entries: BookEntry[] = [];
-    for (const row of invoices) {
+    const decoded = invoices.flatMap((row) =>
+      this.#ofRow(['invoices', row.payment_hash], row, () => [
+        { row, taken: readTakenParts(row.taken_parts), price: row.price === null ? undefined : readPrice(row.price) },
+      ]),
+    );
+    for (const { row, taken, price } of decoded) {
       const kind = row.is_rebalance === 1 ? 'rebalance' : 'receipt';
-      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row)).entries()) {
+      for (const [part, { channelIndex, amountMsat }] of (await this.#partsOf(row, taken)).entries()) {
         const common = { ...this.#channel(channelIndex), ...described(row) };
         // The payer has paid in full. What the provider kept for a just-in-time channel is a cost of this node.
         const feeMsat = part === 0 ? (row.deducted_msat ?? 0n) : 0n;
-        entries.push(asSale({ kind, amountMsat: amountMsat + feeMsat, ...common, ...priced(row, part) }, row.buyer));
+        entries.push(asSale({ kind, amountMsat: amountMsat + feeMsat, ...common, ...priced(price, part) }, row.buyer));
         if (feeMsat > 0n) entries.push({ kind: 'liquidityFee', amountMsat: -feeMsat, ...common });
       }
     }
@@ -160,13 +183,11 @@ export class LightningEntries {
   }
 
   /** The parts add up to more than the invoice has received if the chain gave one back. The ending books that loss. */
-  async #partsOf(row: InvoiceRow): Promise<ChannelAmount[]> {
+  async #partsOf(row: InvoiceRow, taken: ChannelAmount[]): Promise<ChannelAmount[]> {
     const { database, channels, journalReceipts } = this.#sources;
     const { payment_hash: paymentHash, received_msat: receivedMsat } = row;
     const isWhole = (parts: readonly ChannelAmount[]): boolean =>
       sumOf(parts.map(({ amountMsat }) => amountMsat)) >= receivedMsat;
-    const pairs = JSON.parse(row.taken_parts ?? '[]') as [number, string][];
-    const taken = pairs.map(([channelIndex, amount]) => ({ channelIndex, amountMsat: BigInt(amount) }));
     if (isWhole(taken)) return taken;
     // Earlier versions stored the channels of an invoice, but not their amounts.
     const [only, other] = database.all<{ channel_index: number }>(
@@ -192,7 +213,10 @@ export class LightningEntries {
       fromMs,
       endMs,
     );
-    return circuits.flatMap((row): BookEntry[] => {
+    const sound = circuits.flatMap((row) =>
+      this.#ofRow(['circuits', row.incoming_channel, row.incoming_htlc_u64], row, () => [row]),
+    );
+    return sound.flatMap((row): BookEntry[] => {
       const common = { timeMs: row.finished_ms, reference: hexOf(row.payment_hash) };
       const outgoing = { amountMsat: -row.outgoing_msat, ...this.#channel(row.outgoing_channel), ...common };
       if (row.state === 'lost') return [{ kind: 'forwardLoss', ...outgoing }];
@@ -216,9 +240,9 @@ export class LightningEntries {
 const asSale = (entry: BookEntry, buyer: NodeId | null): BookEntry =>
   buyer === null ? entry : { ...entry, kind: 'liquidityIncome', counterparty: buyer };
 
-function priced({ price }: InvoiceRow, part: number): Pick<BookEntry, 'price' | 'exchangeRate'> | undefined {
-  if (price === null) return undefined;
-  const { amount, ...exchangeRate } = JSON.parse(price) as Conversion;
+function priced(price: Conversion | undefined, part: number): Pick<BookEntry, 'price' | 'exchangeRate'> | undefined {
+  if (price === undefined) return undefined;
+  const { amount, ...exchangeRate } = price;
   return { price: part === 0 ? { amount, currency: exchangeRate.currency } : undefined, exchangeRate };
 }
 

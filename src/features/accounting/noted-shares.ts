@@ -1,9 +1,10 @@
+import type { Msat } from '../../../protocols/units.ts';
+import type { Database } from '../../common/storage/database.ts';
 /**
  * Notes our shares of the channels once an hour, while they change and some journal is cut short. A balance that no
  * journal has any more is counted back from the next note, so it costs the payments of an hour and not all since then.
  */
-import type { Msat } from '../../../protocols/units.ts';
-import type { Database } from '../../common/storage/database.ts';
+import { RowReader } from '../../common/storage/row-reader.ts';
 import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 import { bookedChannel, type BookedChannel } from './booked-channel.ts';
 import { HtlcBookings } from './htlc-bookings.ts';
@@ -38,8 +39,14 @@ export async function noteShares(database: Database, store: ChannelStore, nowMs:
 /** Returns the first note from `fromMs` to before `endMs`. */
 export function firstNote(database: Database, fromMs: number, endMs: number): NotedShares | undefined {
   const sql = 'SELECT * FROM noted_shares WHERE time_ms >= ? AND time_ms < ? ORDER BY time_ms LIMIT 1';
-  const row = database.get<{ time_ms: number; shares: string }>(sql, fromMs, endMs);
-  if (row === undefined) return undefined;
-  const pairs = JSON.parse(row.shares) as [number, string][];
-  return { timeMs: row.time_ms, sharesMsat: new Map(pairs.map(([index, share]) => [index, BigInt(share)])) };
+  return noteRows.ifSound(database, database.get(sql, fromMs, endMs));
 }
+
+export const noteRows = new RowReader<{ time_ms: number; shares: string }, NotedShares>({
+  table: 'noted_shares',
+  key: ['time_ms'],
+  decode(row) {
+    const pairs = JSON.parse(row.shares) as [number, string][];
+    return { timeMs: row.time_ms, sharesMsat: new Map(pairs.map(([index, share]) => [index, BigInt(share)])) };
+  },
+});

@@ -22,4 +22,11 @@ export const accountingMigrations: readonly Migration[] = [
       CREATE TABLE noted_shares (time_ms INTEGER PRIMARY KEY, shares TEXT NOT NULL) STRICT;
     `,
   },
+  {
+    name: 'damaged rows that the archived sums lack, and a checksum',
+    sql: `
+      CREATE TABLE archived_gaps (from_ms INTEGER NOT NULL, end_ms INTEGER NOT NULL, name TEXT NOT NULL) STRICT;
+      ALTER TABLE archived_until ADD COLUMN checksum INTEGER;
+    `,
+  },
 ];

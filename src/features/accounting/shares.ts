@@ -1,3 +1,10 @@
+import type { ChannelData } from '../../../machines/channel/data.ts';
+import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
+import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
+import { sumOf, type Msat } from '../../../protocols/units.ts';
+import { letOthersWork } from '../../common/runtime/other-work.ts';
+import { DamagedRowError, unlessDamaged } from '../../common/storage/damaged-rows.ts';
+import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
 /**
  * Reads our share of each channel at a time off its journal, without a look at the entries of the books.
  *
@@ -6,12 +13,7 @@
  *
  * A share leaves splices out. The journal has them from their lock, and the books from their block.
  */
-import type { ChannelData } from '../../../machines/channel/data.ts';
-import { isDualFundingPending } from '../../../machines/channel/splice/attempts.ts';
-import { htlcKey, type HtlcRow } from '../../../machines/htlc/htlc-table.ts';
-import { sumOf, type Msat } from '../../../protocols/units.ts';
-import { letOthersWork } from '../../common/runtime/other-work.ts';
-import type { ChannelStore } from '../../lightning/channels/channel-store.ts';
+import { ReplayError } from '../../lightning/channels/journal-keys.ts';
 import { replayTo } from '../../lightning/channels/moment.ts';
 import { splicedMsat } from '../../lightning/channels/splicing/own-splices.ts';
 import type { BookedChannel } from './booked-channel.ts';
@@ -82,17 +84,30 @@ function shareOf({ data, htlcs }: State, legs: ReadonlyMap<string, Leg>, timeMs:
 export async function htlcsSince(store: ChannelStore, index: number, timeMs: number): Promise<HtlcRow[]> {
   await letOthersWork();
   const state = await stateAt(store, index, timeMs);
-  const first = state === 'dropped' ? await replayTo(store, index, store.journalStart(index) ?? 0) : undefined;
+  const start = store.journalStart(index) ?? 0;
+  const first = state === 'dropped' ? await replayTo(store, index, start).catch(ignoreDamage) : undefined;
   const earlier = typeof state === 'string' ? (first?.channel.htlcs.rows() ?? []) : state.htlcs;
-  return [...earlier, ...(store.load(index)?.htlcs ?? [])];
+  return [...earlier, ...(store.loadIfSound(index)?.htlcs ?? [])];
 }
 
-/** Returns a channel as its last entry before a time left it. */
-async function stateAt(store: ChannelStore, index: number, timeMs: number): Promise<State | 'unopened' | 'dropped'> {
+/** Our own journal fails to replay only if a row or a checkpoint is damaged. */
+function ignoreDamage(error: unknown): undefined {
+  if (!(error instanceof DamagedRowError || error instanceof ReplayError)) throw error;
+}
+
+/** Returns a channel as its last entry before a time left it. A damaged journal counts as pruned. */
+const stateAt = async (store: ChannelStore, index: number, timeMs: number): Promise<State | 'unopened' | 'dropped'> =>
+  (await searchJournal(store, index, timeMs).catch(ignoreDamage)) ?? 'dropped';
+
+async function searchJournal(
+  store: ChannelStore,
+  index: number,
+  timeMs: number,
+): Promise<State | 'unopened' | 'dropped'> {
   const start = store.journalStart(index) ?? 0;
   const length = store.journalHead(index)?.length ?? 0;
   const isEarlier = (sequence: number): boolean => (store.journal(index, sequence, 1)[0]?.entry.time ?? 0) < timeMs;
-  if (isEarlier(length - 1)) return store.load(index) ?? 'unopened';
+  if (unlessDamaged(() => isEarlier(length - 1)) ?? true) return store.load(index) ?? 'unopened';
   if (!isEarlier(start)) return start === 0 ? 'unopened' : 'dropped';
   let [earlier, later] = [start, length - 1];
   while (later - earlier > 1) {

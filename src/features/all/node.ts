@@ -1,4 +1,3 @@
-/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
 import type { NodeOptions as CoreOptions } from '../../api/core-parts.ts';
 import { joined, type All } from '../../common/joined.ts';
 import { atOnce, type Steps } from '../../common/runtime/slices.ts';
@@ -7,8 +6,10 @@ import type { AnyFeature } from '../../node/feature.ts';
 import { nodeApi as apiOf } from '../../node/node-api.ts';
 import { CORE_MIGRATIONS } from '../../node/node-migrations.ts';
 import { buildNode as buildWith, type Node as CoreNode } from '../../node/node.ts';
+/** Makes a node with all features, as daemons, test meshes and the simulation run it. */
+import { withSkippedRows } from '../../node/skipped-rows.ts';
 import * as features from '../features.ts';
-import { featureOptionsOf, featureSettings, type NodeApi } from './contract.ts';
+import { contract, featureOptionsOf, featureSettings, type NodeApi } from './contract.ts';
 
 type Features = typeof features;
 type Running = { readonly [Name in keyof Features]: ReturnType<Features[Name]['create']> };
@@ -34,7 +35,8 @@ export const createNode = (options: NodeOptions): Node => atOnce(buildNode(optio
 
 /** All methods of the API for one node. The compiler asks here for an answer to each method of each feature. */
 export const nodeApi = (node: Node): NodeApi =>
-  apiOf(node) as ReturnType<typeof apiOf> & All<Running[keyof Running]['api']>;
+  withSkippedRows(apiOf(node), contract, node.options.database) as ReturnType<typeof apiOf> &
+    All<Running[keyof Running]['api']>;
 
 /**
  * Lists the migrations that a node runs at its start, by component and in its order. A standby tells by them whether it

@@ -1,7 +1,8 @@
-/** Methods that buy inbound liquidity from LSPs. */
 import { z } from 'zod';
 import { BOB, HASH, INVOICE } from '../../api/contract/examples.ts';
 import { keyFlag, spendingKey } from '../../api/contract/idempotency.ts';
+/** Methods that buy inbound liquidity from LSPs. */
+import { skippedRows } from '../../api/contract/lists.ts';
 import {
   blockHeight,
   channelId,
@@ -164,6 +165,7 @@ export const methods = {
     }),
     output: z.object({
       purchases: z.array(purchase).meta({ description: 'Newest first' }),
+      ...skippedRows,
       limits: z
         .object({
           maxPriceSat: sat,

@@ -1,3 +1,4 @@
+import { purchaseMachine } from '../../../machines/liquidity/purchase.machine.ts';
 import {
   isFinished,
   newPurchase,
@@ -10,6 +11,7 @@ import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { maxOf, sumOf, toMsat, type Msat } from '../../../protocols/units.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { SqlValue } from '../../common/storage/database.ts';
+import { isHash, isNodeId, oneOf, RowReader, stateOf } from '../../common/storage/row-reader.ts';
 import { defaultMaxFeeMsat } from '../../lightning/payments/sending/fee-limit.ts';
 import type { Stake } from '../../lightning/risk/stakes.ts';
 import type { BuyerParts } from './parts.ts';
@@ -50,6 +52,13 @@ function purchaseOf(row: Record<string, SqlValue>): Purchase {
   const fields = FIELDS.map((field) => [field, row[columnOf(field)] ?? undefined]);
   return Object.fromEntries([...fields, ...FLAGS.map((flag) => [flag, row[columnOf(flag)] === 1])]) as Purchase;
 }
+
+export const boughtRows = new RowReader<Record<string, SqlValue>, Purchase>({
+  table: 'liquidity_purchases',
+  key: ['payment_hash'],
+  formats: { kind: oneOf(['order', 'jit']), provider: isNodeId, channel_id: isHash, state: stateOf(purchaseMachine) },
+  decode: purchaseOf,
+});
 
 /** Returns the most that a purchase costs, with the routing fee of an order. */
 export const costOf = ({ kind, priceMsat }: Pick<Purchase, 'kind' | 'priceMsat'>): Msat =>
@@ -171,7 +180,7 @@ export class Purchases {
     const rows = this.#parts.database.all<Record<string, SqlValue>>(
       'SELECT * FROM liquidity_purchases ORDER BY created_ms',
     );
-    for (const row of rows) this.#put(purchaseOf(row));
+    for (const purchase of boughtRows.all(this.#parts.database, rows)) this.#put(purchase);
     this.#touched.clear();
   }
 

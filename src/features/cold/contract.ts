@@ -1,7 +1,8 @@
-/** Opens channels from an outside wallet by PSBT, and shows what goes to cold storage. */
 import { z } from 'zod';
 import { SIGNING_BLOCKS } from '../../../machines/batch/batch.ts';
 import { BOB, CHANNEL, FUNDING_TXID, OUTPOINT } from '../../api/contract/examples.ts';
+/** Opens channels from an outside wallet by PSBT, and shows what goes to cold storage. */
+import { skippedRows } from '../../api/contract/lists.ts';
 import { openingsMethods } from '../../api/contract/openings.ts';
 import {
   blockHeight,
@@ -112,7 +113,7 @@ export const methods = {
     http: { method: 'GET', path: '/v1/psbts' },
     needs: ['read'],
     input: z.strictObject({}),
-    output: z.object({ openings: z.array(opening) }),
+    output: z.object({ openings: z.array(opening), ...skippedRows }),
     cli: { verb: 'psbt list', args: [], example: 'runnel psbt list' },
     example: { input: {}, output: { openings: [{ ...example, expiresAtHeight: 1_111 }] } },
   }),

@@ -1,10 +1,13 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { equals } from 'uint8arrays/equals';
 import type { OutsideState } from '../../../machines/batch/batch.ts';
 import type { DisplayTxid, NodeId } from '../../../protocols/units.ts';
 import type { ChainEvent } from '../../bitcoin/chain/chain.ts';
+import { storedTransaction } from '../../bitcoin/chain/stored-transaction.ts';
 import { readUnsigned, type UnsignedPsbt } from '../../bitcoin/cold/funding-psbt.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { isNodeId, oneOf, RowReader } from '../../common/storage/row-reader.ts';
 
 export const outsideMigrations: readonly Migration[] = [
   {
@@ -84,17 +87,10 @@ export class OutsideStore {
   all(): OutsideFunding[] {
     const sql = `SELECT txid, channels, opened_height, state, reason, signed, spender_txid, spender_height, stray_txid
       FROM outside_fundings ORDER BY rowid`;
-    return this.#database.all<Row>(sql).map((row) => ({
-      txid: row.txid,
-      psbt: this.#psbtOf(row.txid),
-      channels: JSON.parse(row.channels) as FundedChannel[],
-      openedHeight: row.opened_height,
-      state: row.state,
-      reason: row.reason ?? undefined,
-      signed: row.signed === null ? undefined : Transaction.fromBuffer(row.signed),
-      spender: row.spender_txid === null ? undefined : { txid: row.spender_txid, height: row.spender_height ?? 0 },
-      strayTxid: row.stray_txid ?? undefined,
-    }));
+    return outsideRows.all(this.#database, this.#database.all(sql)).flatMap((funding) => {
+      const psbt = this.#psbtOf(funding.txid);
+      return psbt === undefined ? [] : [{ psbt, ...funding }];
+    });
   }
 
   get(txid: DisplayTxid): OutsideFunding | undefined {
@@ -151,12 +147,42 @@ export class OutsideStore {
     }
   }
 
-  #psbtOf(txid: DisplayTxid): UnsignedPsbt {
-    const sql = 'SELECT psbt FROM outside_fundings WHERE txid = ?';
-    const psbt =
-      this.#psbts.get(txid) ??
-      readUnsigned(this.#database.get<{ psbt: Uint8Array }>(sql, txid)?.psbt ?? Uint8Array.of());
-    this.#psbts.set(txid, psbt);
+  #psbtOf(txid: DisplayTxid): UnsignedPsbt | undefined {
+    const sql = 'SELECT txid, psbt FROM outside_fundings WHERE txid = ?';
+    const psbt = this.#psbts.get(txid) ?? psbtRows.ifSound(this.#database, this.#database.get(sql, txid));
+    if (psbt !== undefined) this.#psbts.set(txid, psbt);
     return psbt;
   }
 }
+
+export const outsideRows = new RowReader<Row, Omit<OutsideFunding, 'psbt'>>({
+  table: 'outside_fundings',
+  key: ['txid'],
+  formats: { state: oneOf(['completing', 'awaitingOwner', 'published', 'cancelled']) },
+  decode(row) {
+    const channels = JSON.parse(row.channels) as FundedChannel[];
+    const isWhole = ({ channelIndex, nodeId, outputIndex }: FundedChannel): boolean =>
+      isNodeId(nodeId) && channelIndex >= 0 && outputIndex >= 0;
+    if (!channels.every(isWhole)) throw new InvalidValue('one of its channels is invalid');
+    return {
+      txid: row.txid,
+      channels,
+      openedHeight: row.opened_height,
+      state: row.state,
+      reason: row.reason ?? undefined,
+      signed: row.signed === null ? undefined : storedTransaction({ txid: row.txid, raw: row.signed }),
+      spender: row.spender_txid === null ? undefined : { txid: row.spender_txid, height: row.spender_height ?? 0 },
+      strayTxid: row.stray_txid ?? undefined,
+    };
+  },
+});
+
+export const psbtRows = new RowReader<{ readonly txid: DisplayTxid; readonly psbt: Uint8Array }, UnsignedPsbt>({
+  table: 'outside_fundings',
+  key: ['txid'],
+  decode(row) {
+    const psbt = readUnsigned(row.psbt);
+    if (psbt.transaction.getId() !== row.txid) throw new InvalidValue('its PSBT does not match its txid');
+    return psbt;
+  },
+});

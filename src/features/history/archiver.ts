@@ -1,8 +1,9 @@
+import { hexOf } from '../../../protocols/hex.ts';
 /**
  * Moves history to the archive. The books go first and the feed second, since both read the records that follow. Each
  * portion leaves a node whose books balance and whose feed can be read, so the work may end anywhere.
  */
-import { hexOf } from '../../../protocols/hex.ts';
+import { notingSkipped } from '../../common/storage/damaged-rows.ts';
 import type { Node } from '../../node/node.ts';
 import { entryViews, readBooks } from '../accounting/api.ts';
 import { ArchivedSums } from '../accounting/archived-sums.ts';
@@ -56,7 +57,8 @@ async function* entryPortions(node: Node, sums: ArchivedSums, endMs: number): As
   if (sums.summedMs >= endMs) return;
   const books = await readBooks(node);
   while (sums.summedMs < endMs) {
-    const { entries, nextMs = endMs } = await books.page({ fromMs: sums.summedMs, endMs });
+    const period = { fromMs: sums.summedMs, endMs };
+    const [{ entries, nextMs = endMs }, skipped] = await notingSkipped(node.options.database, () => books.page(period));
     // A page has all entries of a millisecond, so their numbers do not depend on where it begins.
     const numbers = new Map<number, number>();
     const lines = entryViews(node, entries).map((view) => {
@@ -65,7 +67,7 @@ async function* entryPortions(node: Node, sums: ArchivedSums, endMs: number): As
       numbers.set(timeMs, number + 1);
       return lineOf({ type: 'entry', id: `${timeMs}.${number}`, timeMs }, bookEntry, view);
     });
-    yield { lines, commit: () => sums.add(entries, books.channels, nextMs) };
+    yield { lines, commit: () => sums.add(entries, books.channels, nextMs, skipped) };
   }
 }
 

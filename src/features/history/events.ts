@@ -16,10 +16,12 @@ export function* eventPortions(node: Node, beforeMs: number): Generator<Portion>
   function lineOfEntry(entry: FeedEntry): Line {
     const { id, type, timeMs, subject, snapshot } = entry;
     const head = { type: 'event', id: String(id), timeMs } as const;
-    if (snapshot !== undefined) return lineOf(head, feedEvent, eventsOf([entry])[0]);
-    // The payment or invoice gets a line of its own, and a copy would double the archive.
-    const timestamp = new Date(timeMs).toISOString();
-    return { data: { id, type, timestamp, data: { paymentHash: hexOf(subject) } }, ...head };
+    const [event] = snapshot === undefined ? [] : eventsOf([entry]);
+    if (event !== undefined) return lineOf(head, feedEvent, event);
+    // The payment or invoice gets a line of its own, and a copy would double the archive. The feed must stay without a
+    // gap, so a damaged event leaves too, and its line keeps the stored text.
+    const data = snapshot === undefined ? { paymentHash: hexOf(subject) } : { damaged: snapshot };
+    return { data: { id, type, timestamp: new Date(timeMs).toISOString(), data }, ...head };
   }
   for (;;) {
     const webhooks = new WebhookStore(options.database).all();

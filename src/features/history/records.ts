@@ -1,4 +1,3 @@
-/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
 import { hexOf } from '../../../protocols/hex.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import { channelReader, forwardView } from '../../api/answers/payments/forwards-api.ts';
@@ -8,6 +7,8 @@ import { forward } from '../../api/contract/forwards.ts';
 import { invoice } from '../../api/contract/invoices.ts';
 import { payment } from '../../api/contract/payments.ts';
 import { purchase, sale } from '../../api/contract/purchases.ts';
+/** Moves ended invoices, payments, forwards and sales to the archive, with all rows that belong to them. */
+import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import { substituteHashOf } from '../../lightning/payments/receiving/live-invoice.ts';
 import { Archived } from '../../lightning/payments/storage/archived.ts';
@@ -41,6 +42,7 @@ type Ended<Row> = OldRow & Row & { readonly ended_ms: number };
 function* portionsOf<Row>(
   database: Database,
   select: string,
+  idOf: (row: OldRow & Row) => RowId,
   { beforeMs, needed }: Limit,
   take: (row: Ended<Row>) => Portion | undefined,
 ): Generator<Portion> {
@@ -53,7 +55,10 @@ function* portionsOf<Row>(
     const last = rows.at(-1);
     if (last === undefined) return;
     after = [last.created_ms, last.position];
-    const records = rows.filter(goes).flatMap((row) => take(row) ?? []);
+    // A damaged record stays in the database, where it still keeps its payment hash from being used again.
+    const records = rows
+      .filter(goes)
+      .flatMap((row) => unlessDamaged(() => readRow(database, idOf(row), () => take(row))) ?? []);
     yield { lines: records.flatMap(({ lines }) => lines), commit: () => records.forEach(({ commit }) => commit()) };
   }
 }
@@ -74,31 +79,37 @@ const INVOICES = `IIF(state IN ('paid', 'lost', 'expired', 'cancelled'), MAX(
 
 export function invoicePortions({ payments, options: { database } }: Node, limit: Limit): Iterable<Portion> {
   const [store, archived] = [new InvoiceStore(database), new Archived(database)];
-  return portionsOf(database, INVOICES, limit, (row) => {
-    const { payment_hash: hash } = row;
-    const stored = store.get(hash);
-    if (stored === undefined) return undefined;
-    const metadata = appMetadata(database, 'incoming', row);
-    return {
-      lines: [lineOf(headOf('invoice', row), invoice, invoiceView(payments.getInvoice(hash))), ...metadata.lines],
-      commit() {
-        if (stored.state === 'paid') archived.count('invoices paid');
-        // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
-        else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
-        if (stored.state === 'paid' || stored.state === 'lost')
-          archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data));
-        database.run(
-          `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)
+  return portionsOf(
+    database,
+    INVOICES,
+    (row) => ['invoices', row.payment_hash],
+    limit,
+    (row) => {
+      const { payment_hash: hash } = row;
+      const stored = store.get(hash);
+      if (stored === undefined) return undefined;
+      const metadata = appMetadata(database, 'incoming', row);
+      return {
+        lines: [lineOf(headOf('invoice', row), invoice, invoiceView(payments.getInvoice(hash))), ...metadata.lines],
+        commit() {
+          if (stored.state === 'paid') archived.count('invoices paid');
+          // The label of a paid invoice stays taken, so that a shop cannot have one order paid twice.
+          else database.run("DELETE FROM labels WHERE kind = 'invoice' AND payment_hash = ?", hash);
+          if (stored.state === 'paid' || stored.state === 'lost')
+            archived.addInvoice(hash, stored.isHidden === undefined ? undefined : substituteHashOf(stored.data));
+          database.run(
+            `DELETE FROM invoice_channels WHERE channel_index IN (SELECT channel_index FROM channels)
              AND created_ms = ? AND payment_hash = ?`,
-          row.created_ms,
-          hash,
-        );
-        metadata.commit();
-        // The invoice's order and its row in `requested_invoices` go with it.
-        store.delete(hash);
-      },
-    };
-  });
+            row.created_ms,
+            hash,
+          );
+          metadata.commit();
+          // The invoice's order and its row in `requested_invoices` go with it.
+          store.delete(hash);
+        },
+      };
+    },
+  );
 }
 
 /** A refund stays as long as its invoice, which could otherwise be refunded again. */
@@ -110,26 +121,32 @@ const PAYMENTS = `IIF(EXISTS (SELECT 1 FROM invoices i WHERE i.payment_hash = pa
 export function paymentPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived] = [new PaymentStore(database), new Archived(database)];
-  return portionsOf<{ charged_msat: Msat }>(database, PAYMENTS, limit, (row) => {
-    const { payment_hash: hash } = row;
-    const bought = purchaseOf(node, row);
-    if (bought === 'has credit' || store.getIfReadable(hash) === undefined) return undefined;
-    const record = node.payments.getPayment(hash);
-    const metadata = appMetadata(database, 'outgoing', row);
-    return {
-      lines: [lineOf(headOf('payment', row), payment, paymentView(record, node)), ...bought.lines, ...metadata.lines],
-      commit() {
-        if (record.status === 'succeeded') archived.addPayment(hash);
-        archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
-        if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
-        database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
-        database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);
-        bought.commit();
-        metadata.commit();
-        store.delete(hash);
-      },
-    };
-  });
+  return portionsOf<{ charged_msat: Msat }>(
+    database,
+    PAYMENTS,
+    (row) => ['payments', row.payment_hash],
+    limit,
+    (row) => {
+      const { payment_hash: hash } = row;
+      const bought = purchaseOf(node, row);
+      if (bought === 'has credit') return undefined;
+      const record = node.payments.getPayment(hash);
+      const metadata = appMetadata(database, 'outgoing', row);
+      return {
+        lines: [lineOf(headOf('payment', row), payment, paymentView(record, node)), ...bought.lines, ...metadata.lines],
+        commit() {
+          if (record.status === 'succeeded') archived.addPayment(hash);
+          archived.count(record.status === 'succeeded' ? 'payments succeeded' : 'payments failed');
+          if (record.tokenId !== undefined) archived.count('charges', record.tokenId, row.charged_msat);
+          database.run("DELETE FROM labels WHERE kind = 'payment' AND payment_hash = ?", hash);
+          database.run('DELETE FROM success_actions WHERE payment_hash = ?', hash);
+          bought.commit();
+          metadata.commit();
+          store.delete(hash);
+        },
+      };
+    },
+  );
 }
 
 const NOTHING: Portion = { lines: [], commit() {} };
@@ -168,22 +185,28 @@ const FORWARDS = `IIF(state = 'lost', NULL, finished_ms) AS ended_ms, incoming_c
 export function forwardPortions(node: Node, limit: Limit): Iterable<Portion> {
   const { database } = node.options;
   const [store, archived, channelAt] = [new CircuitStore(database), new Archived(database), channelReader(node)];
-  return portionsOf<{ incoming_channel: number; incoming_htlc_u64: bigint }>(database, FORWARDS, limit, (row) => {
-    const { incoming_channel: channelIndex, incoming_htlc_u64: id } = row;
-    const stored = store.get(channelIndex, id);
-    if (stored === undefined) return undefined;
-    const record = forwardRecord(stored);
-    const head = { ...headOf('forward', row), id: `${channelIndex}.${id}.${row.created_ms}` };
-    return {
-      lines: [lineOf(head, forward, forwardView(record, channelAt))],
-      commit() {
-        if (record.status === 'failed') archived.count('forwards failed');
-        else archived.count('forwards settled', record.outgoingChannelIndex, record.feeMsat);
-        const sql = 'DELETE FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
-        database.run(sql, channelIndex, u64(id));
-      },
-    };
-  });
+  return portionsOf<{ incoming_channel: number; incoming_htlc_u64: bigint }>(
+    database,
+    FORWARDS,
+    (row) => ['circuits', row.incoming_channel, row.incoming_htlc_u64],
+    limit,
+    (row) => {
+      const { incoming_channel: channelIndex, incoming_htlc_u64: id } = row;
+      const stored = store.get(channelIndex, id);
+      if (stored === undefined) return undefined;
+      const record = forwardRecord(stored);
+      const head = { ...headOf('forward', row), id: `${channelIndex}.${id}.${row.created_ms}` };
+      return {
+        lines: [lineOf(head, forward, forwardView(record, channelAt))],
+        commit() {
+          if (record.status === 'failed') archived.count('forwards failed');
+          else archived.count('forwards settled', record.outgoingChannelIndex, record.feeMsat);
+          const sql = 'DELETE FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
+          database.run(sql, channelIndex, u64(id));
+        },
+      };
+    },
+  );
 }
 
 interface SaleRow {
@@ -206,7 +229,10 @@ export function* salePortions({ options: { database } }: Node, beforeMs: number)
     yield {
       lines: rows.map(({ created_ms: timeMs, good, amount_msat: amountMsat, ...rest }) => {
         const head = { type: 'sale', id: `${timeMs}.${good}.${rest.requests}.${amountMsat}`, timeMs } as const;
-        return lineOf(head, sale, { time: timeMs / 1_000, amountMsat, ...rest });
+        const read = (): Line => lineOf(head, sale, { time: timeMs / 1_000, amountMsat, ...rest });
+        // A damaged row leaves too, and its line keeps the stored values.
+        const data = { damaged: { amountMsat: String(amountMsat), ...rest } };
+        return unlessDamaged(() => readRow(database, ['sales', timeMs, good], read)) ?? { data, ...head };
       }),
       commit: () =>
         void database.run('DELETE FROM sales WHERE (created_ms, good) <= (?, ?)', last.created_ms, last.good),

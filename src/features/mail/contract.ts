@@ -1,7 +1,8 @@
-/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
 import { z } from 'zod';
 import { DEFAULT_TOPIC } from '../../../protocols/mail/letter.ts';
 import { ALICE, BOB } from '../../api/contract/examples.ts';
+/** Methods that send and receive mail: bytes between people or apps, in onion messages. */
+import { skippedRows } from '../../api/contract/lists.ts';
 import { messageNumber, topic } from '../../api/contract/mail-fields.ts';
 import { count, hex, integer, nodeId, payeeRule, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
@@ -171,7 +172,7 @@ export const methods = {
         .optional()
         .meta({ description: `Maximum number of messages to list (default: ${DEFAULT_INBOX_LIMIT})` }),
     }),
-    output: z.object({ messages: z.array(received) }),
+    output: z.object({ messages: z.array(received), ...skippedRows }),
     cli: { args: [], example: 'runnel inbox --topic chat' },
     example: {
       input: { after: 11 },

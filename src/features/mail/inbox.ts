@@ -2,6 +2,7 @@ import { blindedPath, type BlindedPath } from '../../../protocols/onion/blinded-
 import type { NodeId } from '../../../protocols/units.ts';
 import { decode, encode } from '../../../protocols/wire/codec.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { isNodeId, oneOf, RowReader } from '../../common/storage/row-reader.ts';
 
 /** A letter that has arrived. */
 export interface Arrived {
@@ -97,14 +98,14 @@ export class Inbox {
 
   get(number: number): InboxEntry | undefined {
     const row = this.#database.get<Row>('SELECT * FROM inbox WHERE number = ?', number);
-    return row && fromRow(row);
+    return row && inboxRows.one(this.#database, row);
   }
 
   /** Returns entries oldest first: the first ones `after` a number, or else the newest. */
   list(choice: Choice, limit: number): InboxEntry[] {
     const order = choice.after === undefined ? 'DESC' : 'ASC';
     const sql = `SELECT * FROM inbox WHERE ${CHOSEN} ORDER BY number ${order} LIMIT ?`;
-    const entries = this.#database.all<Row>(sql, ...parametersOf(choice), limit).map(fromRow);
+    const entries = inboxRows.all(this.#database, this.#database.all(sql, ...parametersOf(choice), limit));
     return entries.sort((a, b) => a.number - b.number);
   }
 
@@ -164,4 +165,11 @@ const fromRow = (row: Row): InboxEntry => ({
   inReplyTo: row.in_reply_to ?? undefined,
   replyPath: row.reply_path === null ? undefined : decode(blindedPath, row.reply_path),
   hiddenBehind: row.hidden_behind ?? undefined,
+});
+
+export const inboxRows = new RowReader<Row, InboxEntry>({
+  table: 'inbox',
+  key: ['number'],
+  formats: { hidden_behind: isNodeId, via: oneOf(['node', 'address', 'reply']) },
+  decode: fromRow,
 });

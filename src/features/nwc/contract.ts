@@ -1,5 +1,6 @@
-/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
 import { z } from 'zod';
+/** Methods that connect wallet apps by Nostr Wallet Connect (NIP-47). */
+import { skippedRows } from '../../api/contract/lists.ts';
 import { period, token, tokenName } from '../../api/contract/tokens.ts';
 import { hash32, integer, sat } from '../../api/fields.ts';
 import { method } from '../../api/method.ts';
@@ -120,7 +121,7 @@ export const methods = {
     http: { method: 'GET', path: '/v1/nwc' },
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ connections: z.array(connection) }),
+    output: z.object({ connections: z.array(connection), ...skippedRows }),
     cli: { args: [], verb: 'nwc list', example: 'runnel nwc list' },
     example: { input: {}, output: { connections: [example] } },
   }),

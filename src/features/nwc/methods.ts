@@ -1,4 +1,3 @@
-/** Answers the commands of NIP-47, "Commands". */
 import type { z } from 'zod';
 import { sha256 } from '../../../protocols/crypto/hash.ts';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
@@ -7,6 +6,8 @@ import { minOf } from '../../../protocols/units.ts';
 import { coreContract, type Input } from '../../api/contract.ts';
 import { isAllowed, rights, type Needs } from '../../api/rights.ts';
 import type { Token } from '../../api/tokens/token.ts';
+/** Answers the commands of NIP-47, "Commands". */
+import { unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { MIN_FINAL_CLTV_EXPIRY_DELTA } from '../../lightning/payments/receiving/invoice-maker.ts';
 import { NwcError } from './errors.ts';
 import * as schemas from './params.ts';
@@ -108,7 +109,8 @@ function lookupInvoice({ wallet, token, params }: Call): Transaction {
   const keys = (['incoming', 'outgoing'] as const).map((type) => ({ type, paymentHash }));
   // A stranger can give a payment the hash of an invoice. Neither may then make the other look paid or failed.
   const own = keys.filter((key) => wallet.record(key)?.tokenId === token.id);
-  const seen = (among: typeof keys): Transaction[] => among.flatMap((key) => wallet.transaction(token, key) ?? []);
+  const seen = (among: typeof keys): Transaction[] =>
+    among.flatMap((key) => unlessDamaged(() => wallet.transaction(token, key)) ?? []);
   const named = seen(keys).find(
     (each) => invoice !== undefined && each.invoice?.toLowerCase() === invoice.toLowerCase(),
   );

@@ -1,5 +1,8 @@
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
+import { tokenRows } from '../../api/tokens/token-store.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { isHash, RowReader } from '../../common/storage/row-reader.ts';
 
 export const nwcMigrations: readonly Migration[] = [
   {
@@ -87,10 +90,8 @@ export class NwcStore {
   }
 
   connections(): StoredConnection[] {
-    const sql = 'SELECT token_id AS tokenId, client_key AS clientKey, wallet_key AS walletKey, relays';
-    return this.#database
-      .all<Omit<StoredConnection, 'relays'> & { relays: string }>(`${sql} FROM nwc_connections ORDER BY token_id`)
-      .map((row) => ({ ...row, relays: JSON.parse(row.relays) as string[] }));
+    const sql = `SELECT ${connectionRows.columns} FROM nwc_connections ORDER BY token_id`;
+    return connectionRows.all(this.#database, this.#database.all(sql));
   }
 
   addConnection({ tokenId, clientKey, walletKey, relays }: StoredConnection): void {
@@ -147,9 +148,8 @@ export class NwcStore {
   }
 
   metadata(tokenId: number | undefined, { type, paymentHash }: TransactionKey): unknown {
-    const sql = 'SELECT metadata FROM nwc_transactions WHERE token_id = ? AND type = ? AND payment_hash = ?';
-    const text = this.#database.get<{ metadata: string | null }>(sql, tokenId, type, bytesOf(paymentHash))?.metadata;
-    return typeof text === 'string' ? JSON.parse(text) : undefined;
+    const sql = 'SELECT * FROM nwc_transactions WHERE token_id = ? AND type = ? AND payment_hash = ?';
+    return metadataRows.ifSound(this.#database, this.#database.get(sql, tokenId, type, bytesOf(paymentHash)));
   }
 
   /** Lists invoices and payments together, newest first. */
@@ -177,3 +177,24 @@ export class NwcStore {
       .map(({ type, payment_hash }) => ({ type, paymentHash: hexOf(payment_hash) }));
   }
 }
+
+export const connectionRows = new RowReader<Omit<StoredConnection, 'relays'> & { relays: string }, StoredConnection>({
+  table: 'nwc_connections',
+  key: ['tokenId'],
+  columns: 'token_id AS tokenId, client_key AS clientKey, wallet_key AS walletKey, relays',
+  formats: { clientKey: isHash, walletKey: isHash },
+  decode(row, database) {
+    const token = database.get<never>('SELECT * FROM tokens WHERE id = ?', row.tokenId);
+    if (token === undefined) throw new InvalidValue('its token is missing');
+    tokenRows.one(database, token);
+    const relays = JSON.parse(row.relays) as string[];
+    if (relays.every((url) => /^wss?:/i.test(url) && URL.canParse(url))) return { ...row, relays };
+    throw new InvalidValue('one of its relays is not a WebSocket URL');
+  },
+});
+
+export const metadataRows = new RowReader<{ payment_hash: Uint8Array; metadata: string | null }, unknown>({
+  table: 'nwc_transactions',
+  key: ['payment_hash'],
+  decode: ({ metadata }) => (metadata === null ? undefined : (JSON.parse(metadata) as unknown)),
+});

@@ -1,7 +1,7 @@
 /** This method shows an LSP the channels that it has sold. */
 import { z } from 'zod';
 import { BOB, CHANNEL } from '../../api/contract/examples.ts';
-import { paging } from '../../api/contract/lists.ts';
+import { paging, skippedRows } from '../../api/contract/lists.ts';
 import { channelId, count, msat, nodeId, sat, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
@@ -43,6 +43,7 @@ export const methods = {
     needs: ['read'],
     input: z.strictObject(paging),
     output: z.object({
+      ...skippedRows,
       capitalSat: sat.meta({ description: 'Capital on offer; 0 if the node sells no channels' }),
       capitalInUseSat: sat.meta({ description: 'Capacity of the sold channels that are not closed' }),
       unpaidBudgetSat: sat,

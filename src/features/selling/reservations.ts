@@ -1,6 +1,7 @@
-import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import type { OpeningFeeParams } from '../../../protocols/lsps/lsps2.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
+import { checkedJsonRows, crcOf } from '../../common/storage/checksum.ts';
 import { u64, type Database } from '../../common/storage/database.ts';
 import type { Counts } from './sale-store.ts';
 
@@ -15,6 +16,8 @@ export interface Reservation {
   readonly expiresAtMs: number;
 }
 
+export const reservationRows = checkedJsonRows<Reservation>('jit_reservations', 'scid_u64', 'reservation');
+
 /** Keeps the reservations, which are written with their turn. */
 export class Reservations {
   readonly #database: Database;
@@ -26,12 +29,8 @@ export class Reservations {
   }
 
   get(shortChannelId: bigint, nowMs: number): Reservation | undefined {
-    const row = this.#database.get<{ reservation: string }>(
-      'SELECT reservation FROM jit_reservations WHERE scid_u64 = ? AND expires_ms > ?',
-      u64(shortChannelId),
-      nowMs,
-    );
-    return row && (decodeJson(row.reservation) as Reservation);
+    const sql = `SELECT ${reservationRows.columns} FROM jit_reservations WHERE scid_u64 = ? AND expires_ms > ?`;
+    return reservationRows.ifSound(this.#database, this.#database.get(sql, u64(shortChannelId), nowMs));
   }
 
   counts(buyer: NodeId): Counts {
@@ -57,9 +56,10 @@ export class Reservations {
     if (this.#expiredByMs !== undefined)
       this.#database.run('DELETE FROM jit_reservations WHERE expires_ms <= ?', this.#expiredByMs);
     for (const each of this.#added) {
-      const row = [u64(each.shortChannelId), each.buyer, each.expiresAtMs, encodeJson(each)];
+      const text = encodeJson(each);
+      const row = [u64(each.shortChannelId), each.buyer, each.expiresAtMs, text, crcOf(text)];
       this.#database.run(
-        'INSERT INTO jit_reservations (scid_u64, buyer, expires_ms, reservation) VALUES (?, ?, ?, ?)',
+        'INSERT INTO jit_reservations (scid_u64, buyer, expires_ms, reservation, checksum) VALUES (?, ?, ?, ?, ?)',
         ...row,
       );
     }

@@ -1,8 +1,9 @@
 import type { JitSaleState } from '../../../machines/liquidity/jit-sale.machine.ts';
 import type { OrderState } from '../../../machines/liquidity/order.machine.ts';
 import type { SaleData } from '../../../machines/liquidity/sale.ts';
-import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import type { Msat, NodeId, Sat } from '../../../protocols/units.ts';
+import { checkedJsonRows, crcOf } from '../../common/storage/checksum.ts';
 import type { Database, Migration, SqlParameter } from '../../common/storage/database.ts';
 import { Archived } from '../../lightning/payments/storage/archived.ts';
 
@@ -71,7 +72,16 @@ export const saleMigrations: readonly Migration[] = [
       CREATE INDEX jit_reservations_by_expiry ON jit_reservations (expires_ms);
     `,
   },
+  {
+    name: 'checksums of sales and reservations',
+    sql: `
+      ALTER TABLE liquidity_sales ADD COLUMN checksum INTEGER;
+      ALTER TABLE jit_reservations ADD COLUMN checksum INTEGER;
+    `,
+  },
 ];
+
+export const saleRows = checkedJsonRows<Sale>('liquidity_sales', 'id', 'sale');
 
 /** Strangers can make sales fail at no cost, so only this many of each kind are kept. */
 const KEPT_FAILURES = 1_000;
@@ -137,13 +147,14 @@ export class SaleStore {
   save(sale: Sale): void {
     const { id, kind, state, buyer, paymentHash, feeMsat, channelIndex, deadlineMs, paidAtMs, endedAtMs } = sale;
     if (state === 'expired') return void this.#database.run('DELETE FROM liquidity_sales WHERE id = ?', id);
-    const changing = [state, paymentHash, feeMsat, channelIndex, deadlineMs, paidAtMs, endedAtMs, encodeJson(sale)];
+    const text = encodeJson(sale);
+    const changing = [state, paymentHash, feeMsat, channelIndex, deadlineMs, paidAtMs, endedAtMs, text, crcOf(text)];
     this.#database.run(
       `INSERT INTO liquidity_sales
-         (id, kind, buyer, state, payment_hash, fee_msat, channel_index, deadline_ms, paid_ms, ended_ms, sale)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT DO UPDATE SET (state, payment_hash, fee_msat, channel_index, deadline_ms, paid_ms, ended_ms, sale) =
-         (?, ?, ?, ?, ?, ?, ?, ?)`,
+         (id, kind, buyer, state, payment_hash, fee_msat, channel_index, deadline_ms, paid_ms, ended_ms, sale, checksum)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET (state, payment_hash, fee_msat, channel_index, deadline_ms, paid_ms, ended_ms, sale, checksum) =
+         (?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       id,
       kind,
       buyer,
@@ -160,8 +171,7 @@ export class SaleStore {
   }
 
   #select(clauses: string, ...parameters: readonly SqlParameter[]): Sale[] {
-    return this.#database
-      .all<{ sale: string }>(`SELECT sale FROM liquidity_sales ${clauses}`, ...parameters)
-      .map(({ sale }) => decodeJson(sale) as Sale);
+    const sql = `SELECT ${saleRows.columns} FROM liquidity_sales ${clauses}`;
+    return saleRows.all(this.#database, this.#database.all(sql, ...parameters));
   }
 }

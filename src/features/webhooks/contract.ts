@@ -1,6 +1,7 @@
-/** Methods by which the owner has the feed's events posted to a URL. */
 import { z } from 'zod';
 import { chosenTypes, EXAMPLE_EVENT_ID, feedType } from '../../api/contract/feed.ts';
+/** Methods by which the owner has the feed's events posted to a URL. */
+import { skippedRows } from '../../api/contract/lists.ts';
 import { count, unixSeconds } from '../../api/fields.ts';
 import { withIso } from '../../api/iso-times.ts';
 import { method } from '../../api/method.ts';
@@ -82,7 +83,7 @@ export const methods = {
     http: { method: 'GET', path: '/v1/webhooks' },
     needs: 'all',
     input: z.strictObject({}),
-    output: z.object({ webhooks: z.array(webhook) }),
+    output: z.object({ webhooks: z.array(webhook), ...skippedRows }),
     cli: { args: [], verb: 'webhook list', example: 'runnel webhook list' },
     example: { input: {}, output: { webhooks: [exampleWebhook] } },
   }),

@@ -11,7 +11,8 @@ export interface DeliveryOptions {
   readonly feed: MoneyFeed;
   readonly store: WebhookStore;
   readonly send: WebhookSender;
-  readonly messageOf: (entry: FeedEntry) => WebhookMessage;
+  /** Returns undefined for an event whose rows are damaged. */
+  readonly messageOf: (entry: FeedEntry) => WebhookMessage | undefined;
   /** Runs `work` in the transaction of the next turn, so that it shares the commit of the payments. */
   readonly write: (work: () => void) => Promise<void>;
   readonly alarms: Own<typeof contract>['alarms'];
@@ -52,6 +53,8 @@ export class DeliveryQueue {
   #cursor: number;
   /** The latest failure since the start. An event that waited for a node that was down is no reason for an alarm. */
   #lastError: string | undefined;
+  /** Since this time, every round has thrown. */
+  #failingSinceMs: number | undefined;
   #downRounds = 0;
   #pausedUntilMs = 0;
   /** Rounds and replays take turns. Otherwise a round's acknowledgement could delete what a replay has just added. */
@@ -93,6 +96,8 @@ export class DeliveryQueue {
       } catch (error) {
         if (signal.aborted) return;
         logger.warn({ err: error, webhook: this.#webhook.id }, 'a round of webhooks failed, and will be repeated');
+        this.#failingSinceMs ??= clock.now();
+        if (clock.now() - this.#failingSinceMs >= ALARM_AFTER_MS) this.#raiseAlarm('see the log of this node');
         const pauseMs = backoff(FIRST_DELAY_MS, MAX_PAUSE_MS, this.#downRounds++);
         this.#pausedUntilMs = clock.now() + pauseMs;
         await this.#sleep(pauseMs);
@@ -155,6 +160,8 @@ export class DeliveryQueue {
     const { store, write, clock } = this.#options;
     await this.#takeNewEvents();
     const due = store.due(this.#webhook.id, clock.now(), REQUESTS_PER_ROUND);
+    if (this.#failingSinceMs !== undefined) this.#options.alarms.clear('webhook_failing', String(this.#webhook.id));
+    this.#failingSinceMs = undefined;
     if (due.length === 0) return;
     const results = await Promise.all(due.map(async (delivery) => ({ delivery, ...(await this.send(delivery)) })));
     await write(() => results.forEach(({ delivery, error }) => this.#save(delivery, error)));
@@ -170,7 +177,7 @@ export class DeliveryQueue {
     const messages = entries.map((entry) => [entry.id, messageOf(entry)] as const);
     if (messages.length > 0) {
       await write(() => {
-        for (const [eventId, message] of messages) store.addDelivery(id, eventId, message, clock.now());
+        for (const [eventId, message] of messages) if (message) store.addDelivery(id, eventId, message, clock.now());
         store.setCursor(id, next);
       });
     }
@@ -198,17 +205,22 @@ export class DeliveryQueue {
 
   /** Raises or clears the alarm. Returns the time after which it may be due. */
   #reviewAlarm(): number {
-    if (this.#lastError === undefined) return Infinity;
+    if (this.#lastError === undefined || this.#failingSinceMs !== undefined) return Infinity;
     const { store, alarms, clock } = this.#options;
-    const { id, url } = this.#webhook;
+    const { id } = this.#webhook;
     const leftMs = (store.waitingSinceMs(id) ?? Infinity) + ALARM_AFTER_MS - clock.now();
     if (leftMs > 0) {
       alarms.clear('webhook_failing', String(id));
       return leftMs;
     }
-    // Tokens that may read see alarms, and the path of a URL may hold a secret.
-    const message = `webhook ${id} at ${new URL(url).host} has failed for ten minutes or more: ${this.#lastError}`;
-    alarms.raise('webhook_failing', String(id), { message });
+    this.#raiseAlarm(this.#lastError);
     return Infinity;
+  }
+
+  #raiseAlarm(cause: string): void {
+    const { id, url } = this.#webhook;
+    // Tokens that may read see alarms, and the path of a URL may hold a secret.
+    const message = `webhook ${id} at ${new URL(url).host} has failed for ten minutes or more: ${cause}`;
+    this.#options.alarms.raise('webhook_failing', String(id), { message });
   }
 }

@@ -29,11 +29,12 @@ export const webhooks = feature({
       feed: moneyFeed,
       store: new WebhookStore(database),
       send: gatedSender(sendWebhook, gate),
-      messageOf: (entry) => ({
+      messageOf(entry) {
+        const [event] = eventsOf([entry]);
         // A receiver drops a message whose id it knows. Another node, or this one after a restore, may use the same URL.
-        messageId: `msg_${hexOf(sha256(fromString(`${nodeId} ${entry.id} ${hexOf(entry.subject)}`))).slice(0, 32)}`,
-        body: JSON.stringify(outputJson(feedEvent, eventsOf([entry])[0])),
-      }),
+        const digest = hexOf(sha256(fromString(`${nodeId} ${entry.id} ${hexOf(entry.subject)}`)));
+        return event && { messageId: `msg_${digest.slice(0, 32)}`, body: JSON.stringify(outputJson(feedEvent, event)) };
+      },
       dispatcher,
       alarms,
       clock,

@@ -1,4 +1,8 @@
+import { parseJson } from '../../../protocols/json.ts';
+import { feedTypes, type FeedType } from '../../api/contract/feed.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import type { Database } from '../../common/storage/database.ts';
+import { isSigned, RowReader, SkippedRowids } from '../../common/storage/row-reader.ts';
 import type { WebhookMessage, WebhookTarget } from './webhook-sender.ts';
 
 export interface NewWebhook extends WebhookTarget {
@@ -35,31 +39,66 @@ interface WebhookRow {
   readonly last_error: string | null;
 }
 
-/** Keeps the rows of webhooks and their deliveries. A write for a webhook that was deleted meanwhile does nothing. */
-export class WebhookStore {
-  readonly #database: Database;
+const LAST_EVENT = `MAX(${['feed_events', 'feed_expiries', 'feed_archived'].map((table) => `(SELECT IFNULL(MAX(id), 0) FROM ${table})`).join()})`;
 
-  constructor(database: Database) {
-    this.#database = database;
-  }
-
-  all(): Webhook[] {
-    return this.#database.all<WebhookRow>('SELECT * FROM webhooks ORDER BY id').map((row) => ({
+/** A flipped bit can push an event's id beyond 2^53, which would fail the whole query. As a REAL, it fails only its row. */
+export const webhookRows = new RowReader<WebhookRow & { readonly last_event: number }, Webhook>({
+  table: 'webhooks',
+  key: ['id'],
+  columns: `id, url, types, secret, created_ms, cursor * 1.0 AS cursor, delivered, delivered_ms, last_error,
+    ${LAST_EVENT} * 1.0 AS last_event`,
+  formats: { url: (url: string) => /^https?:/i.test(url) && URL.canParse(url), last_event: isSigned },
+  decode(row) {
+    const types = row.types === null ? undefined : (JSON.parse(row.types) as FeedType[]);
+    // In both cases the receiver would get no events, and nothing would fail.
+    if (types?.every((type) => feedTypes.includes(type)) === false) throw new InvalidValue('it has an unknown type');
+    if (row.cursor > row.last_event) throw new InvalidValue('its cursor is beyond the end of the feed');
+    return {
       id: row.id,
       url: row.url,
-      types: row.types === null ? undefined : (JSON.parse(row.types) as string[]),
+      types,
       secret: row.secret,
       createdMs: row.created_ms,
       cursor: row.cursor,
       delivered: row.delivered,
       deliveredMs: row.delivered_ms ?? undefined,
       lastError: row.last_error ?? undefined,
-    }));
+    };
+  },
+});
+
+export const deliveryRows = new RowReader<
+  Delivery & { readonly webhook_id: number; readonly position: number },
+  Delivery
+>({
+  table: 'webhook_deliveries',
+  key: ['webhook_id', 'position'],
+  columns: 'rowid AS position, webhook_id, event_id * 1.0 AS eventId, message_id AS messageId, body, failures',
+  formats: { messageId: (id: string) => /^msg_\w+$/.test(id), body: (body: string) => parseJson(body) !== undefined },
+  decode: ({ eventId, messageId, body, failures }) => ({ eventId, messageId, body, failures }),
+});
+
+/** Keeps the rows of webhooks and their deliveries. A write for a webhook that was deleted meanwhile does nothing. */
+export class WebhookStore {
+  readonly #database: Database;
+  readonly #skipped = new SkippedRowids();
+
+  constructor(database: Database) {
+    this.#database = database;
+  }
+
+  all(): Webhook[] {
+    const sql = `SELECT ${webhookRows.columns} FROM webhooks ORDER BY id`;
+    return webhookRows.all(this.#database, this.#database.all(sql));
   }
 
   /** Adds a webhook. If one has the URL already, only its types change. */
   put({ url, types, secret, createdMs, cursor }: NewWebhook): void {
     const list = types && JSON.stringify(types);
+    this.#skipped.clear();
+    // The new webhook replaces a damaged one with its URL.
+    if (this.all().every((webhook) => webhook.url !== url))
+      this.#database.run('DELETE FROM webhooks WHERE url = ?', url);
     if (this.#database.run('UPDATE webhooks SET types = ? WHERE url = ?', list, url).changes > 0) return;
     const sql = 'INSERT INTO webhooks (url, types, secret, created_ms, cursor) VALUES (?, ?, ?, ?, ?)';
     this.#database.run(sql, url, list, secret, createdMs, cursor);
@@ -67,6 +106,7 @@ export class WebhookStore {
 
   delete(id: number): void {
     this.#database.run('DELETE FROM webhooks WHERE id = ?', id);
+    this.#skipped.clear();
   }
 
   setCursor(id: number, cursor: number): void {
@@ -82,9 +122,10 @@ export class WebhookStore {
 
   /** Returns deliveries whose time has come. Those without a failure go first. */
   due(id: number, nowMs: number, limit: number): Delivery[] {
-    const sql = `SELECT event_id AS eventId, message_id AS messageId, body, failures FROM webhook_deliveries
-      WHERE webhook_id = ? AND due_ms <= ? ORDER BY due_ms, event_id LIMIT ?`;
-    return this.#database.all<Delivery>(sql, id, nowMs, limit);
+    const sql = `SELECT ${deliveryRows.columns} FROM webhook_deliveries
+      WHERE webhook_id = ? AND ${SkippedRowids.NOT_SKIPPED} AND due_ms <= ? ORDER BY due_ms, event_id LIMIT ?`;
+    const { parameter } = this.#skipped;
+    return this.#skipped.read(this.#database, deliveryRows, this.#database.all(sql, id, parameter, nowMs, limit));
   }
 
   acknowledged(id: number, eventId: number, nowMs: number): void {
@@ -122,7 +163,7 @@ export class WebhookStore {
   }
 
   #ofDeliveries(aggregate: string, id: number): number | undefined {
-    const sql = `SELECT ${aggregate} AS value FROM webhook_deliveries WHERE webhook_id = ?`;
-    return this.#database.get<{ value: number | null }>(sql, id)?.value ?? undefined;
+    const sql = `SELECT ${aggregate} AS value FROM webhook_deliveries WHERE webhook_id = ? AND ${SkippedRowids.NOT_SKIPPED}`;
+    return this.#database.get<{ value: number | null }>(sql, id, this.#skipped.parameter)?.value ?? undefined;
   }
 }

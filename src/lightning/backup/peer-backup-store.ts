@@ -1,5 +1,6 @@
 import type { NodeId } from '../../../protocols/units.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { isNodeId, plainRows } from '../../common/storage/row-reader.ts';
 
 export const peerBackupMigrations: readonly Migration[] = [
   {
@@ -53,12 +54,11 @@ export class PeerBackupStore {
   }
 
   records(): PeerBackupRecord[] {
-    return this.#database
-      .all<PeerBackupRecord>(
-        `SELECT node_id AS nodeId, digest, num_channels AS numChannels, made_at AS madeAtMs, returned_at AS returnedAtMs
+    const rows = this.#database.all<PeerBackupRecord>(
+      `SELECT node_id AS nodeId, digest, num_channels AS numChannels, made_at AS madeAtMs, returned_at AS returnedAtMs
          FROM backup_copies`,
-      )
-      .map((row) => ({ ...row, returnedAtMs: row.returnedAtMs ?? undefined }));
+    );
+    return recordRows.all(this.#database, rows).map((row) => ({ ...row, returnedAtMs: row.returnedAtMs ?? undefined }));
   }
 
   digestAt(nodeId: NodeId): string | undefined {
@@ -102,12 +102,11 @@ export class PeerBackupStore {
    * which we found them.
    */
   found(withBlobs: boolean = true): FoundBackup[] {
-    return this.#database
-      .all<FoundBackup>(
-        `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, ${withBlobs ? '' : 'NULL AS'} blob
+    const rows = this.#database.all<FoundBackup>(
+      `SELECT node_id AS nodeId, num_channels AS numChannels, found_at AS foundAtMs, ${withBlobs ? '' : 'NULL AS'} blob
          FROM found_copies ORDER BY found_at, node_id`,
-      )
-      .map((row) => ({ ...row, blob: row.blob ?? undefined }));
+    );
+    return foundRows.all(this.#database, rows).map((row) => ({ ...row, blob: row.blob ?? undefined }));
   }
 
   saveFound({ nodeId, numChannels, foundAtMs, blob }: FoundBackup): void {
@@ -115,3 +114,6 @@ export class PeerBackupStore {
     this.#database.run('INSERT OR REPLACE INTO found_copies VALUES (?, ?, ?, ?)', ...values);
   }
 }
+
+const recordRows = plainRows<PeerBackupRecord>('backup_copies', ['nodeId'], { nodeId: isNodeId });
+const foundRows = plainRows<FoundBackup>('found_copies', ['nodeId'], { nodeId: isNodeId });

@@ -19,6 +19,7 @@ import { channelsAffectedBy, isDeepEnough } from './affected-channels.ts';
 import { BlockWatch } from './block-watch.ts';
 import { PartialBlock } from './partial-block.ts';
 import { foundSplicesRemoved, isOwnSplice, rivalsAt, spliceAt, spliceConfirmed, spliceFound } from './splice-feed.ts';
+import { loadBlock, saveBlock } from './stored-block.ts';
 
 export const chainMigrations: readonly Migration[] = [
   {
@@ -32,6 +33,14 @@ export const chainMigrations: readonly Migration[] = [
   {
     name: 'partly processed block',
     sql: 'CREATE TABLE partial_block (height INTEGER NOT NULL, hash TEXT NOT NULL) STRICT;',
+  },
+  {
+    name: 'checksums of blocks',
+    sql: `
+      ALTER TABLE chain_tip ADD COLUMN checksum INTEGER;
+      ALTER TABLE frozen_at ADD COLUMN checksum INTEGER;
+      ALTER TABLE partial_block ADD COLUMN checksum INTEGER;
+    `,
   },
 ];
 
@@ -78,8 +87,8 @@ export class ChainFeed {
     this.#streams = options.streams;
     this.#database.migrate('chain', chainMigrations);
     this.#partial = new PartialBlock(this.#database);
-    this.#savedTip = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM chain_tip');
-    this.#frozenAt = this.#database.get<{ height: number; hash: string }>('SELECT height, hash FROM frozen_at');
+    this.#savedTip = loadBlock(this.#database, 'chain_tip');
+    this.#frozenAt = loadBlock(this.#database, 'frozen_at');
     this.#savedFrozenAt = this.#frozenAt;
     this.#tip = this.#savedTip;
   }
@@ -237,17 +246,13 @@ export class ChainFeed {
   persist(): void {
     this.#partial.persist();
     if (this.#rewound !== undefined) this.#wallet.rewindTo(this.#rewound);
-    if (this.#frozenAt !== this.#savedFrozenAt) this.#saveFrozenAt();
+    if (this.#frozenAt !== this.#savedFrozenAt) saveBlock(this.#database, 'frozen_at', this.#frozenAt);
     for (const event of this.#pending) {
       this.#tellWallet(event);
       this.#slots.outsideCoins.handleChainEvent(event);
     }
     if (this.#tip === undefined || this.#tip === this.#savedTip) return;
-    this.#database.run(
-      'INSERT OR REPLACE INTO chain_tip (id, height, hash) VALUES (0, ?, ?)',
-      this.#tip.height,
-      this.#tip.hash,
-    );
+    saveBlock(this.#database, 'chain_tip', this.#tip);
   }
 
   committed(): void {
@@ -282,16 +287,6 @@ export class ChainFeed {
     for (const movement of moved) this.#moneyFeed.add(() => walletEntry(movement, isReversed));
   }
 
-  #saveFrozenAt(): void {
-    this.#database.run('DELETE FROM frozen_at');
-    if (this.#frozenAt === undefined) return;
-    this.#database.run(
-      'INSERT INTO frozen_at (height, hash) VALUES (?, ?)',
-      this.#frozenAt.height,
-      this.#frozenAt.hash,
-    );
-  }
-
   #connected(block: Block, isBuried: boolean, turn: Turn): void {
     const { height, hash } = block;
     this.#tip = { height, hash };
@@ -308,7 +303,8 @@ export class ChainFeed {
 
   #fundingSpent(channel: LiveChannel, transaction: Transaction, blockHeight: number, turn: Turn): void {
     const revoked = revokedNumberOf(channel.data, transaction);
-    const pastHtlcs = revoked === undefined ? [] : this.#channels.pastHtlcs(channel.index, revoked);
+    const outputsSat = transaction.outs.map(({ value }) => value);
+    const pastHtlcs = revoked === undefined ? [] : this.#channels.pastHtlcs(channel.index, revoked, outputsSat);
     const spend = { transaction: transaction.toBuffer(), blockHeight, depth: 1 };
     notify(channel, { type: 'fundingSpent', ...spend, ...(pastHtlcs.length > 0 && { pastHtlcs }) }, turn);
   }

@@ -1,15 +1,3 @@
-/**
- * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
- * resolution as a whole.
- *
- * 1. The node's last processed block is written together with the last of that block's effects.
- * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
- * 3. A sweep is stored before it is broadcast.
- * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
- *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
- * 5. A fault in one channel does not block the claims of other channels.
- * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
- */
 import type { Transaction } from 'bitcoinjs-lib';
 import { matchesState } from 'xstate';
 import { channelIdOf } from '../../../machines/channel/context.ts';
@@ -37,6 +25,19 @@ import type { LiveChannel } from '../channels/live-channel.ts';
 import { commitmentBump, fundingBump, withoutWithheld } from './bumps.ts';
 import { likelyInMempool, MempoolView, watchedInMempool } from './mempool-view.ts';
 import { zeroFeeFundingOutputs, type SeenCommitments } from './seen-commitments.ts';
+/**
+ * Invariants of on-chain resolution. Only invariant 6 is checked at run time. The simulations check the outcome of
+ * resolution as a whole.
+ *
+ * 1. The node's last processed block is written together with the last of that block's effects.
+ * 2. Claims are recomputed from the stored channels after each block, so no claim is lost in a restart.
+ * 3. A sweep is stored before it is broadcast.
+ * 4. We act on a preimage as soon as it appears in a block or in the mempool. We act on an HTLC timeout only after
+ *    `reasonableDepth` confirmations. A channel is closed only when all its outputs are irrevocably resolved.
+ * 5. A fault in one channel does not block the claims of other channels.
+ * 6. [checked] An output that is still unclaimed at its deadline raises the alarm `deadline_missed`.
+ */
+import { unexplainedText } from './unexplained-outputs.ts';
 
 /**
  * We raise an alarm if a funding transaction was reorged out, and is still unconfirmed this many blocks after its
@@ -348,6 +349,13 @@ export class OnchainResolver {
       const message = `channel ${nameOf(channel)}: ${fault.isHalted ? HALTED : FROZEN}; the error: ${fault.reason}`;
       alarms.raise('channel_frozen', key, { message, channelIndex: index });
     }
+    const unexplained = unexplainedText(channel.data);
+    if (unexplained === undefined) alarms.clear('penalty_incomplete', key);
+    else
+      alarms.raise('penalty_incomplete', key, {
+        message: `channel ${nameOf(channel)}: ${unexplained}`,
+        channelIndex: index,
+      });
     for (const { code } of Object.values(alarming)) if (code !== due?.code) alarms.clear(code, key);
     if (due !== undefined)
       alarms.raise(due.code, key, {

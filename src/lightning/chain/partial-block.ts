@@ -1,5 +1,6 @@
 import type { BlockRef } from '../../bitcoin/chain/chain.ts';
 import type { Database } from '../../common/storage/database.ts';
+import { loadBlock, saveBlock } from './stored-block.ts';
 
 interface State {
   readonly block: BlockRef;
@@ -18,15 +19,14 @@ export class PartialBlock {
 
   constructor(database: Database) {
     this.#database = database;
-    const block = database.get<{ height: number; hash: string }>('SELECT height, hash FROM partial_block');
+    const block = loadBlock(database, 'partial_block');
     this.state = this.#saved = block && { block, told: new Set() };
   }
 
   persist(): void {
     const block = this.state?.block;
     if (block?.hash === this.#saved?.block.hash) return;
-    this.#database.run('DELETE FROM partial_block');
-    if (block !== undefined) this.#database.run('INSERT INTO partial_block VALUES (?, ?)', block.height, block.hash);
+    saveBlock(this.#database, 'partial_block', block);
   }
 
   committed(): void {

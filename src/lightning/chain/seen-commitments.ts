@@ -1,10 +1,12 @@
-import { Transaction } from 'bitcoinjs-lib';
+import type { Transaction } from 'bitcoinjs-lib';
 import { formatRulesOf } from '../../../machines/channel/opening/channel-type.ts';
 import { splicesOf } from '../../../machines/channel/splice/funding-views.ts';
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { balanceIn } from '../../../machines/onchain/claims.ts';
+import { storedTransaction, type RawTransaction } from '../../bitcoin/chain/stored-transaction.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { RowReader } from '../../common/storage/row-reader.ts';
 import type { LiveChannel } from '../channels/live-channel.ts';
 import type { MempoolView } from './mempool-view.ts';
 
@@ -79,8 +81,13 @@ export class SeenCommitments {
    */
   of(channel: LiveChannel): Transaction | undefined {
     const [funding] = zeroFeeFundingOutputs(channel);
-    const sql = 'SELECT raw FROM seen_commitments WHERE funding = ?';
-    const row = funding && this.#database.get<{ raw: Uint8Array }>(sql, outpointKey(funding));
-    return row && Transaction.fromBuffer(row.raw);
+    const sql = 'SELECT * FROM seen_commitments WHERE funding = ?';
+    return funding && seenRows.ifSound(this.#database, this.#database.get(sql, outpointKey(funding)));
   }
 }
+
+export const seenRows = new RowReader<RawTransaction, Transaction>({
+  table: 'seen_commitments',
+  key: ['txid'],
+  decode: storedTransaction,
+});

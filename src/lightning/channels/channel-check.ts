@@ -1,4 +1,3 @@
-/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
 import { equals } from 'uint8arrays';
 import { channelAt, type ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import { defaultPolicy } from '../../../machines/channel/policy.ts';
@@ -8,7 +7,9 @@ import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
 import { StorageError } from '../../common/storage/database.ts';
 import { damagedError } from '../../common/storage/errors.ts';
-import { checksumOf, mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
+/** Checks the stored channels before the node loads them, and repairs any damaged channel from its journal. */
+import { checksumOf } from './channel-rows.ts';
+import { mustLoad, type ChannelStore, type StoredRow } from './channel-store.ts';
 import { expectLatestSigned } from './checkpoint.ts';
 import { snapshotWith, placeholderFor } from './journal-digests.ts';
 import { hashState, rowText } from './journal.ts';
@@ -42,10 +43,10 @@ function isSound(store: ChannelStore, { index, row, checksum }: StoredRow, signe
   try {
     const snapshot = mustLoad(store, index);
     const { data, htlcs } = snapshot;
-    if (data.channelIndex !== index) return false;
+    if (data.channelIndex !== index || !store.htlcs.areIntact(index)) return false;
     ({ localNodeId } = data);
     if (checksum === null && !isLastOfJournal(store, index, row)) return false;
-    // The checksum does not cover the HTLC rows, so verify the rows against the peer's signatures. Run this check even
+    // The channel's checksum does not cover the HTLC rows, so verify the rows against the peer's signatures. Run this check even
     // if the channel has only HTLC signatures and no HTLC rows, since all the rows may have been lost.
     const hasHtlcs = htlcs.length > 0 || (data.localSignatures?.htlcSignatures.length ?? 0) > 0;
     if (hasHtlcs && data.fundingSpend === undefined && equals(localNodeId, signer.node.nodeId)) {

@@ -22,7 +22,7 @@ import type { ChannelPolicy } from '../../../machines/channel/policy.ts';
 import type { HtlcChange } from '../../../machines/htlc/htlc-table.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import type { NodeId } from '../../../protocols/units.ts';
+import { type NodeId, type Sat } from '../../../protocols/units.ts';
 import type { Signer } from '../../bitcoin/keys/signer-api.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Steps } from '../../common/runtime/slices.ts';
@@ -127,9 +127,9 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
    * Returns the resolved HTLCs that may have had an output in the given remote commitment. We need these HTLCs to build
    * a penalty transaction.
    */
-  pastHtlcs(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
+  pastHtlcs(channelIndex: number, commitmentNumber: number, outputsSat?: readonly Sat[]): OutputHtlc[] {
     const standing = this.get(channelIndex)?.htlcs;
-    const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber);
+    const known = this.#options.store.htlcs.past(channelIndex, commitmentNumber, outputsSat);
     return known.filter(({ direction, id }) => standing?.get(direction, id) === undefined);
   }
 
@@ -169,7 +169,7 @@ export class ChannelManager extends ChannelTable implements TurnParticipant<Chan
   known(): ChannelData[] {
     const { store } = this.#options;
     return (['live', 'ended'] as const).flatMap((which) =>
-      store.indexes(which).map((index) => mustLoad(store, index).data),
+      store.indexes(which).flatMap((index) => store.loadIfSound(index)?.data ?? []),
     );
   }
 

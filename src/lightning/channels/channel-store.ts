@@ -1,32 +1,20 @@
 import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
 import type { ChannelData } from '../../../machines/channel/data.ts';
 import { hexOf } from '../../../protocols/hex.ts';
-import { decodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
+import { readRow, reportDamage, unlessDamaged } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
 import { lastCommitOf, migrateLastCommit } from '../../common/storage/last-commit.ts';
+import { channelRows, checksumOf, journalRows, snapshotOf, type ChannelRow, type JournalRow } from './channel-rows.ts';
 import { HtlcStore } from './htlc-store.ts';
-import { packEntries, placesWith, unpackEntries, type PackedEntries } from './journal-packing.ts';
+import { packEntries, placesWith } from './journal-packing.ts';
 import { hashState, rowText, type ChainedEntry, type JournalHead, type Journals, type NewEntry } from './journal.ts';
 import { channelMigrations } from './schema.ts';
-
-interface ChannelRow {
-  readonly channel_index: number;
-  readonly row: string;
-}
 
 export interface StoredRow {
   readonly index: number;
   readonly row: string;
   readonly checksum: number | null;
-}
-
-/** A row's checksum is the first four bytes of its hash. */
-export const checksumOf = (stateHash: Uint8Array): number =>
-  new DataView(stateHash.buffer, stateHash.byteOffset).getUint32(0);
-
-interface JournalRecord extends PackedEntries {
-  readonly sequence: number;
 }
 
 /** One call of `pruneJournal` moves the start of a journal forward by at most this many checkpoints. */
@@ -56,7 +44,10 @@ export class ChannelStore implements Journals {
    * derived from its index and must not be reused.
    */
   nextIndex(): number {
-    return this.#database.get<{ next: number }>('SELECT next FROM channel_indexes')?.next ?? 0;
+    const sql = 'SELECT next, (SELECT IFNULL(MAX(channel_index), -1) + 1 FROM channels) AS unused FROM channel_indexes';
+    const { next = 0, unused = 0 } = this.#database.get<{ next: number; unused: number }>(sql) ?? {};
+    if (next < unused) reportDamage(this.#database, ['channel_indexes'], 'it names an index that is in use', true);
+    return Math.max(next, unused);
   }
 
   saveNextIndex(next: number): void {
@@ -71,14 +62,16 @@ export class ChannelStore implements Journals {
       .map(({ channel_index: index }) => index);
   }
 
+  /** Throws `DamagedRowError` if a closed channel is damaged. `checkChannels` verifies the live ones at startup. */
   load(channelIndex: number): ChannelSnapshot | undefined {
-    const found = this.#database.get<ChannelRow>(
-      'SELECT channel_index, row FROM channels WHERE channel_index = ?',
-      channelIndex,
-    );
-    if (found === undefined) return undefined;
-    const { value, data } = decodeJson(found.row) as Pick<ChannelSnapshot, 'value' | 'data'>;
-    return { value, data, htlcs: this.htlcs.load(channelIndex) };
+    const sql = `SELECT ${channelRows.columns} FROM channels WHERE channel_index = ?`;
+    const row = this.#database.get<ChannelRow>(sql, channelIndex);
+    return row && (row.ended === 0 ? snapshotOf(row, this.htlcs) : channelRows.one(this.#database, row));
+  }
+
+  /** Like `load`, but returns undefined for a damaged channel. */
+  loadIfSound(channelIndex: number): ChannelSnapshot | undefined {
+    return unlessDamaged(() => this.load(channelIndex));
   }
 
   /** Inserts or updates the channel's row. `stateHash` is the hash of `row`. */
@@ -166,15 +159,19 @@ export class ChannelStore implements Journals {
     );
   }
 
-  /** Returns at most `limit` entries of the journal, beginning with entry `from`. */
-  journal(channelIndex: number, from: number, limit: number): ChainedEntry[] {
-    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ?
+  /**
+   * Returns at most `limit` entries of the journal, beginning with entry `from`. Throws `DamagedRowError` if one of them
+   * is damaged, unless `skipsDamaged` is set. A replay must never skip entries.
+   */
+  journal(channelIndex: number, from: number, limit: number, skipsDamaged = false): ChainedEntry[] {
+    const sql = `SELECT ${journalRows.columns} FROM journal WHERE channel_index = ? AND sequence >= ?
       ORDER BY sequence LIMIT 1`;
     const entries: ChainedEntry[] = [];
     for (let next = from; entries.length < limit;) {
-      const row = this.#database.get<JournalRecord>(sql, channelIndex, next);
+      const row = this.#database.get<JournalRow>(sql, channelIndex, next);
       if (row === undefined) break;
-      const wanted = unpackEntries(row).slice(next - row.sequence - 1);
+      const unpacked = skipsDamaged ? journalRows.ifSound(this.#database, row) : journalRows.one(this.#database, row);
+      const wanted = unpacked?.slice(next - row.sequence - 1) ?? [];
       entries.push(...wanted.slice(0, limit - entries.length));
       next = row.sequence + 1;
     }
@@ -184,7 +181,7 @@ export class ChannelStore implements Journals {
   /** Returns the head of the journal's hash chain. */
   journalHead(channelIndex: number): JournalHead | undefined {
     const sql = 'SELECT sequence, hash FROM journal WHERE channel_index = ? ORDER BY sequence DESC LIMIT 1';
-    const last = this.#database.get<Pick<JournalRecord, 'sequence' | 'hash'>>(sql, channelIndex);
+    const last = this.#database.get<Pick<JournalRow, 'sequence' | 'hash'>>(sql, channelIndex);
     return (
       last && {
         length: last.sequence + 1,
@@ -206,7 +203,8 @@ export class ChannelStore implements Journals {
 
   /** Returns the sequence number of the oldest entry that has not been pruned. */
   journalStart(channelIndex: number): number | undefined {
-    const sql = 'SELECT sequence - entries + 1 AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
+    const sql =
+      'SELECT MAX(0, MIN(sequence, sequence - entries + 1)) AS start FROM journal WHERE channel_index = ? ORDER BY sequence LIMIT 1';
     return this.#database.get<{ start: number }>(sql, channelIndex)?.start;
   }
 
@@ -214,14 +212,14 @@ export class ChannelStore implements Journals {
   lastCheckpoint(channelIndex: number, sequence: number): number | undefined {
     const sql =
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence DESC LIMIT 1';
-    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+    return this.#database.get<Pick<JournalRow, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
   }
 
   /** Returns the sequence number of the first checkpoint after `sequence`. */
   nextCheckpoint(channelIndex: number, sequence: number): number | undefined {
     const sql =
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence > ? ORDER BY sequence LIMIT 1';
-    return this.#database.get<Pick<JournalRecord, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
+    return this.#database.get<Pick<JournalRow, 'sequence'>>(sql, channelIndex, sequence)?.sequence;
   }
 
   /**
@@ -230,11 +228,12 @@ export class ChannelStore implements Journals {
    * [`from`, `end`).
    */
   mentions(channelIndex: number, bytes: Uint8Array, from: number, end: number): number[] {
-    const sql = `SELECT sequence, hash, entry, wire FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ?
-      ORDER BY sequence`;
+    const sql = 'SELECT * FROM journal WHERE channel_index = ? AND sequence >= ? AND sequence < ? ORDER BY sequence';
+    const placesIn = (row: JournalRow): number[] | undefined =>
+      unlessDamaged(() => readRow(this.#database, journalRows.idOf(row), () => placesWith(row, hexOf(bytes))));
     return this.#database
-      .all<JournalRecord>(sql, channelIndex, from, end)
-      .flatMap((row) => placesWith(row, hexOf(bytes)).map((back) => row.sequence - back));
+      .all<JournalRow>(sql, channelIndex, from, end)
+      .flatMap((row) => placesIn(row)?.map((back) => row.sequence - back) ?? []);
   }
 
   /**
@@ -244,7 +243,7 @@ export class ChannelStore implements Journals {
    */
   pruneJournal(channelIndex: number, keep: number): void {
     const length = this.journalHead(channelIndex)?.length ?? 0;
-    const eligible = this.#database.all<Pick<JournalRecord, 'sequence'>>(
+    const eligible = this.#database.all<Pick<JournalRow, 'sequence'>>(
       'SELECT sequence FROM journal_checkpoints WHERE channel_index = ? AND sequence <= ? ORDER BY sequence LIMIT ?',
       channelIndex,
       length - keep,

@@ -3,8 +3,10 @@ import type { HtlcChange, HtlcRow } from '../../../machines/htlc/htlc-table.ts';
 import type { HtlcDetails, HtlcRemoval } from '../../../machines/htlc/htlc.machine.ts';
 import type { OutputHtlc } from '../../../machines/onchain/output.ts';
 import { decodeJson, encodeJson } from '../../../protocols/json.ts';
-import { toMsat, type Msat } from '../../../protocols/units.ts';
+import { toMsat, type Msat, type Sat } from '../../../protocols/units.ts';
+import { ColumnsChecksum } from '../../common/storage/checksum.ts';
 import { u64, type Database, type SqlParameter } from '../../common/storage/database.ts';
+import { outputHtlcOf, PastHtlcs, type PastHtlcRow } from './past-htlcs.ts';
 
 interface HtlcRecord {
   readonly id_u64: bigint;
@@ -19,6 +21,11 @@ interface HtlcRecord {
   readonly removal: string | null;
   readonly attribution: Uint8Array | null;
 }
+
+type PendingRow = Omit<PastHtlcRow, 'last_commitment'>;
+
+/** The peer's signatures cover neither fractions of a satoshi, nor the payment hash of a dust HTLC. */
+const CHECKSUM = new ColumnsChecksum(['id_u64', 'amount_msat', 'payment_hash', 'cltv_expiry', 'first_commitment']);
 
 /** An SQL list of the states in which an HTLC is not yet in any signed commitment. */
 const UNSIGNED = "'SENT_ADD_HTLC', 'RCVD_ADD_HTLC'";
@@ -49,9 +56,11 @@ interface Move {
  */
 export class HtlcStore {
   readonly #database: Database;
+  readonly #past: PastHtlcs;
 
   constructor(database: Database) {
     this.#database = database;
+    this.#past = new PastHtlcs(database);
   }
 
   load(channelIndex: number): HtlcRow[] {
@@ -72,6 +81,15 @@ export class HtlcStore {
       state: row.state,
       removal: removalOf(row),
     }));
+  }
+
+  /** Returns whether a channel's HTLCs match their checksums, and each has its onion. */
+  areIntact(channelIndex: number): boolean {
+    const sql = `SELECT htlcs.*, onion IS NOT NULL AS has_onion FROM htlcs
+      LEFT JOIN htlc_onions USING (channel_index, direction, id_u64) WHERE channel_index = ?`;
+    return this.#database
+      .all<PendingRow & { checksum: number | null; has_onion: number }>(sql, channelIndex)
+      .every((row) => row.has_onion === 1 && (row.checksum === null || row.checksum === CHECKSUM.of(row)));
   }
 
   save(channel: ChannelData, changes: readonly HtlcChange[]): void {
@@ -124,19 +142,10 @@ export class HtlcStore {
    * We need the pending HTLCs because a single `revoke_and_ack` can both revoke the commitment and remove an HTLC. The
    * database still lists that HTLC as pending until the end of the turn.
    */
-  past(channelIndex: number, commitmentNumber: number): OutputHtlc[] {
-    const columns = 'direction, id_u64, amount_msat, payment_hash, cltv_expiry';
-    const sql = `SELECT ${columns} FROM past_htlcs WHERE channel_index = ? AND last_commitment >= ? AND first_commitment <= ?
-      UNION ALL
-      SELECT ${columns} FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
-    const parameters = [channelIndex, commitmentNumber, commitmentNumber, channelIndex, commitmentNumber];
-    return this.#database.all<HtlcRecord>(sql, ...parameters).map((row) => ({
-      direction: row.direction,
-      id: row.id_u64,
-      amountMsat: row.amount_msat,
-      paymentHash: row.payment_hash,
-      cltvExpiry: row.cltv_expiry,
-    }));
+  past(channelIndex: number, commitmentNumber: number, outputsSat: readonly Sat[] = []): OutputHtlc[] {
+    const sql = `SELECT * FROM htlcs WHERE channel_index = ? AND first_commitment <= ? AND state NOT IN (${UNSIGNED})`;
+    const pending = this.#database.all<PendingRow>(sql, channelIndex, commitmentNumber);
+    return [...this.#past.of(channelIndex, commitmentNumber, outputsSat), ...pending.map(outputHtlcOf)];
   }
 
   /**
@@ -148,9 +157,9 @@ export class HtlcStore {
     const key = [channelIndex, direction, u64(id)];
     this.#database.run(
       `INSERT INTO htlcs (channel_index, direction, id_u64, amount_msat, payment_hash, cltv_expiry, first_commitment,
-         state)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?)
-       ON CONFLICT DO UPDATE SET state = excluded.state,
+         state, checksum)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)
+       ON CONFLICT DO UPDATE SET state = excluded.state, first_commitment = excluded.first_commitment, checksum = excluded.checksum,
          amount_msat = excluded.amount_msat, payment_hash = excluded.payment_hash, cltv_expiry = excluded.cltv_expiry`,
       ...key,
       amountMsat,
@@ -158,6 +167,13 @@ export class HtlcStore {
       cltvExpiry,
       remoteCommitmentNumber,
       state,
+      CHECKSUM.of({
+        id_u64: id,
+        amount_msat: amountMsat,
+        payment_hash: paymentHash,
+        cltv_expiry: cltvExpiry,
+        first_commitment: remoteCommitmentNumber,
+      }),
     );
     this.#database.run(
       'INSERT OR REPLACE INTO htlc_onions VALUES (?, ?, ?, ?, ?, ?)',
@@ -183,9 +199,7 @@ export class HtlcStore {
   }
 
   /**
-   * Moves resolved HTLCs to the table `past_htlcs`. BOLT 5, "Revoked Transaction Close Handling": if the peer
-   * broadcasts a revoked commitment, we must be able to claim its HTLC outputs. We therefore keep the HTLCs of all
-   * remote commitments for the lifetime of the channel.
+   * Moves resolved HTLCs to `PastHtlcs`.
    *
    * Two kinds of HTLC are simply deleted:
    * - HTLCs below the dust limit, since they have no output.
@@ -193,14 +207,9 @@ export class HtlcStore {
    *   number of them.
    */
   #end({ remoteCommitmentNumber, remote }: ChannelData, run: readonly SqlParameter[]): void {
-    this.#database.run(
-      `INSERT INTO past_htlcs
-       SELECT channel_index, id_u64, direction, amount_msat, payment_hash, cltv_expiry, first_commitment, ?
-       FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${IN_RUN}`,
-      remoteCommitmentNumber,
-      toMsat(remote?.dustLimitSatoshis ?? 0n),
-      ...run,
-    );
+    const sql = `SELECT * FROM htlcs WHERE amount_msat >= ? AND state NOT IN (${UNSIGNED}) AND ${IN_RUN}`;
+    for (const row of this.#database.all<PendingRow>(sql, toMsat(remote?.dustLimitSatoshis ?? 0n), ...run))
+      this.#past.add({ last_commitment: remoteCommitmentNumber, ...row });
     for (const table of ['htlcs', 'htlc_onions', 'htlc_attributions'])
       this.#database.run(`DELETE FROM ${table} WHERE ${IN_RUN}`, ...run);
   }

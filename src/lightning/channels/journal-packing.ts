@@ -1,9 +1,10 @@
 import { concat } from 'uint8arrays/concat';
+import { equals } from 'uint8arrays/equals';
 import { bytesOf, hexOf } from '../../../protocols/hex.ts';
 import { decodeJson } from '../../../protocols/json.ts';
 import { NodeBuffer } from '../../../protocols/platform.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
-import { StorageError } from '../../common/storage/database.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
 import { deflateBytes, inflateBytes, inflateText } from '../../common/storage/deflate.ts';
 import { hashEntry, type ChainedEntry, type JournalEntry, type NewEntry } from './journal.ts';
 
@@ -132,16 +133,21 @@ function joined(parts: readonly (string | Uint8Array)[]): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, size);
 }
 
-/** Unpacks a row in any of the formats. Throws `StorageError` if the row is corrupt. */
-export function unpackEntries(row: PackedEntries): ChainedEntry[] {
-  let previous = row.hash;
-  return reading(() =>
-    textsOf(row).map(({ text, hash = hashEntry(previous, text) }) => {
-      previous = hash;
-      const entry = decodeJson(text) as JournalEntry;
-      return { entry: Object.assign(entry, { wire: row.wire ?? entry.wire }), hash };
-    }),
-  );
+/**
+ * Unpacks a row in any of the formats. Throws if the row is corrupt. Deflate has no checksum, so we also verify the
+ * hashes of a row in the current format. `before` is the hash of the preceding entry, if it is known.
+ */
+export function unpackEntries(row: PackedEntries, before: Uint8Array | null = null): ChainedEntry[] {
+  const isChained = row.entry[0] === CHAINED;
+  let previous = before;
+  return textsOf(row).map(({ text, hash: stored }) => {
+    const computed = isChained && previous !== null ? hashEntry(previous, text) : undefined;
+    const hash = stored ?? computed ?? row.hash;
+    if (computed !== undefined && !equals(hash, computed)) throw new InvalidValue('it does not match its hash');
+    previous = hash;
+    const entry = decodeJson(text) as JournalEntry;
+    return { entry: Object.assign(entry, { wire: row.wire ?? entry.wire }), hash };
+  });
 }
 
 /**
@@ -149,17 +155,9 @@ export function unpackEntries(row: PackedEntries): ChainedEntry[] {
  * of the row, so 0 is the last entry.
  */
 export const placesWith = (row: PackedEntries, hex: string): number[] =>
-  reading(() => textsOf(row)).flatMap(({ text }, place, all) =>
+  textsOf(row).flatMap(({ text }, place, all) =>
     text.includes(hex) || (row.wire !== null && hexOf(row.wire).includes(hex)) ? [all.length - 1 - place] : [],
   );
-
-function reading<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    throw new StorageError('storage_damaged', `expected packed journal entries: ${(error as Error).message}`);
-  }
-}
 
 /**
  * A journal entry's text and hash. If `hash` was not stored, it is recomputed from `text` and the previous entry's

@@ -125,7 +125,7 @@ export interface JournalHead {
 
 /** Read access to journals, implemented by the node's database and by audit files. */
 export interface Journals {
-  journal(channelIndex: number, from: number, limit: number): ChainedEntry[];
+  journal(channelIndex: number, from: number, limit: number, skipsDamaged?: boolean): ChainedEntry[];
   journalHead(channelIndex: number): Pick<JournalHead, 'length'> | undefined;
   journalStart(channelIndex: number): number | undefined;
   /** Returns the sequence number of the last checkpoint at or before `sequence`. */

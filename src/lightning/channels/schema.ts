@@ -131,4 +131,8 @@ export const channelMigrations: readonly Migration[] = [
   // log, so they would use stale state after a crash.
   { name: 'a redo log beside the database', sql: 'SELECT 1;' },
   { name: 'checksums of rows', sql: 'ALTER TABLE channels ADD COLUMN checksum INTEGER;' },
+  {
+    name: 'checksums of HTLCs',
+    sql: 'ALTER TABLE htlcs ADD COLUMN checksum INTEGER; ALTER TABLE past_htlcs ADD COLUMN checksum INTEGER;',
+  },
 ];

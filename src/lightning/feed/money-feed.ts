@@ -1,9 +1,11 @@
 import { bytesOf } from '../../../protocols/hex.ts';
-import { encodeJson } from '../../../protocols/json.ts';
+import { decodeJson, encodeJson } from '../../../protocols/json.ts';
 import type { Msat } from '../../../protocols/units.ts';
 import type { BlockMovement } from '../../bitcoin/wallet/wallet.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { InvalidValue, type RowId } from '../../common/storage/damaged-rows.ts';
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
+import { isHash } from '../../common/storage/row-reader.ts';
 import { feedMigrations } from './schema.ts';
 
 export interface NewEntry {
@@ -69,7 +71,9 @@ export const EXPIRIES_KEPT = 50_000;
 export const CHANNEL_LOST = 'channel.lost';
 
 const COLUMNS = 'id, time_ms, type, subject, token_id, amount_msat, snapshot';
-const BOTH_TABLES = `(SELECT ${COLUMNS} FROM feed_events UNION ALL SELECT ${COLUMNS} FROM feed_expiries)`;
+/** A flipped bit can give a row an id that fails the whole query, since it is not a safe integer. */
+const HAS_ID = `+id BETWEEN 0 AND ${Number.MAX_SAFE_INTEGER}`;
+const BOTH_TABLES = `(SELECT ${COLUMNS} FROM feed_events UNION ALL SELECT ${COLUMNS} FROM feed_expiries WHERE ${HAS_ID})`;
 
 export const hasType = ({ types }: FeedFilter, type: string): boolean =>
   types?.includes(type) ?? (type !== ORDER_EXPIRED && type !== CHANNEL_LOST);
@@ -98,7 +102,8 @@ export class MoneyFeed {
   constructor(options: MoneyFeedOptions) {
     this.#options = options;
     options.database.migrate('feed', feedMigrations);
-    const lastOf = (table: string): number => this.#idOf(`SELECT id FROM ${table} ORDER BY id DESC LIMIT 1`) ?? 0;
+    const lastOf = (table: string): number =>
+      this.#idOf(`SELECT id FROM ${table} WHERE ${HAS_ID} ORDER BY id DESC LIMIT 1`) ?? 0;
     this.#last = {
       feed_events: lastOf('feed_events') || lastOf('feed_archived'),
       feed_expiries: lastOf('feed_expiries'),
@@ -118,7 +123,10 @@ export class MoneyFeed {
 
   /** Returns the id of the last event that was archived, of a reader's types or of all. It is 0 if there is none. */
   lastArchived(filter?: FeedFilter): number {
-    const rows = this.#options.database.all<Pick<EntryRow, 'type' | 'id'>>('SELECT type, id FROM feed_archived');
+    const rows = this.#options.database.all<Pick<EntryRow, 'type' | 'id'>>(
+      `SELECT type, id FROM feed_archived WHERE ${HAS_ID} AND id <= ?`,
+      this.lastId,
+    );
     return Math.max(0, ...rows.filter(({ type }) => filter === undefined || hasType(filter, type)).map(({ id }) => id));
   }
 
@@ -141,7 +149,7 @@ export class MoneyFeed {
     if (id < this.lastArchived(filter)) return false;
     if (this.get(id) !== undefined || id <= this.lastArchived()) return true;
     if (!hasType(filter, ORDER_EXPIRED)) return false;
-    const sql = 'SELECT number, id FROM feed_expiries ORDER BY number LIMIT 1';
+    const sql = `SELECT number, id FROM feed_expiries WHERE ${HAS_ID} ORDER BY number LIMIT 1`;
     const oldest = this.#options.database.get<{ number: number; id: number }>(sql);
     return oldest !== undefined && oldest.number > 1 && id < oldest.id;
   }
@@ -245,6 +253,19 @@ const entryOf = (row: EntryRow): FeedEntry => ({
   amountMsat: row.amount_msat ?? undefined,
   snapshot: row.snapshot ?? undefined,
 });
+
+export const rowIdOf = ({ id, type }: Pick<FeedEntry, 'id' | 'type'>): RowId => [
+  type === ORDER_EXPIRED ? 'feed_expiries' : 'feed_events',
+  id,
+];
+
+/** Reads the snapshot of a `walletEntry`. */
+export function readMovement(snapshot: string): BlockMovement {
+  const movement = decodeJson(snapshot) as BlockMovement;
+  const { txid, receivedSat, spentSat } = movement;
+  if (isHash(txid) && typeof receivedSat === 'bigint' && typeof spentSat === 'bigint') return movement;
+  throw new InvalidValue('its transaction is invalid');
+}
 
 export function walletEntry(movement: BlockMovement, isReversed: boolean): NewEntry {
   const { txid, receivedSat, spentSat } = movement;

@@ -1,5 +1,6 @@
 import type { DisplayTxid, NodeId, Sat } from '../../../protocols/units.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { readRow, unlessDamaged, type RowId } from '../../common/storage/damaged-rows.ts';
 import { u64, type Database, type StorageError } from '../../common/storage/database.ts';
 import { WriteBehind } from '../../common/storage/write-behind.ts';
 import type { Direction } from '../routing/graph/channel.ts';
@@ -80,6 +81,11 @@ export class GossipRows {
 
   nodeAnnouncement(nodeId: NodeId): Uint8Array | undefined {
     return this.#message(nodeKey(nodeId), 'SELECT message FROM gossip_nodes WHERE node_id = ?', nodeId);
+  }
+
+  /** Runs `read`, and reports the row as damaged if `read` throws. */
+  unlessDamaged(id: RowId, read: () => void): void {
+    unlessDamaged(() => readRow(this.#database, id, read));
   }
 
   /** Returns a channel's row as it is on disk. */

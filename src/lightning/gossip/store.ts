@@ -1,4 +1,3 @@
-import { RunnelError } from '../../../protocols/errors.ts';
 import { updateDirection } from '../../../protocols/gossip/channel-update.ts';
 import { decodeGossip, isGossip, type GossipOf } from '../../../protocols/gossip/gossip-message.ts';
 import { scidToParts } from '../../../protocols/gossip/short-channel-id.ts';
@@ -7,7 +6,9 @@ import { hexOf } from '../../../protocols/hex.ts';
 import { maxOf, toMsat, type DisplayTxid, type NodeId } from '../../../protocols/units.ts';
 import { missingRequired } from '../../../protocols/wire/features.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
+import { InvalidValue, type RowId } from '../../common/storage/damaged-rows.ts';
 import { StorageError, type Database } from '../../common/storage/database.ts';
+import { checkColumns } from '../../common/storage/row-reader.ts';
 import type { ChannelGraph } from '../routing/graph/channel-graph.ts';
 import { policyOf, type Direction, type Usability } from '../routing/graph/channel.ts';
 import type { GraphChange } from '../routing/graph/graph-change.ts';
@@ -82,7 +83,7 @@ export class GossipStore {
     const image = found && decodeImage(found.image);
     if (found === undefined || image === undefined) {
       for (const row of this.#rows.channels()) this.#loadChannel(row);
-      for (const row of this.#rows.nodes()) this.#loadNode(row.message);
+      for (const row of this.#rows.nodes()) this.#loadNode(row.node_id, row.message);
       if (this.#channels.size > 0) this.#writeImage();
       return;
     }
@@ -98,7 +99,7 @@ export class GossipStore {
     }
     for (const nodeId of nodes) {
       const message = this.graph.hasNode(nodeId) ? this.#rows.nodeAnnouncement(nodeId) : undefined;
-      if (message !== undefined) this.#loadNode(message);
+      if (message !== undefined) this.#loadNode(nodeId, message);
       else this.#nodes.delete(nodeId);
     }
   }
@@ -277,16 +278,23 @@ export class GossipStore {
       addedAt: row.added_at,
       spentHeight: row.spent_height ?? undefined,
     };
-    this.#readable(row.message, 'channel_announcement', (gossip) => this.#takeChannel(gossip, facts));
-    if (this.graph.channelIndex(row.short_channel_id_u64) === undefined) return;
+    const scid = row.short_channel_id_u64;
+    this.#readable(['gossip_channels', scid], row.message, 'channel_announcement', (gossip) => {
+      checkColumns(row);
+      this.#takeChannel(gossip, facts);
+    });
+    if (this.graph.channelIndex(scid) === undefined) return;
     for (const direction of [0, 1] as const) {
-      const message = this.#rows.update(row.short_channel_id_u64, direction);
-      if (message !== undefined) this.#readable(message, 'channel_update', (gossip) => this.#takeUpdate(gossip));
+      const message = this.#rows.update(scid, direction);
+      if (message !== undefined)
+        this.#readable(['gossip_updates', scid, direction], message, 'channel_update', (gossip) =>
+          this.#takeUpdate(gossip),
+        );
     }
   }
 
-  #loadNode(message: Uint8Array): void {
-    this.#readable(message, 'node_announcement', (gossip) => this.#takeNode(gossip));
+  #loadNode(nodeId: NodeId, message: Uint8Array): void {
+    this.#readable(['gossip_nodes', nodeId], message, 'node_announcement', (gossip) => this.#takeNode(gossip));
   }
 
   #takeChannel({ message }: GossipOf<'channel_announcement'>, facts: ChannelFacts): void {
@@ -323,15 +331,15 @@ export class GossipStore {
   }
 
   #readable<N extends 'channel_announcement' | 'channel_update' | 'node_announcement'>(
+    id: RowId,
     message: Uint8Array,
     name: N,
     take: (gossip: GossipOf<N>) => void,
   ): void {
-    try {
+    this.#rows.unlessDamaged(id, () => {
       const gossip = decodeGossip(message);
-      if (isGossip(gossip, name)) take(gossip as unknown as GossipOf<N>);
-    } catch (error) {
-      if (!(error instanceof RunnelError)) throw error;
-    }
+      if (!isGossip(gossip, name)) throw new InvalidValue(`it is not a ${name}`);
+      take(gossip as unknown as GossipOf<N>);
+    });
   }
 }

@@ -1,4 +1,5 @@
 import type { Database, SqlParameter } from '../../common/storage/database.ts';
+import { checkColumns, isHash, RowReader, SkippedRowids, stateOf } from '../../common/storage/row-reader.ts';
 import type { Page } from '../payments/records.ts';
 import { readPage, type Condition } from '../payments/storage/list-page.ts';
 
@@ -29,6 +30,9 @@ interface CodeRow {
 /** Describes the table of one kind of code. */
 export interface CodeTable<Kind extends Code, Row> {
   readonly name: 'offers' | 'payouts';
+  readonly chart: { readonly states: object };
+  /** Throws if the text of a code is invalid. */
+  readonly read: (text: string) => unknown;
   /** Only a code in this state expires. */
   readonly expiring: Kind['state'];
   /** These two convert what only this kind of code has. */
@@ -55,10 +59,13 @@ const MAX_MATCHES = 100;
 export class CodeStore<Kind extends Code, Row = never> {
   readonly #database: Database;
   readonly #table: CodeTable<Kind, Row>;
+  readonly #rows: RowReader<CodeRow & Row, Kind>;
+  readonly #skipped = new SkippedRowids();
 
   constructor(database: Database, table: CodeTable<Kind, Row>) {
     this.#database = database;
     this.#table = table;
+    this.#rows = codeRows(table);
   }
 
   get(id: string): Kind | undefined {
@@ -72,13 +79,17 @@ export class CodeStore<Kind extends Code, Row = never> {
 
   /** Returns codes whose time is over and whose state does not say so yet. */
   overdue(nowMs: number, limit: number): Kind[] {
-    return this.where('state = ? AND expires_ms <= ? LIMIT ?', this.#table.expiring, nowMs, limit);
+    const { name, expiring } = this.#table;
+    const sql = `SELECT rowid AS position, * FROM ${name}
+      WHERE state = ? AND ${SkippedRowids.NOT_SKIPPED} AND expires_ms <= ? LIMIT ?`;
+    const { parameter } = this.#skipped;
+    return this.#skipped.read(this.#database, this.#rows, this.#database.all(sql, expiring, parameter, nowMs, limit));
   }
 
   nextExpiryMs(): number | undefined {
     const { name, expiring } = this.#table;
-    const sql = `SELECT MIN(expires_ms) AS next FROM ${name} WHERE state = ?`;
-    return this.#database.get<{ next: number | null }>(sql, expiring)?.next ?? undefined;
+    const sql = `SELECT MIN(expires_ms) AS next FROM ${name} WHERE state = ? AND ${SkippedRowids.NOT_SKIPPED}`;
+    return this.#database.get<{ next: number | null }>(sql, expiring, this.#skipped.parameter)?.next ?? undefined;
   }
 
   list({ state, tokenId, ...page }: CodeQuery<Kind['state']>): CodeList<Kind> {
@@ -86,13 +97,12 @@ export class CodeStore<Kind extends Code, Row = never> {
     if (state !== undefined) conditions.push(['state = ?', state]);
     if (tokenId !== undefined) conditions.push(['token_id = ?', tokenId]);
     const { total, rows, next } = readPage<CodeRow & Row>(this.#database, this.#table.name, conditions, page);
-    return { total, codes: rows.map((row) => this.#fromRow(row)), next };
+    return { total, codes: this.#rows.all(this.#database, rows), next };
   }
 
   where(...[condition, ...parameters]: Condition): Kind[] {
-    return this.#database
-      .all<CodeRow & Row>(`SELECT * FROM ${this.#table.name} WHERE ${condition}`, ...parameters)
-      .map((row) => this.#fromRow(row));
+    const sql = `SELECT * FROM ${this.#table.name} WHERE ${condition}`;
+    return this.#rows.all(this.#database, this.#database.all(sql, ...parameters));
   }
 
   save(code: Kind): void {
@@ -107,17 +117,24 @@ export class CodeStore<Kind extends Code, Row = never> {
       ...Object.values(row),
     );
   }
-
-  #fromRow(row: CodeRow & Row): Kind {
-    const code: Code = {
-      id: row.id,
-      text: row.text,
-      state: row.state,
-      label: row.label ?? undefined,
-      tokenId: row.token_id ?? undefined,
-      createdAtMs: row.created_ms,
-      expiresAtMs: row.expires_ms ?? undefined,
-    };
-    return { ...code, ...this.#table.fromColumns(row) } as Kind;
-  }
 }
+
+export const codeRows = <Kind extends Code, Row>(table: CodeTable<Kind, Row>): RowReader<CodeRow & Row, Kind> =>
+  new RowReader<CodeRow & Row, Kind>({
+    table: table.name,
+    key: ['id'],
+    decode(row) {
+      checkColumns(row, { id: isHash, state: stateOf(table.chart) });
+      table.read(row.text);
+      const code: Code = {
+        id: row.id,
+        text: row.text,
+        state: row.state,
+        label: row.label ?? undefined,
+        tokenId: row.token_id ?? undefined,
+        createdAtMs: row.created_ms,
+        expiresAtMs: row.expires_ms ?? undefined,
+      };
+      return { ...code, ...table.fromColumns(row) } as Kind;
+    },
+  });

@@ -1,4 +1,4 @@
-import type { OfferState } from '../../../machines/offer/offer.machine.ts';
+import { offerMachine, type OfferState } from '../../../machines/offer/offer.machine.ts';
 import { stepOffer, type OfferData, type OfferEffect, type OfferEvent } from '../../../machines/offer/offer.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -47,8 +47,10 @@ interface OfferRow {
   readonly received_msat: Msat;
 }
 
-const TABLE: CodeTable<OwnOffer, OfferRow> = {
+export const OFFER_TABLE: CodeTable<OwnOffer, OfferRow> = {
   name: 'offers',
+  chart: offerMachine,
+  read: readOffer,
   expiring: 'active',
   toColumns: (offer) => ({ is_single_use: offer.isSingleUse, uses: offer.uses, received_msat: offer.receivedMsat }),
   fromColumns: (row) => ({ isSingleUse: row.is_single_use === 1, uses: row.uses, receivedMsat: row.received_msat }),
@@ -68,7 +70,7 @@ export class Offers {
     this.#node = node;
     this.#invoices = invoices;
     this.#warnings = new RateLimiter(node.clock, WARNINGS_RATE, 1);
-    this.store = new CodeStore(node.database, TABLE);
+    this.store = new CodeStore(node.database, OFFER_TABLE);
     this.actors = new CodeActors<OwnOffer, OfferEvent, OfferEffect>({
       ...node,
       store: this.store,

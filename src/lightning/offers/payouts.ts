@@ -1,5 +1,5 @@
 import { equals } from 'uint8arrays';
-import type { PayoutState } from '../../../machines/offer/payout.machine.ts';
+import { payoutMachine, type PayoutState } from '../../../machines/offer/payout.machine.ts';
 import { stepPayout, type PayoutData, type PayoutEffect, type PayoutEvent } from '../../../machines/offer/payout.ts';
 import { RunnelError } from '../../../protocols/errors.ts';
 import { hexOf } from '../../../protocols/hex.ts';
@@ -50,8 +50,10 @@ interface PayoutRow {
   readonly problem: string | null;
 }
 
-const TABLE: CodeTable<Payout, PayoutRow> = {
+export const PAYOUT_TABLE: CodeTable<Payout, PayoutRow> = {
   name: 'payouts',
+  chart: payoutMachine,
+  read: readInvoiceRequest,
   expiring: 'open',
   toColumns: ({ maxFeeMsat, paymentHash, tries, problem }) => ({
     max_fee_msat: maxFeeMsat,
@@ -81,7 +83,7 @@ export class Payouts {
 
   constructor(node: Surroundings, publish: (payout: Payout) => void) {
     this.#node = node;
-    this.store = new CodeStore(node.database, TABLE);
+    this.store = new CodeStore(node.database, PAYOUT_TABLE);
     this.actors = new CodeActors<Payout, PayoutEvent, PayoutEffect>({
       ...node,
       store: this.store,

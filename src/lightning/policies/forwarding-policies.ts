@@ -2,6 +2,7 @@ import { ppmOf, type BalanceStep, type PpmRange } from '../../../machines/forwar
 import type { Fees, ForwardingPolicy } from '../../../machines/forwarding/rules.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { plainRows } from '../../common/storage/row-reader.ts';
 
 export const policyMigrations: readonly Migration[] = [
   {
@@ -179,8 +180,14 @@ export class ForwardingPolicies {
     this.#steps.delete(channelIndex);
   }
 
+  /** A channel whose policy is damaged gets the node's default policy. */
+  #read<Row extends { readonly channel_index: number }>(table: string): Row[] {
+    const rows = this.#database.all<Row>(`SELECT * FROM ${table} ORDER BY rowid`);
+    return plainRows<Row>(table, ['channel_index']).all(this.#database, rows);
+  }
+
   #load(): void {
-    for (const row of this.#database.all<PolicyRow>('SELECT * FROM forwarding_policies')) {
+    for (const row of this.#read<PolicyRow>('forwarding_policies')) {
       const { follow_min_ppm: minPpm, follow_max_ppm: maxPpm } = row;
       this.#chosen.set(row.channel_index, {
         feeBaseMsat: row.fee_base,
@@ -189,13 +196,11 @@ export class ForwardingPolicies {
         ...(minPpm !== null && maxPpm !== null && { follow: { minPpm, maxPpm } }),
       });
     }
-    const steps = this.#database.all<{ channel_index: number; step: number; rate_free_ms: number }>(
-      'SELECT * FROM balance_steps',
-    );
+    const steps = this.#read<{ channel_index: number; step: number; rate_free_ms: number }>('balance_steps');
     for (const row of steps) this.#steps.set(row.channel_index, { step: row.step, rateFreeAtMs: row.rate_free_ms });
     this.#database.run('DELETE FROM older_fees WHERE until_ms <= ?', this.#clock.now());
-    const older = this.#database.all<{ channel_index: number; fee_base: number; fee_ppm: number; until_ms: number }>(
-      'SELECT * FROM older_fees ORDER BY rowid',
+    const older = this.#read<{ channel_index: number; fee_base: number; fee_ppm: number; until_ms: number }>(
+      'older_fees',
     );
     for (const {
       channel_index: index,

@@ -1,4 +1,5 @@
 import type { Database, Migration } from '../../common/storage/database.ts';
+import { isDecimal, RowReader } from '../../common/storage/row-reader.ts';
 import type { ExchangeRate } from './rate.ts';
 
 export const rateMigrations: readonly Migration[] = [
@@ -17,7 +18,15 @@ export const rateMigrations: readonly Migration[] = [
 ];
 
 const KEPT_MS = 86_400_000;
-const SELECT = 'SELECT currency, rate, source, time_ms AS timeMs FROM rates WHERE currency = ?';
+
+export const rateRows = new RowReader<ExchangeRate, ExchangeRate>({
+  table: 'rates',
+  key: ['currency', 'timeMs'],
+  columns: 'currency, rate, source, time_ms AS timeMs',
+  formats: { rate: isDecimal },
+  decode: (row) => row,
+});
+const SELECT = `SELECT ${rateRows.columns} FROM rates WHERE currency = ?`;
 
 /** Keeps each currency's last rate and those of the day before it, so that a jump shows also after a restart. */
 export class RateStore {
@@ -30,12 +39,12 @@ export class RateStore {
 
   /** Returns the rates that were accepted, the last one first. */
   list(currency: string): ExchangeRate[] {
-    return this.#database.all<ExchangeRate>(`${SELECT} ORDER BY rowid DESC`, currency);
+    return rateRows.all(this.#database, this.#database.all(`${SELECT} ORDER BY rowid DESC`, currency));
   }
 
   find(currency: string, rate: string, sinceMs: number): ExchangeRate | undefined {
     const sql = `${SELECT} AND time_ms >= ? AND rate = ? ORDER BY time_ms DESC`;
-    return this.#database.get<ExchangeRate>(sql, currency, sinceMs, rate);
+    return rateRows.ifSound(this.#database, this.#database.get(sql, currency, sinceMs, rate));
   }
 
   add({ currency, timeMs, rate, source }: ExchangeRate, { replacesAll = false } = {}): void {

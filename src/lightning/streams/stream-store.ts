@@ -1,8 +1,9 @@
 import type { Outpoint } from '../../../machines/onchain/claim.ts';
 import { hexOf, txidOf } from '../../../protocols/hex.ts';
-import { decodeJson, encodeJson } from '../../../protocols/json.ts';
+import { encodeJson } from '../../../protocols/json.ts';
 import { toMsat, type DisplayTxid, type Msat } from '../../../protocols/units.ts';
 import { outpointKey } from '../../bitcoin/sweep/sweep.ts';
+import { checkedJsonRows, crcOf } from '../../common/storage/checksum.ts';
 import type { Database, Migration } from '../../common/storage/database.ts';
 import { costSat } from './money.ts';
 import { isEnded, type Stream } from './stream.ts';
@@ -38,9 +39,13 @@ export const streamMigrations: readonly Migration[] = [
           ALTER TABLE streams ADD COLUMN fee_ms INTEGER NOT NULL DEFAULT 0;
         `,
   },
+  { name: 'checksums of stream channels', sql: 'ALTER TABLE streams ADD COLUMN checksum INTEGER;' },
 ];
 
 type Role = Stream['role'];
+
+export const streamRows = checkedJsonRows<Stream>('streams', 'channel_index', 'row');
+const SELECT = `SELECT ${streamRows.columns} FROM streams`;
 
 /**
  * Stores one row per stream channel. Each payment overwrites the channel's row, so disk usage does not grow with the
@@ -56,12 +61,12 @@ export class StreamStore {
 
   /** Returns the stream channels that have not reached a final state, oldest first. */
   live(): Stream[] {
-    return this.#read('SELECT row FROM streams WHERE ended = 0 ORDER BY channel_index');
+    return this.#read(`${SELECT} WHERE ended = 0 ORDER BY channel_index`);
   }
 
   /** Returns the stream channels that have reached a final state, newest first. */
   ended(limit: number): Stream[] {
-    return this.#read('SELECT row FROM streams WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?', limit);
+    return this.#read(`${SELECT} WHERE ended = 1 ORDER BY channel_index DESC LIMIT ?`, limit);
   }
 
   /**
@@ -71,7 +76,7 @@ export class StreamStore {
   endedWith(txids: readonly DisplayTxid[]): Stream[] {
     return this.#read(
       `WITH wanted AS (SELECT value FROM json_each(?))
-       SELECT row FROM streams WHERE ended = 1 AND (row ->> '$.terms.outpoint.txid."$x"' IN wanted
+       ${SELECT} WHERE ended = 1 AND IIF(NOT json_valid(row), FALSE, row ->> '$.terms.outpoint.txid."$x"' IN wanted
          OR row ->> '$.spend.txid."$x"' IN wanted OR row ->> '$.sweepTxid."$x"' IN wanted)`,
       JSON.stringify(txids.map((txid) => hexOf(txidOf(txid)))),
     );
@@ -84,7 +89,7 @@ export class StreamStore {
     return this.#read(
       // This range matches exactly the outpoints that start with `beginning`, because hex digits and `:` all sort
       // before `g`.
-      `SELECT row FROM streams WHERE role = ? AND channel >= ? AND channel < ? ORDER BY ended, channel LIMIT ?`,
+      `${SELECT} WHERE role = ? AND channel >= ? AND channel < ? ORDER BY ended, channel LIMIT ?`,
       role,
       beginning,
       `${beginning}g`,
@@ -94,7 +99,7 @@ export class StreamStore {
 
   /** Returns all outgoing stream channels, including those in a final state. */
   known(): { readonly channelIndex: number; readonly funding: Outpoint }[] {
-    return this.#read("SELECT row FROM streams WHERE role = 'payer'").map(({ channelIndex, terms }) => ({
+    return this.#read(`${SELECT} WHERE role = 'payer'`).map(({ channelIndex, terms }) => ({
       channelIndex,
       funding: terms.outpoint,
     }));
@@ -102,15 +107,17 @@ export class StreamStore {
 
   save(stream: Stream): void {
     const payer = stream.role === 'payer' ? stream : undefined;
+    const text = encodeJson(stream);
     this.#database.run(
       `INSERT OR REPLACE INTO streams
-         (channel_index, role, channel, ended, row, token, charge_msat, created_ms, spent_ms, fee_msat, fee_ms)
-       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
+         (channel_index, role, channel, ended, row, checksum, token, charge_msat, created_ms, spent_ms, fee_msat, fee_ms)
+       VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)`,
       stream.channelIndex,
       stream.role,
       outpointKey(stream.terms.outpoint),
       isEnded(stream) ? 1 : 0,
-      encodeJson(stream),
+      text,
+      crcOf(text),
       payer?.tokenId,
       payer === undefined ? 0n : toMsat(costSat(payer)),
       stream.createdAtMs,
@@ -140,6 +147,6 @@ export class StreamStore {
   }
 
   #read(sql: string, ...parameters: readonly (string | number)[]): Stream[] {
-    return this.#database.all<{ row: string }>(sql, ...parameters).map(({ row }) => decodeJson(row) as Stream);
+    return streamRows.all(this.#database, this.#database.all(sql, ...parameters));
   }
 }

@@ -1,6 +1,7 @@
 import { towerAddressText, type TowerAddress } from '../../../protocols/watchtower/tower-address.ts';
 import { readTowerAddress } from '../../common/input/tower-address.ts';
 import { lastRowId, type Database, type Migration } from '../../common/storage/database.ts';
+import { RowReader } from '../../common/storage/row-reader.ts';
 
 export const towerMigrations: readonly Migration[] = [
   {
@@ -58,9 +59,7 @@ export class TowerStore {
   }
 
   all(): TowerRecord[] {
-    return this.#database
-      .all<TowerRow>('SELECT * FROM towers ORDER BY id')
-      .map(({ id, name, address, is_own }) => ({ id, name, address: readTowerAddress(address), isOwn: is_own === 1 }));
+    return towerRows.all(this.#database, this.#database.all('SELECT * FROM towers ORDER BY id'));
   }
 
   add(tower: Omit<TowerRecord, 'id'>): TowerRecord {
@@ -88,3 +87,9 @@ export class TowerStore {
     this.#database.run(sql, atMs, channels, failure, id);
   }
 }
+
+export const towerRows = new RowReader<TowerRow, TowerRecord>({
+  table: 'towers',
+  key: ['id'],
+  decode: ({ id, name, address, is_own }) => ({ id, name, address: readTowerAddress(address), isOwn: is_own === 1 }),
+});

@@ -36,6 +36,10 @@ export const booksMigrations: readonly Migration[] = [
         FROM invoices i WHERE i.payment_hash = invoice_channels.payment_hash AND invoice_channels.created_ms = 0;
     `,
   },
+  {
+    name: 'past HTLCs that need a checksum',
+    sql: "INSERT INTO compaction SELECT 'past_htlcs', 0, IFNULL(MAX(rowid), 0) FROM past_htlcs;",
+  },
 ];
 
 /** Returns the currency prefix of invoices on the given chain (BOLT 11, "Human-Readable Part"). */

@@ -169,6 +169,18 @@ const entries: Readonly<Record<CoreCode, Entry> & Partial<Record<AlarmCode, Entr
     meaning: 'The background integrity check has found damage in a database. The next start checks the whole file.',
     see: '[after an accident](../operating/backup.md#after-an-accident)',
   },
+  rows_damaged: {
+    topic: 'Backups',
+    meaning:
+      'Stored rows are damaged. The node has skipped each of them, or has corrected it by its checksum. The alarm is mild if only records or caches were skipped.',
+    see: '[damaged rows](../operating/backup.md#damaged-rows)',
+  },
+  penalty_incomplete: {
+    topic: 'Backups',
+    meaning:
+      'The peer has published a revoked commitment with an output that the node has no record of, and cannot claim.',
+    see: '[damaged rows](../operating/backup.md#damaged-rows)',
+  },
   storage_repaired: {
     topic: 'Backups',
     meaning:

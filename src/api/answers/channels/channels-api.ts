@@ -34,7 +34,7 @@ export function channelsApi(node: ApiNode): Methods {
       // The channel is looked up again, since it may have changed during the search.
       const shown = findChannel(node, ref);
       const length = node.channelStore.journalHead(index)?.length ?? 0;
-      const tail = node.channelStore.journal(index, Math.max(0, length - JOURNAL_TAIL), JOURNAL_TAIL);
+      const tail = node.channelStore.journal(index, Math.max(0, length - JOURNAL_TAIL), JOURNAL_TAIL, true);
       return detailOf(
         node,
         shown,
@@ -45,7 +45,7 @@ export function channelsApi(node: ApiNode): Methods {
 
     async journal({ channel: ref, from, limit, decode }) {
       const { data } = findChannel(node, ref).snapshot;
-      const entries = node.channelStore.journal(data.channelIndex, from ?? 0, limit ?? JOURNAL_PAGE);
+      const entries = node.channelStore.journal(data.channelIndex, from ?? 0, limit ?? JOURNAL_PAGE, true);
       const total = node.channelStore.journalHead(data.channelIndex)?.length ?? 0;
       const first = node.channelStore.journalStart(data.channelIndex) ?? 0;
       return {

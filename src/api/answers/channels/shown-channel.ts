@@ -2,7 +2,6 @@ import type { ChannelSnapshot } from '../../../../machines/channel/channel.ts';
 import { HtlcTable, type HtlcRows } from '../../../../machines/htlc/htlc-table.ts';
 import { decodeAlias } from '../../../../protocols/gossip/node-announcement.ts';
 import type { NodeId } from '../../../../protocols/units.ts';
-import { mustLoad } from '../../../lightning/channels/channel-store.ts';
 import type { LiveChannel } from '../../../lightning/channels/live-channel.ts';
 import type { NodeNames, OwnChannels } from '../reads.ts';
 
@@ -26,8 +25,9 @@ export function shownLive(node: Pick<OwnChannels, 'channels'>, live: LiveChannel
 
 /** The channels that are over, oldest first. */
 export function shownEnded({ channelStore }: Pick<OwnChannels, 'channelStore'>): ShownChannel[] {
-  return channelStore.indexes('ended').map((index) => {
-    const snapshot = mustLoad(channelStore, index);
+  return channelStore.indexes('ended').flatMap((index) => {
+    const snapshot = channelStore.loadIfSound(index);
+    if (snapshot === undefined) return [];
     const committed = { rows: () => snapshot.htlcs };
     return { snapshot, htlcs: new HtlcTable(), committed, live: undefined, error: undefined };
   });

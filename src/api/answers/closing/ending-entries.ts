@@ -43,7 +43,7 @@ export class EndingSearch {
   ): Promise<EndingEntries> {
     const found = this.#found.get(channelIndex) ?? (await lookBack(store, channelIndex, length));
     while (found.searched < length) {
-      const page = store.journal(channelIndex, found.searched, Math.min(PAGE, length - found.searched));
+      const page = store.journal(channelIndex, found.searched, Math.min(PAGE, length - found.searched), true);
       for (const { entry } of page) take(found, entry);
       // Entries that were dropped in the meantime are skipped.
       found.searched = (page.at(-1)?.entry.sequence ?? length - 1) + 1;
@@ -65,7 +65,7 @@ async function lookBack(store: Journals, channelIndex: number, length: number): 
   let begin = length;
   while (begin > start && length - begin < MAX_SEARCHED) {
     const from = Math.max(start, begin - PAGE);
-    const page = store.journal(channelIndex, from, begin - from);
+    const page = store.journal(channelIndex, from, begin - from, true);
     begin = from;
     if (page.some(({ entry: { transitions } }) => 'lifecycle' in transitions && !hasBegunToEnd(transitions.lifecycle)))
       break;

@@ -244,6 +244,6 @@ function deadlineOf({ details }: HtlcRow, height: number): Omit<Deadline, 'chann
 /** The time of the channel's last change of state, from its journal. */
 function lastMove({ channelStore }: OwnChannels, channelIndex: number): number | undefined {
   const length = channelStore.journalHead(channelIndex)?.length ?? 0;
-  const tail = channelStore.journal(channelIndex, Math.max(0, length - JOURNAL_SEARCH), JOURNAL_SEARCH);
+  const tail = channelStore.journal(channelIndex, Math.max(0, length - JOURNAL_SEARCH), JOURNAL_SEARCH, true);
   return tail.findLast(({ entry }) => 'lifecycle' in entry.transitions)?.entry.time;
 }

@@ -1,15 +1,23 @@
-/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
 import { channelIdOf } from '../../../../machines/channel/context.ts';
 import type { ChannelData, Funding } from '../../../../machines/channel/data.ts';
 import { bytesOf, displayTxid, hexOf } from '../../../../protocols/hex.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
-import type { BlockMovement } from '../../../bitcoin/wallet/wallet.ts';
 import { paidMsatOf, type ReceivedAmounts } from '../../../common/paid-amount.ts';
-import { CHANNEL_LOST, ORDER_EXPIRED, type FeedEntry, type NewEntry } from '../../../lightning/feed/money-feed.ts';
+import { InvalidValue, readRow, unlessDamaged } from '../../../common/storage/damaged-rows.ts';
+import {
+  CHANNEL_LOST,
+  ORDER_EXPIRED,
+  readMovement,
+  rowIdOf,
+  type FeedEntry,
+  type NewEntry,
+} from '../../../lightning/feed/money-feed.ts';
 import type { MoneyChange } from '../../../lightning/payments/money-changes.ts';
 import type { PaymentService } from '../../../lightning/payments/payment-service.ts';
 import type { Order } from '../../../lightning/payments/receiving/orders.ts';
-import type { FeedEvent } from '../../contract/feed.ts';
+/** Turns what a turn has changed into entries of the feed, and entries into the events that the API shows. */
+import { safeEncode } from '../../compiled.ts';
+import { feedEvent, type FeedEvent } from '../../contract/feed.ts';
 import type { ApiNode } from '../../core-parts.ts';
 import { invoiceView, paymentView, seconds } from '../payments/payment-views.ts';
 import type { NodeNames } from '../reads.ts';
@@ -48,24 +56,40 @@ export function lostChannelEntry(data: ChannelData & { readonly funding: Funding
   return { type: CHANNEL_LOST, subject: bytesOf(fundingTxid), snapshot: encodeJson(lost) };
 }
 
-/** Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. */
+/**
+ * Returns the function that shows entries. It takes many at once, since transactions need a look at all channels. It
+ * leaves out an entry whose row is damaged, or whose payment or invoice is.
+ */
 export function feedEvents(node: ApiNode): (entries: readonly FeedEntry[]) => FeedEvent[] {
   const viewsOf = transactionViews(node);
+  function each<Item>(entries: readonly FeedEntry[], read: (entry: FeedEntry) => Item): Item[] {
+    const { database } = node.options;
+    return entries.flatMap(
+      (entry) => unlessDamaged(() => readRow(database, rowIdOf(entry), () => [read(entry)])) ?? [],
+    );
+  }
   return (entries) => {
-    const onchain = entries.filter(({ type }) => type.startsWith('onchain.'));
-    const movements = onchain.map(({ snapshot = '' }) => decodeJson(snapshot) as BlockMovement);
-    const views = movements.length === 0 ? [] : viewsOf(movements);
-    const transactions = new Map(onchain.map(({ id }, at) => [id, { outputs: movements[at]?.outputs, ...views[at] }]));
-    return entries.map((entry) => {
-      const { id, type, timeMs } = entry;
-      const data = transactions.get(id) ?? paymentData(node, entry);
-      return { id, type, timestamp: new Date(timeMs).toISOString(), data } as FeedEvent;
-    });
+    const onchain = each(
+      entries.filter(({ type }) => type.startsWith('onchain.')),
+      ({ id, snapshot = '' }) => [id, readMovement(snapshot)] as const,
+    );
+    const views = onchain.length === 0 ? [] : viewsOf(onchain.map(([, movement]) => movement));
+    const transactions = new Map(onchain.map(([id, { outputs }], at) => [id, { outputs, ...views[at] }]));
+    return each(entries, (entry) => eventOf(entry, transactions.get(entry.id) ?? paymentData(node, entry)));
   };
 }
 
+/** Throws unless the entry and its data make a valid event. */
+export function eventOf({ id, type, timeMs }: Pick<FeedEntry, 'id' | 'type' | 'timeMs'>, data: unknown): FeedEvent {
+  const event = { id, type, timestamp: new Date(timeMs).toISOString(), data } as FeedEvent;
+  if (safeEncode(feedEvent, event).error !== undefined) throw new InvalidValue('it is not a valid event');
+  return event;
+}
+
+export const readSnapshot = (snapshot: string): unknown => withPaid(decodeJson(snapshot) as ReceivedAmounts);
+
 function paymentData(node: PaymentParts, { type, subject, snapshot, amountMsat, timeMs }: FeedEntry): unknown {
-  if (snapshot !== undefined) return withPaid(decodeJson(snapshot) as ReceivedAmounts);
+  if (snapshot !== undefined) return readSnapshot(snapshot);
   if (type === 'payment.succeeded') return paymentView(node.payments.getPayment(subject), node);
   // The chain may have taken the payment back since. That is an event of its own, and must not count twice.
   const view = invoiceView(node.payments.getInvoice(subject));

@@ -52,7 +52,10 @@ export function channelReader(node: OwnChannels): ChannelReader {
   return (channelIndex) => {
     if (channelIndex === undefined) return undefined;
     if (!known.has(channelIndex))
-      known.set(channelIndex, node.channels.get(channelIndex)?.data ?? node.channelStore.load(channelIndex)?.data);
+      known.set(
+        channelIndex,
+        node.channels.get(channelIndex)?.data ?? node.channelStore.loadIfSound(channelIndex)?.data,
+      );
     return known.get(channelIndex);
   };
 }

@@ -1,3 +1,4 @@
+import { RunnelError } from '../../../../protocols/errors.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { isRefund, requestId } from '../../../../protocols/offer/invoice-request.ts';
 import { invoiceForm } from '../../../../protocols/offer/invoice.ts';
@@ -14,7 +15,16 @@ type RequestFacts = Pick<Output<'settleinvoice'>, keyof typeof requestFacts>;
  * the invoice before, so its signature is not checked again.
  */
 export function requestFactsOf(text: string | undefined): RequestFacts {
-  if (!isBolt12(text)) return {};
+  try {
+    return isBolt12(text) ? factsOf(text) : {};
+  } catch (error) {
+    // The stored text is damaged. The rest of the record is still of use, and a turn may be waiting for its event.
+    if (error instanceof RunnelError) return {};
+    throw error;
+  }
+}
+
+function factsOf(text: string): RequestFacts {
   const request = invoiceForm.having(invoiceForm.decode(fromText('lni', text)), 'invreqMetadata', 'invreqPayerId');
   const { offerIssuer: issuer, invreqPayerNote: payerNote, invreqQuantity: quantity } = request;
   return {

@@ -30,6 +30,7 @@ export const kinds: Readonly<Record<EntryKind, readonly [name: string, group: (t
   paymentFee: ['Fee of a payment', 'Fees paid'],
   forwardFee: ['Fee earned by a forward', 'Fees earned'],
   forwardLoss: ['Loss by a forward', 'Other'],
+  penaltyLoss: ['Unclaimed part of a penalty', 'Other'],
   rebalanceFee: ['Fee of a rebalancing', 'Fees paid'],
   liquidityFee: ['Price of a bought channel', 'Fees paid'],
   liquidityIncome: ['Price of a sold channel', 'Fees earned'],
@@ -157,5 +158,7 @@ export function verdictOf({ accounts }: Summary): string {
   return 'The accounts balance to the millisatoshi.';
 }
 
-export const notesOf = ({ accounts }: Summary): string[] =>
-  accounts.flatMap((account) => account.notes.map((note) => `${accountName(account)}: ${note}`));
+export const notesOf = ({ accounts, skippedRows = [] }: Summary): string[] => [
+  ...skippedRows.map((row) => `The totals lack the damaged database row ${row}.`),
+  ...accounts.flatMap((account) => account.notes.map((note) => `${accountName(account)}: ${note}`)),
+];

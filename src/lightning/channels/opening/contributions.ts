@@ -43,7 +43,7 @@ export const totalOf = ({ amountsSat, totalSat }: ContributionRule): Sat => tota
 
 export interface ContributionsOptions {
   readonly channels: Pick<ChannelManager, 'all' | 'get'>;
-  readonly channelStore: Pick<ChannelStore, 'load'>;
+  readonly channelStore: Pick<ChannelStore, 'loadIfSound'>;
   readonly database: Database;
   readonly wallet: Wallet;
   readonly chain: Chain;
@@ -165,7 +165,7 @@ export class Contributions {
     const { channelStore, clock } = this.#options;
     const hasConfirmed = (index: number | undefined): boolean => {
       // Read from the store rather than from memory, since the channel may have closed by now.
-      const data = index === undefined ? undefined : channelStore.load(index)?.data;
+      const data = index === undefined ? undefined : channelStore.loadIfSound(index)?.data;
       // Also check that we contributed to this channel. The open that we contributed to may have been aborted, and an
       // unrelated channel may have reused the channel index.
       return data?.shortChannelId !== undefined && !data.isOpener && hasOwnFunds(data);

@@ -1,5 +1,6 @@
 import type { Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { plainRows } from '../../../common/storage/row-reader.ts';
 import { chargeOf } from '../budgets/budgets.ts';
 import type { Page, PaymentStatus } from '../records.ts';
 import type { LivePayment } from '../sending/live-payment.ts';
@@ -239,9 +240,9 @@ export class Purchases {
    * including fees.
    */
   total(): { readonly purchases: number; readonly requests: number; readonly chargedMsat: Msat } {
-    const row = this.#database.get<Pick<SumRow, 'purchases' | 'requests' | 'charged_msat'>>(
-      'SELECT purchases, requests, charged_msat FROM purchase_totals',
-    );
+    const row = plainRows<Pick<SumRow, 'purchases' | 'requests' | 'charged_msat'>>('purchase_totals', [], {
+      requests: (count: number) => count >= 0,
+    }).ifSound(this.#database, this.#database.get('SELECT * FROM purchase_totals'));
     return { purchases: row?.purchases ?? 0, requests: row?.requests ?? 0, chargedMsat: row?.charged_msat ?? 0n };
   }
 

@@ -1,5 +1,6 @@
 import { toMsat, MAX_SATOSHIS, type Msat } from '../../../../protocols/units.ts';
 import type { Database } from '../../../common/storage/database.ts';
+import { plainRows } from '../../../common/storage/row-reader.ts';
 import { PaymentError } from '../errors.ts';
 import type { Page } from '../records.ts';
 import { readPage, type Condition } from '../storage/list-page.ts';
@@ -125,9 +126,10 @@ export class Sales {
 
   /** Returns the all-time sales totals. */
   total(): Sold {
-    const row = this.#database.get<Pick<SaleRow, 'requests' | 'amount_msat'>>(
+    const sums = this.#database.get<Pick<SaleRow, 'requests' | 'amount_msat'>>(
       'SELECT COALESCE(SUM(requests), 0) AS requests, COALESCE(SUM(amount_msat), 0) AS amount_msat FROM sale_sources',
     );
+    const row = plainRows<NonNullable<typeof sums>>('sale_sources', []).ifSound(this.#database, sums);
     return { requests: row?.requests ?? 0, amountMsat: row?.amount_msat ?? 0n };
   }
 

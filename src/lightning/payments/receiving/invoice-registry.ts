@@ -7,6 +7,7 @@ import type { Msat } from '../../../../protocols/units.ts';
 import { BoundedMap } from '../../../common/runtime/bounded-map.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { Tasks } from '../../../common/runtime/tasks.ts';
+import { DamagedRowError, unlessDamaged } from '../../../common/storage/damaged-rows.ts';
 import { hashTaken, PaymentError } from '../errors.ts';
 import { isBolt12, type PaymentsListener } from '../in-turn-payments.ts';
 import { invoiceChange, type MoneyListener } from '../money-changes.ts';
@@ -168,19 +169,19 @@ export class InvoiceRegistry {
 
   /** Cancels an invoice unless it is paid or unknown. */
   withdraw(paymentHash: Uint8Array): void {
-    const invoice = this.#find(paymentHash);
+    const invoice = unlessDamaged(() => this.#find(paymentHash));
     if (invoice !== undefined && !isPaid(invoice)) this.cancel(paymentHash);
   }
 
-  /** Returns an invoice, including any uncommitted changes from the current turn. */
+  /** Returns an invoice, including any uncommitted changes from the current turn. A damaged invoice counts as absent. */
   get(paymentHash: Uint8Array): InvoiceRecord | undefined {
-    const invoice = this.#find(paymentHash);
+    const invoice = unlessDamaged(() => this.#find(paymentHash));
     return invoice && invoiceRecord(storedInvoice(invoice));
   }
 
   /** Deletes a stored invoice immediately, unless it is paid or being paid. */
   discard(paymentHash: Uint8Array): void {
-    const invoice = this.#find(paymentHash);
+    const invoice = unlessDamaged(() => this.#find(paymentHash));
     if (invoice?.actor.state === 'open') this.cancel(paymentHash);
     if (invoice?.actor.state === 'cancelled' || invoice?.actor.state === 'expired') this.#remove(paymentHash);
   }
@@ -189,7 +190,19 @@ export class InvoiceRegistry {
    * Handles an HTLC for which we are the final hop. The HTLC is failed unless it pays an invoice or is a keysend
    * payment.
    */
-  arrived({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
+  arrived(final: FinalHtlc): void {
+    try {
+      this.#take(final);
+    } catch (error) {
+      // The invoice's row is damaged. It is read before anything changes, so the turn can go on.
+      if (!(error instanceof DamagedRowError)) throw error;
+      const { upstream, directory } = this.#options;
+      const part = { channelIndex: final.channelIndex, id: final.htlc.id, amountMsat: final.htlc.amountMsat };
+      upstream.fail(part, final.sharedSecret, unknownDetails(part, directory.blockHeight()));
+    }
+  }
+
+  #take({ channelIndex, htlc, payload, sharedSecret }: FinalHtlc): void {
     const { upstream, directory, clock, jit, store } = this.#options;
     const { amtToForwardMsat, outgoingCltvValue, paymentData } = payload;
     const { id, amountMsat, cltvExpiry, extraFeeMsat } = htlc;

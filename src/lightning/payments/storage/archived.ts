@@ -1,7 +1,8 @@
-/** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
 import { hexOf } from '../../../../protocols/hex.ts';
-import type { Msat } from '../../../../protocols/units.ts';
+import { sumOf, type Msat } from '../../../../protocols/units.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
+/** Stores the hashes and totals that we still need after the `history` feature has archived old records. */
+import { plainRows } from '../../../common/storage/row-reader.ts';
 import { PaymentError } from '../errors.ts';
 
 export const archivedMigration: Migration = {
@@ -50,6 +51,11 @@ export function paymentArchived(hash: Uint8Array): PaymentError {
   return new PaymentError('payment_archived', message, { paymentHash });
 }
 
+const totalRows = plainRows<{ name: string; subject: number; total: number; amount_msat: Msat }>('archived_totals', [
+  'name',
+  'subject',
+]);
+
 export class Archived {
   readonly #database: Database;
 
@@ -84,13 +90,10 @@ export class Archived {
 
   /** Returns a total over archived records. If `subject` is given, the total covers only that API token or channel. */
   total(name: TotalName, subject?: number): ArchivedTotal {
-    const row = this.#database.get<{ total: number | null; amount_msat: Msat | null }>(
-      `SELECT SUM(total) AS total, SUM(amount_msat) AS amount_msat FROM archived_totals
-         WHERE name = ? AND subject = COALESCE(?, subject)`,
-      name,
-      subject,
-    );
-    return { total: row?.total ?? 0, amountMsat: row?.amount_msat ?? 0n };
+    const sql = 'SELECT * FROM archived_totals WHERE name = ? AND subject = COALESCE(?, subject)';
+    const rows = totalRows.all(this.#database, this.#database.all(sql, name, subject));
+    const total = rows.reduce((sum, row) => sum + row.total, 0);
+    return { total, amountMsat: sumOf(rows.map((row) => row.amount_msat)) };
   }
 
   /** Adds an archived record to the running total called `name`. The count grows by 1, and the sum by `amountMsat`. */

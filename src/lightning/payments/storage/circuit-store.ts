@@ -1,8 +1,10 @@
-import type { CircuitData, CircuitFailure } from '../../../../machines/forwarding/circuit.ts';
-import type { CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
+import { type CircuitData, type CircuitFailure, type HtlcLocation } from '../../../../machines/forwarding/circuit.ts';
+import { forwardingMachine, type CircuitState } from '../../../../machines/forwarding/forwarding.machine.ts';
 import { decodeJson, encodeJson } from '../../../../protocols/json.ts';
 import type { Msat } from '../../../../protocols/units.ts';
+import { InvalidValue, reportDamage } from '../../../common/storage/damaged-rows.ts';
 import { u64, type Database } from '../../../common/storage/database.ts';
+import { RowReader, stateOf } from '../../../common/storage/row-reader.ts';
 import type { ForwardRecord, ForwardStatus, Page } from '../records.ts';
 import { Archived } from './archived.ts';
 import { all, paidWithin, parametersOf, readPage, within, type Condition, type PageOfRows } from './list-page.ts';
@@ -70,6 +72,14 @@ const WHERE: Readonly<Record<ForwardStatus, string>> = {
 
 const NOTHING = new Uint8Array();
 
+/** Only damage can make the fee of a settled forward negative. */
+const SUM_OF_FEES = 'SUM(MAX(fee_msat, 0)) AS fee_msat, MIN(fee_msat) < 0 AS is_damaged';
+
+interface FeeSum {
+  readonly fee_msat: Msat | null;
+  readonly is_damaged: number | null;
+}
+
 export class CircuitStore {
   readonly #database: Database;
   readonly #archived: Archived;
@@ -82,13 +92,19 @@ export class CircuitStore {
   get(incomingChannel: number, incomingId: bigint): StoredCircuit | undefined {
     const sql = 'SELECT * FROM circuits WHERE incoming_channel = ? AND incoming_htlc_u64 = ?';
     const row = this.#database.get<CircuitRow>(sql, incomingChannel, u64(incomingId));
-    return row && fromRow(row);
+    return row && circuitRows.one(this.#database, row);
   }
 
-  live(): StoredCircuit[] {
-    return this.#database
-      .all<CircuitRow>('SELECT * FROM circuits WHERE finished_ms IS NULL ORDER BY +rowid')
-      .map(fromRow);
+  /** Returns the unfinished circuits, and the incoming HTLCs of the unfinished circuits whose rows are damaged. */
+  live(): { readonly circuits: readonly StoredCircuit[]; readonly damaged: readonly HtlcLocation[] } {
+    const rows = this.#database.all<CircuitRow>('SELECT * FROM circuits WHERE finished_ms IS NULL ORDER BY +rowid');
+    const circuits = rows.map((row) => circuitRows.ifSound(this.#database, row));
+    return {
+      circuits: circuits.filter((circuit) => circuit !== undefined),
+      damaged: rows
+        .filter((_, place) => circuits[place] === undefined)
+        .map((row) => ({ channelIndex: row.incoming_channel, id: row.incoming_htlc_u64 })),
+    };
   }
 
   /** Finds a failed circuit by its outgoing HTLC. */
@@ -98,7 +114,7 @@ export class CircuitStore {
       outgoingChannel,
       u64(outgoingId),
     );
-    return row && fromRow(row);
+    return circuitRows.ifSound(this.#database, row);
   }
 
   save({ state, data, sharedSecret, onionHash, introducedOnionHash, createdAtMs, finishedAtMs }: StoredCircuit): void {
@@ -158,7 +174,12 @@ export class CircuitStore {
   list({ status, ...page }: Page & { readonly status?: ForwardStatus } = {}): ForwardList {
     const { total, rows, next } = this.#page(status, page);
     const { earnedMsat, lostMsat } = this.totals();
-    return { total, feeMsat: earnedMsat - lostMsat, forwards: rows.map((row) => forwardRecord(fromRow(row))), next };
+    return {
+      total,
+      feeMsat: earnedMsat - lostMsat,
+      forwards: circuitRows.all(this.#database, rows).map(forwardRecord),
+      next,
+    };
   }
 
   /** Returns the forwarding fees earned in a period, optionally filtered by channel. */
@@ -169,16 +190,16 @@ export class CircuitStore {
       ...within(limits),
       ...paidWithin(this.#database, 'circuits', limits).conditions,
     ];
-    const earned = this.#database.get<{ fee_msat: Msat | null }>(
-      `SELECT SUM(incoming_msat - outgoing_msat) AS fee_msat FROM circuits WHERE ${all(conditions)}`,
+    const earned = this.#database.get<FeeSum>(
+      `SELECT ${SUM_OF_FEES} FROM (SELECT incoming_msat - outgoing_msat AS fee_msat FROM circuits WHERE ${all(conditions)})`,
       ...parametersOf(conditions),
     );
-    return earned?.fee_msat ?? 0n;
+    return this.#soundSum(earned);
   }
 
   totals(): ForwardTotals {
     const lost = this.#database.get<{ lost_msat: Msat | null }>(
-      "SELECT SUM(outgoing_msat) AS lost_msat FROM circuits WHERE state = 'lost'",
+      "SELECT SUM(MAX(outgoing_msat, 0)) AS lost_msat FROM circuits WHERE state = 'lost'",
     );
     const archivedMsat = this.#archived.total('forwards settled').amountMsat;
     return { earnedMsat: this.earnedSince(0) + archivedMsat, lostMsat: lost?.lost_msat ?? 0n };
@@ -187,8 +208,8 @@ export class CircuitStore {
   /** Returns the fees earned by forwards settled since `sinceMs`. Archived forwards are not included. */
   earnedSince(sinceMs: number): Msat {
     const wholeHour = Math.ceil(sinceMs / HOUR_MS);
-    const earned = this.#database.get<{ fee_msat: Msat | null }>(
-      `SELECT SUM(fee_msat) AS fee_msat FROM (
+    const earned = this.#database.get<FeeSum>(
+      `SELECT ${SUM_OF_FEES} FROM (
          SELECT fee_msat FROM circuit_totals WHERE state = 'settled' AND hour >= ?
          UNION ALL
          SELECT incoming_msat - outgoing_msat FROM circuits WHERE state = 'settled' AND finished_ms >= ? AND finished_ms < ?)`,
@@ -196,7 +217,7 @@ export class CircuitStore {
       sinceMs,
       wholeHour * HOUR_MS,
     );
-    return earned?.fee_msat ?? 0n;
+    return this.#soundSum(earned);
   }
 
   /** Counts the forwards by status, including archived forwards. */
@@ -205,6 +226,11 @@ export class CircuitStore {
     const ever = (status: 'settled' | 'failed'): number =>
       count(status) + this.#archived.total(`forwards ${status}`).total;
     return { inFlight: count('inFlight'), settled: ever('settled'), failed: ever('failed'), lost: count('lost') };
+  }
+
+  #soundSum(sum: FeeSum | undefined): Msat {
+    if (sum?.is_damaged === 1) reportDamage(this.#database, ['circuit_totals'], 'a sum of fees is negative');
+    return sum?.fee_msat ?? 0n;
   }
 
   #page(status: ForwardStatus | undefined, page: Page): PageOfRows<CircuitRow> {
@@ -259,6 +285,23 @@ function withoutReason(failure: CircuitFailure): CircuitFailure {
   return failure.by === 'us' ? failure : { by: 'downstream', reason: new Uint8Array() };
 }
 
+export const circuitRows = new RowReader<CircuitRow, StoredCircuit>({
+  table: 'circuits',
+  key: ['incoming_channel', 'incoming_htlc_u64'],
+  formats: { state: stateOf(forwardingMachine) },
+  decode: fromRow,
+});
+
+function readFailure(text: string): CircuitFailure {
+  const failure = decodeJson(text) as CircuitFailure;
+  const isWhole =
+    failure.by === 'us'
+      ? typeof failure.failure.type === 'string'
+      : failure.by === 'downstream' && failure.reason instanceof Uint8Array;
+  if (isWhole) return failure;
+  throw new InvalidValue('its failure is invalid');
+}
+
 function fromRow(row: CircuitRow): StoredCircuit {
   return {
     state: row.state,
@@ -278,7 +321,7 @@ function fromRow(row: CircuitRow): StoredCircuit {
       },
       paymentHash: row.payment_hash,
       paymentPreimage: row.preimage ?? undefined,
-      failure: row.failure === null ? undefined : (decodeJson(row.failure) as CircuitFailure),
+      failure: row.failure === null ? undefined : readFailure(row.failure),
     },
     sharedSecret: row.shared_secret,
     onionHash: row.onion_hash,

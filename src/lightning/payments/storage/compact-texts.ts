@@ -34,8 +34,8 @@ export const readInvoice = (text: string | null, { paymentHash, paymentSecret }:
 
 /**
  * Encodes a route as text. The route's totals come first, then one entry per hop, with semicolons as separators. For
- * the final hop, we store only the channel and the expiry. The SQL expressions `PART_MSAT` and `PART_FEE_MSAT` depend
- * on this format, since they parse the first two totals.
+ * the final hop, we store only the channel and the expiry. The SQL expression `PART_MSAT` depends on this
+ * format, since it parses the first total.
  */
 export function routeText({ hops, blindedPath: path, ...route }: Route, payee: NodeId): string {
   const totals = `${route.totalAmountMsat} ${route.totalFeeMsat} ${route.amountMsat} ${route.cltvExpiry} ${route.totalCltvDelta}`;
@@ -46,7 +46,7 @@ export function routeText({ hops, blindedPath: path, ...route }: Route, payee: N
   return `${totals}${path === undefined ? '' : ` ${path.index} ${path.hiddenHops}`}${hops.map(hopText).join('')}`;
 }
 
-const ROUTE = /^\d+(?: \d+){4}(?: \d+ \d+)?(?:;\d+ \d+(?: \d+ \d+ \w+)?)*$/;
+const ROUTE = /^\d+(?: \d+){4}(?: \d+ \d+)?(?:;\d+ \d+(?: \d+ \d+ [0-9a-f]{66})?)*$/;
 
 export function readRoute(text: string, payee: NodeId): Route {
   if (text.startsWith('{')) return decodeJson(text) as Route;
@@ -70,11 +70,11 @@ export function readRoute(text: string, payee: NodeId): Route {
   };
 }
 
-const ofRoute = (field: string, compact: string): string =>
-  `CAST(IIF(route LIKE '{%', route ->> '$.${field}."$n"', ${compact}) AS INTEGER)`;
-/** SQL expressions for the amount of a part's HTLC, and for the routing fees included in that amount. */
-export const PART_MSAT = ofRoute('totalAmountMsat', 'route');
-export const PART_FEE_MSAT = ofRoute('totalFeeMsat', "substr(route, instr(route, ' '))");
+/** An SQL expression for the amount of a part's HTLC. */
+export const PART_MSAT = `CAST(IIF(route LIKE '{%' AND json_valid(route), route ->> '$.totalAmountMsat."$n"', route) AS INTEGER)`;
+
+/** An SQL condition for a part that has paid. Unlike SQLite's JSON functions, it does not throw for a damaged text. */
+export const PAID_PART = `outcome = '{"kind":"succeeded"}'`;
 
 /**
  * Encodes what the router learned from a part. To save space, the id of each node on the route is replaced by

@@ -1,11 +1,12 @@
-/**
- * Converts payments, invoices and forwards from the format of earlier versions to the compact format. The conversion
- * can run in the background, because the node reads both formats. Each batch is committed in the same transaction as
- * the progress marker.
- */
 import type { Logger } from '../../../common/logging.ts';
 import type { Tasks } from '../../../common/runtime/tasks.ts';
 import type { Database } from '../../../common/storage/database.ts';
+/**
+ * Converts payments, invoices and forwards from the format of earlier versions to the compact format, and adds checksums
+ * to past HTLCs. The conversion can run in the background, because the node reads both formats. Each batch is committed in the same transaction as
+ * the progress marker.
+ */
+import { PastHtlcs } from '../../channels/past-htlcs.ts';
 import { CircuitStore } from './circuit-store.ts';
 import { InvoiceStore } from './invoice-store.ts';
 import { PaymentStore } from './payment-store.ts';
@@ -15,7 +16,7 @@ const DELAY_MS = 30_000;
 const BATCH_ROWS = 200;
 const PAUSE_MS = 50;
 
-const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore };
+const stores = { payments: PaymentStore, invoices: InvoiceStore, circuits: CircuitStore, past_htlcs: PastHtlcs };
 
 /** The remaining work for the table `name`. The rows with `done < rowid <= last` still need to be rewritten. */
 interface Pending {
@@ -25,7 +26,10 @@ interface Pending {
 }
 
 export function compactOldRows(database: Database, tasks: Tasks, logger: Logger): void {
-  const next = (): Pending | undefined => database.get('SELECT * FROM compaction WHERE done < last ORDER BY name');
+  const next = (): Pending | undefined =>
+    database
+      .all<Pending>('SELECT * FROM compaction WHERE done < last ORDER BY name')
+      .find(({ name }) => Object.hasOwn(stores, name));
   const step = (): void => {
     try {
       const pending = next();

@@ -2,15 +2,17 @@ import type { InvoiceState } from '../../../../machines/invoice/invoice.machine.
 import type { InvoiceData, InvoicePart } from '../../../../machines/invoice/invoice.ts';
 import { hexOf } from '../../../../protocols/hex.ts';
 import { sumOf, type Msat } from '../../../../protocols/units.ts';
-import { decode, encode } from '../../../../protocols/wire/codec.ts';
+import { encode } from '../../../../protocols/wire/codec.ts';
 import { rawTlvStream, type RawRecord } from '../../../../protocols/wire/tlv.ts';
 import { u64, type Database } from '../../../common/storage/database.ts';
+import { SkippedRowids } from '../../../common/storage/row-reader.ts';
 import type { Conversion } from '../../rates/rate.ts';
 import { invoiceRecord } from '../receiving/invoice-record.ts';
 import type { InvoiceRecord, InvoiceStatus, Page } from '../records.ts';
 import { htlcKey } from '../switch/htlc-key.ts';
 import { Archived } from './archived.ts';
-import { invoiceText, readInvoice } from './compact-texts.ts';
+import { invoiceText } from './compact-texts.ts';
+import { invoiceRows, takenParts, type InvoiceRow } from './invoice-rows.ts';
 import { readPage, type Condition } from './list-page.ts';
 import { storedText } from './schema.ts';
 
@@ -42,40 +44,6 @@ export interface StoredInvoice {
   readonly isHidden?: boolean | undefined;
   /** The custom TLV records of a keysend payment. */
   readonly customRecords: readonly RawRecord[];
-}
-
-interface InvoiceRow {
-  readonly payment_hash: Uint8Array;
-  readonly state: InvoiceState;
-  readonly invoice: string | null;
-  readonly description: string | null;
-  readonly description_hash: Uint8Array | null;
-  readonly price: string | null;
-  readonly amount_msat: Msat | null;
-  readonly payment_secret: Uint8Array | null;
-  /** Empty if the preimage is unknown. */
-  readonly preimage: Uint8Array;
-  readonly min_final_cltv_expiry_delta: number;
-  readonly is_hold: number;
-  readonly created_ms: number;
-  readonly expires_ms: number | null;
-  readonly total_msat: Msat | null;
-  readonly deadline_ms: number | null;
-  readonly received_msat: Msat | null;
-  readonly paid_ms: number | null;
-  readonly token_id: number | null;
-  readonly is_temporary: number;
-  readonly is_hidden: number | null;
-  readonly custom_records: Uint8Array | null;
-}
-
-interface PartRow {
-  readonly channel_index: number;
-  readonly htlc_u64: bigint;
-  readonly amount_msat: Msat;
-  readonly amt_to_forward_msat: Msat;
-  readonly cltv_expiry: number;
-  readonly shared_secret: Uint8Array;
 }
 
 /** The placeholder for an unknown preimage, since the column is NOT NULL. */
@@ -127,25 +95,20 @@ export const paidOver = (channel: string): string => `(instr(taken_parts, '[' ||
 /** Matches the invoices issued for a given offer. The `requested_invoices` table belongs to `src/lightning/offers`. */
 const OF_OFFER = 'payment_hash IN (SELECT payment_hash FROM requested_invoices WHERE offer_id = ?)';
 
-/**
- * Encodes the channel and amount of each part, for the invoice's `taken_parts` column. The ledger needs this copy
- * because a part's own row is deleted once its HTLC is resolved.
- */
-const takenParts = (parts: readonly InvoicePart[]): string =>
-  JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
-
 export class InvoiceStore {
   readonly archived: Archived;
   readonly #database: Database;
+  readonly #skipped = new SkippedRowids();
 
   constructor(database: Database) {
     this.#database = database;
     this.archived = new Archived(database);
   }
 
+  /** Throws `DamagedRowError` if the invoice's row is damaged. */
   get(paymentHash: Uint8Array): StoredInvoice | undefined {
     const row = this.#database.get<InvoiceRow>('SELECT * FROM invoices WHERE payment_hash = ?', paymentHash);
-    return row && this.#fromRow(row);
+    return row && invoiceRows.one(this.#database, row);
   }
 
   /** Returns the invoices that have HTLCs. */
@@ -153,23 +116,25 @@ export class InvoiceStore {
     const rows = this.#database.all<InvoiceRow>(
       "SELECT * FROM invoices WHERE state IN ('collecting', 'held', 'settling')",
     );
-    return rows.map((row) => this.#fromRow(row));
+    return invoiceRows.all(this.#database, rows);
   }
 
   /** Returns when the next open invoice expires. */
   nextExpiryMs(): number | undefined {
-    const row = this.#database.get<{ next: number | null }>(`SELECT MIN(expires_ms) AS next FROM ${OPEN}`);
-    return row?.next ?? undefined;
+    const sql = `SELECT MIN(expires_ms) AS next FROM ${OPEN} AND ${SkippedRowids.NOT_SKIPPED}`;
+    return this.#database.get<{ next: number | null }>(sql, this.#skipped.parameter)?.next ?? undefined;
   }
 
   /** Returns the hashes of up to `limit` invoices that are still open but past their expiry time. */
   expired(nowMs: number, limit: number): Uint8Array[] {
-    const rows = this.#database.all<{ payment_hash: Uint8Array }>(
-      `SELECT payment_hash FROM ${OPEN} AND expires_ms <= ? ORDER BY expires_ms LIMIT ?`,
+    const rows = this.#database.all<InvoiceRow & { position: number }>(
+      `SELECT rowid AS position, * FROM ${OPEN} AND ${SkippedRowids.NOT_SKIPPED} AND expires_ms <= ?
+         ORDER BY expires_ms LIMIT ?`,
+      this.#skipped.parameter,
       nowMs,
       limit,
     );
-    return rows.map((row) => row.payment_hash);
+    return this.#skipped.read(this.#database, invoiceRows, rows).map(({ data }) => data.paymentHash);
   }
 
   /** Returns when the next temporary invoice is to be deleted. */
@@ -208,13 +173,9 @@ export class InvoiceStore {
   /** Rewrites the invoices with `after < rowid <= upTo` in the compact format (see `PaymentStore.compact`). */
   compact(after: number, upTo: number): void {
     const sql = 'SELECT * FROM invoices WHERE rowid > ? AND rowid <= ? AND invoice IS NOT NULL';
-    for (const row of this.#database.all<InvoiceRow>(sql, after, upTo)) {
-      const text = invoiceText(row.invoice ?? undefined, secretsOf(row));
-      this.#database.run(
-        'UPDATE invoices SET rowid = rowid, invoice = ? WHERE payment_hash = ?',
-        text,
-        row.payment_hash,
-      );
+    for (const { invoice, data } of invoiceRows.all(this.#database, this.#database.all(sql, after, upTo))) {
+      const update = 'UPDATE invoices SET rowid = rowid, invoice = ? WHERE payment_hash = ?';
+      this.#database.run(update, invoiceText(invoice, data), data.paymentHash);
     }
   }
 
@@ -288,10 +249,7 @@ export class InvoiceStore {
     if (offerId !== undefined) conditions.push([OF_OFFER, offerId]);
     const totals = page.channelIndex === undefined && offerId === undefined ? 'invoice_totals' : undefined;
     const { total, rows, next } = readPage<InvoiceRow>(this.#database, 'invoices', conditions, page, totals);
-    // Load an invoice's HTLCs only if the invoice is in the `held` state. For such an invoice, we need the HTLCs to
-    // report the held amount and the block height at which we will cancel the invoice.
-    const stored = rows.map((row) => (row.state === 'held' ? this.#fromRow(row) : fromRows(row, [])));
-    return { total, invoices: stored.map(invoiceRecord), next };
+    return { total, invoices: invoiceRows.all(this.#database, rows).map(invoiceRecord), next };
   }
 
   #savePart(paymentHash: Uint8Array, part: InvoicePart, sharedSecret: Uint8Array | undefined): void {
@@ -308,56 +266,7 @@ export class InvoiceStore {
       sharedSecret,
     );
   }
-
-  #fromRow(row: InvoiceRow): StoredInvoice {
-    return fromRows(
-      row,
-      this.#database.all<PartRow>('SELECT * FROM invoice_parts WHERE payment_hash = ?', row.payment_hash),
-    );
-  }
 }
 
 /** Converts a payment hash to a string, for use as a map key. */
 export const hashKey = (paymentHash: Uint8Array): string => hexOf(paymentHash);
-
-const secretsOf = (row: InvoiceRow) => ({
-  paymentHash: row.payment_hash,
-  paymentSecret: row.payment_secret ?? undefined,
-});
-
-function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice {
-  const parts = partRows.map((part): InvoicePart => ({
-    channelIndex: part.channel_index,
-    id: part.htlc_u64,
-    amountMsat: part.amount_msat,
-    amtToForwardMsat: part.amt_to_forward_msat,
-    cltvExpiry: part.cltv_expiry,
-  }));
-  return {
-    state: row.state,
-    data: {
-      paymentHash: row.payment_hash,
-      paymentSecret: row.payment_secret ?? undefined,
-      amountMsat: row.amount_msat ?? undefined,
-      minFinalCltvExpiryDelta: row.min_final_cltv_expiry_delta,
-      isHold: row.is_hold === 1,
-      expiresAtMs: row.expires_ms ?? undefined,
-      parts,
-      totalMsat: row.total_msat ?? undefined,
-      deadlineMs: row.deadline_ms ?? undefined,
-      receivedMsat: row.received_msat ?? undefined,
-      paidAtMs: row.paid_ms ?? undefined,
-    },
-    preimage: row.preimage.length === 0 ? undefined : row.preimage,
-    partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
-    invoice: readInvoice(row.invoice, secretsOf(row)),
-    description: row.description ?? undefined,
-    descriptionHash: row.description_hash ?? undefined,
-    price: row.price === null ? undefined : (JSON.parse(row.price) as Conversion),
-    createdAtMs: row.created_ms,
-    tokenId: row.token_id ?? undefined,
-    isTemporary: row.is_temporary === 1,
-    isHidden: row.is_hidden === null ? undefined : row.is_hidden === 1,
-    customRecords: row.custom_records === null ? [] : decode(rawTlvStream, row.custom_records),
-  };
-}

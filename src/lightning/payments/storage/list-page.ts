@@ -1,3 +1,4 @@
+import { reportDamage } from '../../../common/storage/damaged-rows.ts';
 import type { Database, SqlParameter } from '../../../common/storage/database.ts';
 import { DEFAULT_PAGE_LIMIT, type Page } from '../records.ts';
 
@@ -51,7 +52,8 @@ export function readPage<Row extends object>(
   const filters = [...conditions, ...within(times), ...paid.conditions];
   const column = positions[table];
   const isWhole = totals !== undefined && filters.length === conditions.length;
-  const countAll = (): number => (isWhole ? totalOf(database, totals, filters) : count(database, table, filters));
+  const countAll = (): number =>
+    (isWhole ? totalOf(database, totals, filters) : undefined) ?? count(database, table, filters);
   const total = knownTotal ?? countAll();
   if (limit === 0) return { total, rows: [], next: undefined };
   if (createdMs !== undefined) filters.push([`(created_ms, ${column}) < (?, ?)`, createdMs, position]);
@@ -117,9 +119,13 @@ export function paidWithin(
   return { conditions: [[sql, ...times, firstMs, lastMs]], firstMs };
 }
 
-function totalOf(database: Database, totals: Totals, filters: readonly Condition[]): number {
-  const sql = `SELECT SUM(total) AS total FROM ${totals} WHERE ${all(filters)}`;
-  return database.get<{ total: number | null }>(sql, ...parametersOf(filters))?.total ?? 0;
+/** Returns undefined if a stored count is damaged. */
+function totalOf(database: Database, totals: Totals, filters: readonly Condition[]): number | undefined {
+  const sql = `SELECT IFNULL(SUM(total), 0) AS total, MIN(total) < 0 AS is_damaged FROM ${totals} WHERE ${all(filters)}`;
+  const row = database.get<{ total: number; is_damaged: number | null }>(sql, ...parametersOf(filters));
+  if (row?.is_damaged !== 1) return row?.total;
+  reportDamage(database, [totals], 'a count is negative', true);
+  return undefined;
 }
 
 function count(database: Database, table: string, filters: readonly Condition[]): number {

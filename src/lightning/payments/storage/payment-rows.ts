@@ -1,7 +1,10 @@
-import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
+import { paymentMachine, type PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import type { PartOutcome, PaymentFailure, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
 import { decodeJson } from '../../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { checkedText, verifiedText, type CheckedText } from '../../../common/storage/checksum.ts';
+import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
+import { checkColumns, isNodeId, oneOf, RowReader, stateOf } from '../../../common/storage/row-reader.ts';
 import { readFindings, readInvoice, readRoute, readSearch } from './compact-texts.ts';
 import type { PartSecrets, StoredPayment } from './payment-store.ts';
 
@@ -39,7 +42,27 @@ export interface PartRow {
 
 const SECRET_BYTES = 32;
 
-export function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): StoredPayment {
+export const IS_PAYMENT = 'created_ms = ? AND payment_hash = ?';
+
+/** Reads a payment with its parts. If one of these rows is damaged, the whole payment counts as damaged. */
+export const paymentRows = new RowReader<PaymentRow, StoredPayment>({
+  table: 'payments',
+  key: ['payment_hash'],
+  formats: { state: stateOf(paymentMachine), purpose: oneOf(['payment', 'probe']), payee: isNodeId },
+  decode(row, database) {
+    const key = [row.created_ms, row.payment_hash];
+    const parts = database.all<PartRow>(`SELECT * FROM payment_parts WHERE ${IS_PAYMENT} ORDER BY number`, ...key);
+    if (row.search !== '') return paymentFromRows(row, parts);
+    const sql = `SELECT ${checkedText('search')} FROM payment_searches WHERE ${IS_PAYMENT}`;
+    const live = database.get<CheckedText>(sql, ...key);
+    if (live === undefined) throw new InvalidValue('its row in payment_searches is missing');
+    return paymentFromRows({ ...row, search: verifiedText(database, ['payments', row.payment_hash], live) }, parts);
+  },
+});
+
+function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): StoredPayment {
+  if (partRows.some(({ number }, place) => number !== place) || (row.state === 'succeeded' && partRows.length === 0))
+    throw new InvalidValue('one of its parts is missing');
   const parts = partRows.map((part) => partFromRow(part, row.payee));
   return {
     state: row.state,
@@ -51,7 +74,7 @@ export function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): 
       deadlineMs: row.deadline_ms,
       parts,
       paymentPreimage: row.preimage ?? undefined,
-      failure: row.failure === null ? undefined : (decodeJson(row.failure) as PaymentFailure),
+      failure: row.failure === null ? undefined : checkedFailure(decodeJson(row.failure) as PaymentFailure),
     },
     payee: row.payee,
     tokenId: row.token_id ?? undefined,
@@ -70,13 +93,26 @@ export function paymentFromRows(row: PaymentRow, partRows: readonly PartRow[]): 
 }
 
 function partFromRow(row: PartRow, payee: NodeId): PaymentPart {
+  checkColumns(row);
   const { number, channel_index: channelIndex, htlc_u64: id } = row;
   return {
     number,
     route: readRoute(row.route, payee),
     htlc: channelIndex === null || id === null ? undefined : { channelIndex, id },
-    outcome: row.outcome === null ? undefined : (decodeJson(row.outcome) as PartOutcome),
+    outcome: row.outcome === null ? undefined : readOutcome(row.outcome),
   };
+}
+
+export function readOutcome(text: string): PartOutcome {
+  const outcome = decodeJson(text) as PartOutcome;
+  if (outcome.kind === 'failed') checkedFailure(outcome.failure);
+  else if (outcome.kind !== 'succeeded' && outcome.kind !== 'arrived') throw new InvalidValue('a part has no outcome');
+  return outcome;
+}
+
+function checkedFailure(failure: PaymentFailure): PaymentFailure {
+  if (typeof failure.code === 'string' && typeof failure.message === 'string') return failure;
+  throw new InvalidValue('a failure lacks its code or its message');
 }
 
 /**

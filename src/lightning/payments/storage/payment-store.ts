@@ -1,10 +1,9 @@
 import { concat } from 'uint8arrays';
 import type { PaymentState } from '../../../../machines/payment/payment.machine.ts';
 import type { PaymentData, PaymentPart, PaymentPurpose } from '../../../../machines/payment/payment.ts';
-import { RunnelError } from '../../../../protocols/errors.ts';
-import { hexOf } from '../../../../protocols/hex.ts';
-import { encodeJson, JsonError } from '../../../../protocols/json.ts';
+import { encodeJson } from '../../../../protocols/json.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
+import { crcOf } from '../../../common/storage/checksum.ts';
 import { u64, type Database, type SqlParameter } from '../../../common/storage/database.ts';
 import type { PayeeDetails } from '../../routing/hop-payloads.ts';
 import type { Finding } from '../../routing/liquidity/findings.ts';
@@ -14,9 +13,9 @@ import { TokenCharges } from '../budgets/token-charges.ts';
 import type { Page, PaymentRecord, PaymentStatus, ProbeRecord, ProbeStatus } from '../records.ts';
 import { paymentRecord, probeRecord } from '../sending/payment-record.ts';
 import { Archived } from './archived.ts';
-import { endedSearchText, findingsText, invoiceText, routeText } from './compact-texts.ts';
+import { endedSearchText, findingsText, invoiceText, PAID_PART, routeText } from './compact-texts.ts';
 import { readPage, type Condition } from './list-page.ts';
-import { paymentFromRows, type PartRow, type PaymentRow } from './payment-rows.ts';
+import { IS_PAYMENT, paymentRows, type PaymentRow } from './payment-rows.ts';
 import { storedText } from './schema.ts';
 
 /** The onion secrets of a payment part. We store them until the part's HTLC is resolved. */
@@ -88,7 +87,6 @@ export interface ProbeList {
 }
 
 const IN_FLIGHT = 'finished_ms IS NULL';
-const IS_PAYMENT = 'created_ms = ? AND payment_hash = ?';
 const PART_PROGRESS = `channel_index = ?, htlc_u64 = ?, outcome = ?, learnt = ?, shared_secrets = ?, onion_hash = ?
   WHERE ${IS_PAYMENT} AND number = ?`;
 const NOTHING = new Uint8Array();
@@ -113,7 +111,7 @@ const WHERE_PROBE: Readonly<Record<ProbeStatus, string>> = {
  */
 const USES_CHANNEL = `+EXISTS (
   SELECT 1 FROM payment_parts p WHERE p.created_ms = payments.created_ms AND p.payment_hash = payments.payment_hash
-    AND p.channel_index = ? AND (state <> 'succeeded' OR p.outcome = '{"kind":"succeeded"}'))`;
+    AND p.channel_index = ? AND (state <> 'succeeded' OR p.${PAID_PART}))`;
 
 /**
  * The number of finished probes that we keep. Older probes can be deleted because, unlike payments, probes are not
@@ -138,19 +136,12 @@ export class PaymentStore {
    */
   get(paymentHash: Uint8Array): StoredPayment | undefined {
     const row = this.#rowOf(paymentHash);
-    const payment = row && this.#fromRow(row);
-    if (row === undefined || payment !== undefined) return payment;
-    // We avoid `StorageError` here, because throwing that class would shut down the node.
-    throw new RunnelError(
-      'storage_damaged',
-      `the record of the payment ${hexOf(paymentHash)} is damaged (check the disk, and ask the payee whether it arrived)`,
-    );
+    return row && paymentRows.one(this.#database, row);
   }
 
   /** Like `get`, but returns undefined for a corrupt row. */
   getIfReadable(paymentHash: Uint8Array): StoredPayment | undefined {
-    const row = this.#rowOf(paymentHash);
-    return row && this.#fromRow(row);
+    return paymentRows.ifSound(this.#database, this.#rowOf(paymentHash));
   }
 
   /**
@@ -162,12 +153,12 @@ export class PaymentStore {
 
   /** Returns the payments in flight, omitting any payment whose rows are corrupt. */
   inFlight(): StoredPayment[] {
-    return this.#rowsInFlight().flatMap((row) => this.#fromRow(row) ?? []);
+    return paymentRows.all(this.#database, this.#rowsInFlight());
   }
 
   /** Returns the hashes of the in-flight payments whose rows are corrupt. `inFlight` omits these payments. */
   damagedInFlight(): Uint8Array[] {
-    return this.#rowsInFlight().flatMap((row) => (this.#fromRow(row) === undefined ? [row.payment_hash] : []));
+    return this.#rowsInFlight().flatMap((row) => (paymentRows.ifSound(this.#database, row) ? [] : [row.payment_hash]));
   }
 
   /** Deletes a payment and its parts. Used when we retry a failed payment, drop an old probe, or archive a payment. */
@@ -202,7 +193,7 @@ export class PaymentStore {
    */
   compact(after: number, upTo: number): void {
     const sql = 'SELECT * FROM payments WHERE rowid > ? AND rowid <= ? AND finished_ms IS NOT NULL';
-    for (const payment of this.#database.all<PaymentRow>(sql, after, upTo).flatMap((row) => this.#fromRow(row) ?? [])) {
+    for (const payment of paymentRows.all(this.#database, this.#database.all<PaymentRow>(sql, after, upTo))) {
       const { data, invoice, payee } = payment;
       this.#database.run(
         'UPDATE payments SET rowid = rowid, invoice = ?, search = ? WHERE payment_hash = ?',
@@ -254,7 +245,7 @@ export class PaymentStore {
     if (page.channelIndex !== undefined) conditions.push([USES_CHANNEL, page.channelIndex]);
     const totals = areFew || page.channelIndex !== undefined ? undefined : 'payment_totals';
     const { total, rows, next } = readPage<PaymentRow>(this.#database, 'payments', conditions, page, totals);
-    return { total, stored: rows.flatMap((row) => this.#fromRow(row) ?? []), next };
+    return { total, stored: paymentRows.all(this.#database, rows), next };
   }
 
   #forgetOldProbes(): void {
@@ -307,8 +298,9 @@ export class PaymentStore {
   #saveSearch({ createdAtMs, finishedAtMs, data, search }: StoredPayment, before: SavedPayment | undefined): void {
     const key = [createdAtMs, data.paymentHash];
     if (finishedAtMs === undefined) {
-      if (search !== before?.search)
-        this.#database.run('INSERT OR REPLACE INTO payment_searches VALUES (?, ?, ?)', ...key, encodeJson(search));
+      if (search === before?.search) return;
+      const text = encodeJson(search);
+      this.#database.run('INSERT OR REPLACE INTO payment_searches VALUES (?, ?, ?, ?)', ...key, text, crcOf(text));
     } else if (before !== undefined) this.#database.run(`DELETE FROM payment_searches WHERE ${IS_PAYMENT}`, ...key);
   }
 
@@ -332,23 +324,6 @@ export class PaymentStore {
 
   #rowsInFlight(): PaymentRow[] {
     return this.#database.all<PaymentRow>('SELECT * FROM payments WHERE finished_ms IS NULL ORDER BY +rowid');
-  }
-
-  /** Returns undefined if the payment's rows are damaged. */
-  #fromRow(row: PaymentRow): StoredPayment | undefined {
-    const key = [row.created_ms, row.payment_hash];
-    const parts = this.#database.all<PartRow>(
-      `SELECT * FROM payment_parts WHERE ${IS_PAYMENT} ORDER BY number`,
-      ...key,
-    );
-    const sql = `SELECT search FROM payment_searches WHERE ${IS_PAYMENT}`;
-    const live = row.search === '' ? this.#database.get<Pick<PaymentRow, 'search'>>(sql, ...key) : undefined;
-    try {
-      return paymentFromRows({ ...row, ...live }, parts);
-    } catch (error) {
-      if (error instanceof JsonError) return undefined;
-      throw error;
-    }
   }
 }
 

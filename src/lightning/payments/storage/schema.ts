@@ -298,4 +298,5 @@ export const paymentsMigrations: readonly Migration[] = [
         ('circuits', 0, IFNULL((SELECT MAX(rowid) FROM circuits), 0));
     `,
   },
+  { name: 'checksums of searches', sql: 'ALTER TABLE payment_searches ADD COLUMN checksum INTEGER;' },
 ];

@@ -2,6 +2,7 @@ import { LONGEST_WAIT_MINUTES, type TipState } from '../../../../machines/tip/ti
 import type { TipData } from '../../../../machines/tip/tip.ts';
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { Database, Migration } from '../../../common/storage/database.ts';
+import { isNodeId, RowReader, SkippedRowids } from '../../../common/storage/row-reader.ts';
 import type { TipSubject } from './podcast-record.ts';
 
 export const tipMigrations: readonly Migration[] = [
@@ -60,6 +61,7 @@ interface TipRow {
  */
 export class TipStore {
   readonly #database: Database;
+  readonly #skipped = new SkippedRowids();
 
   constructor(database: Database) {
     this.#database = database;
@@ -67,26 +69,28 @@ export class TipStore {
   }
 
   all(): Tip[] {
-    return this.#database.all<TipRow>('SELECT * FROM tips ORDER BY tip').map(fromRow);
+    return tipRows.all(this.#database, this.#database.all('SELECT * FROM tips ORDER BY tip'));
   }
 
   /** Returns up to `limit` tips that are due, most overdue first. */
   due(nowMs: number, limit: number): Tip[] {
-    return this.#database
-      .all<TipRow>(
-        'SELECT * FROM tips WHERE due_ms <= ? OR due_ms > ? ORDER BY due_ms, tip LIMIT ?',
-        nowMs,
-        latestDueMs(nowMs),
-        limit,
-      )
-      .map(fromRow);
+    const rows = this.#database.all<TipRow & { position: number }>(
+      `SELECT tip AS position, * FROM tips WHERE ${SkippedRowids.NOT_SKIPPED} AND (due_ms <= ? OR due_ms > ?)
+         ORDER BY due_ms, tip LIMIT ?`,
+      this.#skipped.parameter,
+      nowMs,
+      latestDueMs(nowMs),
+      limit,
+    );
+    return this.#skipped.read(this.#database, tipRows, rows);
   }
 
   nextDueMs(nowMs: number): number | undefined {
     const row = this.#database.get<{ next: number | null }>(
-      'SELECT MIN(CASE WHEN due_ms > ? THEN ? ELSE due_ms END) AS next FROM tips',
+      `SELECT MIN(CASE WHEN due_ms > ? THEN ? ELSE due_ms END) AS next FROM tips WHERE ${SkippedRowids.NOT_SKIPPED}`,
       latestDueMs(nowMs),
       nowMs,
+      this.#skipped.parameter,
     );
     return row?.next ?? undefined;
   }
@@ -132,6 +136,7 @@ export class TipStore {
   /** Deletes the tips for a payee. */
   cancel(nodeId: NodeId): void {
     this.#database.run('DELETE FROM tips WHERE payee = ?', nodeId);
+    this.#skipped.clear();
   }
 }
 
@@ -161,4 +166,11 @@ const fromRow = (row: TipRow): Tip => ({
   dueMs: row.due_ms,
   tries: row.tries,
   problem: row.problem ?? undefined,
+});
+
+export const tipRows = new RowReader<TipRow, Tip>({
+  table: 'tips',
+  key: ['tip'],
+  formats: { payee: isNodeId },
+  decode: fromRow,
 });

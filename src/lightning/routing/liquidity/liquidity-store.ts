@@ -1,6 +1,7 @@
 import type { Msat, NodeId } from '../../../../protocols/units.ts';
 import type { Clock } from '../../../common/runtime/clock.ts';
 import { u64, type Database, type Migration, type StorageError } from '../../../common/storage/database.ts';
+import { plainRows } from '../../../common/storage/row-reader.ts';
 import { WriteBehind } from '../../../common/storage/write-behind.ts';
 import type { ChannelDirection } from '../graph/channel.ts';
 import type { Failure, MissionControl, LiquidityBounds, LiquidityListener } from './mission-control.ts';
@@ -73,8 +74,12 @@ export class LiquidityStore implements LiquidityListener {
 
   /** Loads what earlier runs learned, and saves what is learned from now on. */
   attach(liquidity: MissionControl): void {
-    for (const row of this.#database.all<DirectionRow>(
+    const directions = this.#database.all<DirectionRow>(
       'SELECT * FROM liquidity ORDER BY max(lower_at, upper_at, coalesce(failed_at, 0))',
+    );
+    for (const row of plainRows<DirectionRow>('liquidity', ['short_channel_id_u64', 'direction']).all(
+      this.#database,
+      directions,
     )) {
       const edge: ChannelDirection = {
         shortChannelId: row.short_channel_id_u64,
@@ -85,7 +90,8 @@ export class LiquidityStore implements LiquidityListener {
     const nodes = this.#database.all<{ node_id: NodeId; failed_at: number; failed_half_life_ms: number }>(
       'SELECT * FROM liquidity_nodes ORDER BY failed_at',
     );
-    for (const { node_id, failed_at, failed_half_life_ms } of nodes) {
+    const sound = plainRows<(typeof nodes)[number]>('liquidity_nodes', ['node_id']).all(this.#database, nodes);
+    for (const { node_id, failed_at, failed_half_life_ms } of sound) {
       liquidity.restoreNode(node_id, { at: failed_at, halfLifeMs: failed_half_life_ms });
     }
     liquidity.listen(this);

@@ -73,4 +73,11 @@ export const lndTowerMigrations: readonly Migration[] = [
       ) STRICT, WITHOUT ROWID;
     `,
   },
+  {
+    name: 'checksums of revoked states',
+    sql: `
+      ALTER TABLE revoked_states ADD COLUMN checksum INTEGER;
+      ALTER TABLE held_states ADD COLUMN checksum INTEGER;
+    `,
+  },
 ];

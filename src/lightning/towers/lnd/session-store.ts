@@ -1,5 +1,6 @@
 import { SESSION_FEERATES_PER_KW } from '../../../../machines/tower/revoked-state.ts';
 import { lastRowId, type Database } from '../../../common/storage/database.ts';
+import { RowReader } from '../../../common/storage/row-reader.ts';
 import type { LiveChannel } from '../../channels/live-channel.ts';
 import type { QueuedState, StateStore } from './state-store.ts';
 
@@ -236,14 +237,20 @@ export class SessionStore {
   }
 
   #sessions(where: string, ...parameters: readonly (number | string)[]): Session[] {
-    return this.#database
-      .all<SessionRow>(`SELECT * FROM tower_sessions WHERE tower_id = ? AND ${where}`, this.#towerId, ...parameters)
-      .map((row) => ({
-        id: row.id,
-        feeratePerKw: row.feerate_per_kw,
-        secretKey: row.secret_key,
-        applied: row.applied,
-        pendingIds: JSON.parse(row.pending_ids) as number[],
-      }));
+    const sql = `SELECT * FROM tower_sessions WHERE tower_id = ? AND ${where}`;
+    return sessionRows.all(this.#database, this.#database.all(sql, this.#towerId, ...parameters));
   }
 }
+
+/** The client opens a new session in place of a damaged one, and sends the states that are still queued. */
+export const sessionRows = new RowReader<SessionRow, Session>({
+  table: 'tower_sessions',
+  key: ['id'],
+  decode: (row) => ({
+    id: row.id,
+    feeratePerKw: row.feerate_per_kw,
+    secretKey: row.secret_key,
+    applied: row.applied,
+    pendingIds: JSON.parse(row.pending_ids) as number[],
+  }),
+});

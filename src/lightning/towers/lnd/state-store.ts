@@ -1,6 +1,8 @@
 import type { RevokedState, StateAtStake } from '../../../../machines/tower/revoked-state.ts';
 import type { Sat, Txid } from '../../../../protocols/units.ts';
-import type { Database } from '../../../common/storage/database.ts';
+import { ColumnsChecksum } from '../../../common/storage/checksum.ts';
+import { type Database, type SqlParameter } from '../../../common/storage/database.ts';
+import { RowReader } from '../../../common/storage/row-reader.ts';
 import { lndTowerMigrations } from './schema.ts';
 
 /** The maximum number of rows changed per call, so that a large backlog cannot stall the node. */
@@ -22,9 +24,31 @@ interface StateRow {
   amount_sat: Sat;
   feerate_per_kw: number;
   due_at_ms: number;
+  checksum: number | null;
 }
 
-const COLUMNS = 'channel_index, commitment_number, txid, output_index, amount_sat, feerate_per_kw';
+/** A tower's justice transaction is made from these columns. A wrong one would fail only once the peer has cheated. */
+const CHECKSUM = new ColumnsChecksum([
+  'channel_index',
+  'commitment_number',
+  'txid',
+  'output_index',
+  'amount_sat',
+  'feerate_per_kw',
+]);
+
+const stateReader = (table: string, key: keyof StateRow): RowReader<StateRow, StateRow> =>
+  new RowReader<StateRow, StateRow>({
+    table,
+    key: [key],
+    formats: CHECKSUM.formats,
+    decode: (row, database) => CHECKSUM.verified(database, [table, row[key]], row),
+  });
+
+export const revokedStateRows = stateReader('revoked_states', 'id');
+export const heldStateRows = stateReader('held_states', 'txid');
+
+const COLUMNS = 'channel_index, commitment_number, txid, output_index, amount_sat, feerate_per_kw, checksum';
 const TABLES = ['revoked_states', 'held_states'] as const;
 
 /** Stores the revoked states that towers still need, in one queue per feerate. All towers share these queues. */
@@ -37,13 +61,13 @@ export class StateStore {
   }
 
   queue(channelIndex: number, state: RevokedState, nowMs: number): void {
-    const sql = `INSERT INTO revoked_states (${COLUMNS}, due_at_ms) VALUES (?, ?, ?, ?, ?, ?, ?)`;
-    this.#database.run(sql, channelIndex, ...valuesOf(state), nowMs);
+    const sql = `INSERT INTO revoked_states (${COLUMNS}, due_at_ms) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`;
+    this.#database.run(sql, ...valuesOf(channelIndex, state), nowMs);
   }
 
   hold(channelIndex: number, state: StateAtStake): void {
-    const sql = `INSERT OR IGNORE INTO held_states (${COLUMNS}, worth_sat) VALUES (?, ?, ?, ?, ?, ?, ?)`;
-    this.#database.run(sql, channelIndex, ...valuesOf(state), state.worthSat);
+    const sql = `INSERT OR IGNORE INTO held_states (${COLUMNS}, worth_sat) VALUES (?, ?, ?, ?, ?, ?, ?, ?)`;
+    this.#database.run(sql, ...valuesOf(channelIndex, state), state.worthSat);
   }
 
   /**
@@ -72,7 +96,9 @@ export class StateStore {
       minWorthSat,
     );
     for (const row of rows) {
-      this.queue(channelIndex, stateOf(row), nowMs);
+      const sound = heldStateRows.ifSound(this.#database, row);
+      if (sound === undefined) this.noteMissed(channelIndex);
+      else this.queue(sound.channel_index, stateOf(sound), nowMs);
       const sql = 'DELETE FROM held_states WHERE channel_index = ? AND worth_sat = ? AND txid = ?';
       this.#database.run(sql, channelIndex, row.worth_sat, row.txid);
     }
@@ -81,9 +107,13 @@ export class StateStore {
   /** Returns up to `limit` revoked states from the upload queue for `feeratePerKw`, starting after `afterId`. */
   next(feeratePerKw: number, afterId: number, limit: number): QueuedState[] {
     const sql = 'SELECT * FROM revoked_states WHERE feerate_per_kw = ? AND id > ? ORDER BY id LIMIT ?';
-    return this.#database
-      .all<StateRow>(sql, feeratePerKw, afterId, limit)
+    const rows = this.#database.all<StateRow>(sql, feeratePerKw, afterId, limit);
+    const states = revokedStateRows
+      .all(this.#database, rows)
       .map((row) => ({ id: row.id, channelIndex: row.channel_index, dueAtMs: row.due_at_ms, ...stateOf(row) }));
+    const lastId = rows[limit - 1]?.id;
+    if (lastId === undefined || states.length === limit) return states;
+    return [...states, ...this.next(feeratePerKw, lastId, limit - states.length)];
   }
 
   /** Whether the upload queue for `feeratePerKw` has more than `count` revoked states after `afterId`. */
@@ -139,8 +169,18 @@ export class StateStore {
   }
 }
 
-const valuesOf = ({ commitmentNumber, txid, outputIndex, amountSat, feeratePerKw }: RevokedState) =>
-  [commitmentNumber, txid, outputIndex, amountSat, feeratePerKw] as const;
+/** Returns the values of `COLUMNS`. */
+function valuesOf(channelIndex: number, state: RevokedState): SqlParameter[] {
+  const row = {
+    channel_index: channelIndex,
+    commitment_number: state.commitmentNumber,
+    txid: state.txid,
+    output_index: state.outputIndex,
+    amount_sat: state.amountSat,
+    feerate_per_kw: state.feeratePerKw,
+  };
+  return [...Object.values(row), CHECKSUM.of(row)];
+}
 
 const stateOf = (row: StateRow): RevokedState => ({
   commitmentNumber: row.commitment_number,

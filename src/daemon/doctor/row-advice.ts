@@ -1,0 +1,62 @@
+/** Says what the owner should do about a damaged row, by the row's table. */
+
+const RECORD = 'nothing needs doing: lists and totals leave the row out, and say so';
+const CACHE = 'nothing needs doing: the node works without the row';
+const WALLET =
+  'compare `runnel utxos` with a block explorer; if funds are missing, a restore from the seed finds them (docs/operating/backup.md)';
+
+const ADVICE: readonly (readonly [tables: RegExp, advice: string])[] = [
+  [
+    /^channels$/,
+    'restart the node, which rebuilds an open channel from its journal; a closed channel stays out of lists and the ledger',
+  ],
+  [/^journal$/, 'the channel works, but its audit file cannot be exported until the journal is pruned past this row'],
+  [
+    /^past_htlcs$/,
+    'close the channel cooperatively, since a penalty could not claim this HTLC; the first number in the name is the index of the channel',
+  ],
+  [/^payments$/, 'ask the payee whether the payment arrived before you pay for the same thing again'],
+  [/^invoices$/, 'the node refuses payments to this invoice; if it was open, send the payer a new one'],
+  [
+    /^circuits$/,
+    'if the forward is still in flight, its amount may be lost and the incoming channel may be force closed; otherwise nothing needs doing',
+  ],
+  [
+    /^(feed_|webhook_deliveries)/,
+    'this event is not delivered: compare the records of your app with `runnel invoices` and `runnel payments`',
+  ],
+  [
+    /^webhooks$/,
+    'this webhook gets no events: create it again with the same URL, give the receiver the new secret, and replay the missed events',
+  ],
+  [/^(tokens|nwc_connections)$/, 'this token or wallet app is refused: create a new one'],
+  [/^(offers|payouts|tips)$/, 'the node ignores it: create a new one if you still need it'],
+  [
+    /^(forwarding_policies|balance_steps)$/,
+    'the channel has the default fees: set its fees again with `runnel setpolicy`',
+  ],
+  [
+    /^(tower|revoked_states|held_states)/,
+    'a watchtower may lack states: remove and add the tower again, and keep the node online meanwhile',
+  ],
+  [
+    /^streams$/,
+    'the node ignores this stream channel; if it is open, keep a copy of `channel.backup`, from which a restore refunds a payer',
+  ],
+  [
+    /^(liquidity_purchases|liquidity_sales)$/,
+    'the channel works, but the node no longer enforces its lease or its price: settle these with the peer',
+  ],
+  [
+    /^outside_fundings$/,
+    'do not sign or broadcast its PSBT unless `runnel channels` shows that its channels are awaiting the funding transaction',
+  ],
+  [/^(chain_tip|frozen_at|partial_block)$/, 'the node will not start again: close its channels before you stop it'],
+  [/^wallet_/, WALLET],
+  [
+    /^(gossip_\w+|backup_copies|found_copies|liquidity|liquidity_nodes|sweeps|seen_commitments|rates|noted_shares|older_fees|jit_reservations)$/,
+    CACHE,
+  ],
+];
+
+export const adviceFor = (table: string): string => ADVICE.find(([tables]) => tables.test(table))?.[1] ?? RECORD;

@@ -1,0 +1,58 @@
+/** Checks and decodes the rows of the tables `channels` and `journal`. */
+import type { ChannelSnapshot } from '../../../machines/channel/channel.ts';
+import { decodeJson } from '../../../protocols/json.ts';
+import { InvalidValue } from '../../common/storage/damaged-rows.ts';
+import { RowReader } from '../../common/storage/row-reader.ts';
+import { HtlcStore } from './htlc-store.ts';
+import { unpackEntries, type PackedEntries } from './journal-packing.ts';
+import { hashState, type ChainedEntry } from './journal.ts';
+
+export interface ChannelRow {
+  readonly channel_index: number;
+  readonly row: string;
+  readonly ended: number;
+  readonly checksum: number | null;
+}
+
+export interface JournalRow extends PackedEntries {
+  readonly channel_index: number;
+  readonly sequence: number;
+  /** The hash of the entry before this row's first entry, or null if that entry is not stored. */
+  readonly previous: Uint8Array | null;
+}
+
+/** A row's checksum is the first four bytes of its hash. */
+export const checksumOf = (stateHash: Uint8Array): number =>
+  new DataView(stateHash.buffer, stateHash.byteOffset).getUint32(0);
+
+export const channelRows = new RowReader<ChannelRow, ChannelSnapshot>({
+  table: 'channels',
+  key: ['channel_index'],
+  columns: 'channel_index, row, ended, checksum',
+  decode(row, database) {
+    if (row.checksum !== null && row.checksum !== checksumOf(hashState(row.row)))
+      throw new InvalidValue('it does not match its checksum');
+    const htlcs = new HtlcStore(database);
+    if (!htlcs.areIntact(row.channel_index)) throw new InvalidValue('one of its HTLCs does not match its checksum');
+    const snapshot = snapshotOf(row, htlcs);
+    if (snapshot.data.channelIndex !== row.channel_index) throw new InvalidValue('it has the index of another channel');
+    return snapshot;
+  },
+});
+
+export function snapshotOf({ channel_index: index, row }: ChannelRow, htlcs: HtlcStore): ChannelSnapshot {
+  const { value, data } = decodeJson(row) as Pick<ChannelSnapshot, 'value' | 'data'>;
+  return { value, data, htlcs: htlcs.load(index) };
+}
+
+export const journalRows = new RowReader<JournalRow, ChainedEntry[]>({
+  table: 'journal',
+  key: ['channel_index', 'sequence'],
+  columns: `channel_index, sequence, hash, entry, wire, (SELECT hash FROM journal earlier
+    WHERE earlier.channel_index = journal.channel_index AND earlier.sequence = journal.sequence - journal.entries) AS previous`,
+  decode(row) {
+    const entries = unpackEntries(row, row.previous);
+    if (entries.at(-1)?.entry.sequence !== row.sequence) throw new InvalidValue('it has the number of another entry');
+    return entries;
+  },
+});

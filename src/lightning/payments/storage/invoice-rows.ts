@@ -1,0 +1,131 @@
+import { equals } from 'uint8arrays';
+import { invoiceMachine, type InvoiceState } from '../../../../machines/invoice/invoice.machine.ts';
+import type { InvoicePart } from '../../../../machines/invoice/invoice.ts';
+/** Decodes the rows of the tables `invoices` and `invoice_parts`. */
+import { sha256 } from '../../../../protocols/crypto/hash.ts';
+import type { Msat } from '../../../../protocols/units.ts';
+import { decode } from '../../../../protocols/wire/codec.ts';
+import { rawTlvStream } from '../../../../protocols/wire/tlv.ts';
+import { InvalidValue } from '../../../common/storage/damaged-rows.ts';
+import { checkColumns, isDecimal, RowReader, stateOf } from '../../../common/storage/row-reader.ts';
+import type { Conversion } from '../../rates/rate.ts';
+import { htlcKey } from '../switch/htlc-key.ts';
+import { readInvoice, type InvoiceSecrets } from './compact-texts.ts';
+import type { StoredInvoice } from './invoice-store.ts';
+
+export interface InvoiceRow {
+  readonly payment_hash: Uint8Array;
+  readonly state: InvoiceState;
+  readonly invoice: string | null;
+  readonly description: string | null;
+  readonly description_hash: Uint8Array | null;
+  readonly price: string | null;
+  readonly amount_msat: Msat | null;
+  readonly payment_secret: Uint8Array | null;
+  /** Empty if the preimage is unknown. */
+  readonly preimage: Uint8Array;
+  readonly min_final_cltv_expiry_delta: number;
+  readonly is_hold: number;
+  readonly created_ms: number;
+  readonly expires_ms: number | null;
+  readonly total_msat: Msat | null;
+  readonly deadline_ms: number | null;
+  readonly received_msat: Msat | null;
+  readonly paid_ms: number | null;
+  readonly token_id: number | null;
+  readonly is_temporary: number;
+  readonly is_hidden: number | null;
+  readonly custom_records: Uint8Array | null;
+  readonly taken_parts: string | null;
+}
+
+interface PartRow {
+  readonly channel_index: number;
+  readonly htlc_u64: bigint;
+  readonly amount_msat: Msat;
+  readonly amt_to_forward_msat: Msat;
+  readonly cltv_expiry: number;
+  readonly shared_secret: Uint8Array;
+}
+
+/** Only an invoice in one of these states has HTLCs. */
+export const WITH_PARTS: readonly InvoiceState[] = ['collecting', 'held', 'settling'];
+
+export const invoiceRows = new RowReader<InvoiceRow, StoredInvoice>({
+  table: 'invoices',
+  key: ['payment_hash'],
+  formats: { state: stateOf(invoiceMachine) },
+  decode(row, database) {
+    const sql = 'SELECT * FROM invoice_parts WHERE payment_hash = ?';
+    const parts = WITH_PARTS.includes(row.state) ? database.all<PartRow>(sql, row.payment_hash) : [];
+    if (row.state === 'held' && parts.length === 0) throw new InvalidValue('its HTLCs are missing');
+    for (const part of parts) checkColumns(part);
+    readTakenParts(row.taken_parts);
+    // A channel would refuse to fulfill an HTLC with a wrong preimage.
+    const mayBePaid = (row.state === 'open' || parts.length > 0) && row.invoice !== null && row.preimage.length > 0;
+    if (mayBePaid && !equals(sha256(row.preimage), row.payment_hash))
+      throw new InvalidValue('its preimage does not match its payment hash');
+    return fromRows(row, parts);
+  },
+});
+
+/**
+ * Encodes the channel and amount of each part, for the invoice's `taken_parts` column. The ledger needs this copy
+ * because a part's own row is deleted once its HTLC is resolved.
+ */
+export const takenParts = (parts: readonly InvoicePart[]): string =>
+  JSON.stringify(parts.map(({ channelIndex, amountMsat }) => [channelIndex, amountMsat.toString()]));
+
+export function readTakenParts(text: string | null): Pick<InvoicePart, 'channelIndex' | 'amountMsat'>[] {
+  const pairs = JSON.parse(text ?? '[]') as [number, string][];
+  return pairs.map(([channelIndex, amount]) => ({ channelIndex, amountMsat: BigInt(amount) }));
+}
+
+export function readPrice(text: string): Conversion {
+  const price = JSON.parse(text) as Conversion;
+  const hasSource = typeof price.source === 'string' && Number.isSafeInteger(price.timeMs) && price.timeMs >= 0;
+  if (isDecimal(price.amount) && isDecimal(price.rate) && /^[A-Z]{3}$/.test(price.currency) && hasSource) return price;
+  throw new InvalidValue('its price is invalid');
+}
+
+const secretsOf = (row: InvoiceRow): InvoiceSecrets => ({
+  paymentHash: row.payment_hash,
+  paymentSecret: row.payment_secret ?? undefined,
+});
+
+function fromRows(row: InvoiceRow, partRows: readonly PartRow[]): StoredInvoice {
+  const parts = partRows.map((part): InvoicePart => ({
+    channelIndex: part.channel_index,
+    id: part.htlc_u64,
+    amountMsat: part.amount_msat,
+    amtToForwardMsat: part.amt_to_forward_msat,
+    cltvExpiry: part.cltv_expiry,
+  }));
+  return {
+    state: row.state,
+    data: {
+      paymentHash: row.payment_hash,
+      paymentSecret: row.payment_secret ?? undefined,
+      amountMsat: row.amount_msat ?? undefined,
+      minFinalCltvExpiryDelta: row.min_final_cltv_expiry_delta,
+      isHold: row.is_hold === 1,
+      expiresAtMs: row.expires_ms ?? undefined,
+      parts,
+      totalMsat: row.total_msat ?? undefined,
+      deadlineMs: row.deadline_ms ?? undefined,
+      receivedMsat: row.received_msat ?? undefined,
+      paidAtMs: row.paid_ms ?? undefined,
+    },
+    preimage: row.preimage.length === 0 ? undefined : row.preimage,
+    partSecrets: new Map(partRows.map((part, index) => [htlcKey(parts[index] as InvoicePart), part.shared_secret])),
+    invoice: readInvoice(row.invoice, secretsOf(row)),
+    description: row.description ?? undefined,
+    descriptionHash: row.description_hash ?? undefined,
+    price: row.price === null ? undefined : readPrice(row.price),
+    createdAtMs: row.created_ms,
+    tokenId: row.token_id ?? undefined,
+    isTemporary: row.is_temporary === 1,
+    isHidden: row.is_hidden === null ? undefined : row.is_hidden === 1,
+    customRecords: row.custom_records === null ? [] : decode(rawTlvStream, row.custom_records),
+  };
+}

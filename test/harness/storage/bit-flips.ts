@@ -1,0 +1,86 @@
+/** Flips single bits in the values of a database, as a faulty disk or memory would. */
+import type { Database } from '../../../src/common/storage/database.ts';
+import type { Seeded } from '../../../src/devnet/testing/seeded.ts';
+
+export interface Flip {
+  readonly table: string;
+  readonly column: string;
+  /** An SQL condition that matches one row. */
+  readonly where: string;
+  /** The new value as an SQL literal. */
+  readonly value: string;
+  /** Says which bit of which row is flipped. */
+  readonly name: string;
+}
+
+const namesOf = (database: Database, sql: string, ...parameters: string[]): string[] =>
+  database.all<{ name: string }>(sql, ...parameters).map(({ name }) => name);
+
+export const tablesOf = (database: Database): string[] =>
+  namesOf(database, "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY name");
+
+export const columnsOf = (database: Database, table: string): string[] =>
+  namesOf(database, 'SELECT name FROM pragma_table_info(?)', table);
+
+/** Draws a row and a bit. Returns undefined if no row has a value in this column. */
+export function drawFlip(database: Database, random: Seeded, table: string, column: string): Flip | undefined {
+  const hasRowid = database.get('SELECT 1 FROM pragma_table_list(?) WHERE wr', table) === undefined;
+  const key = hasRowid ? ['rowid'] : namesOf(database, 'SELECT name FROM pragma_table_info(?) WHERE pk', table);
+  const where = key.map((name) => `'${name} = ' || quote(${name})`).join(" || ' AND ' || ");
+  const row = random.pickIfAny(
+    database.all<{ place: string; type: string; text: string; bytes: Uint8Array }>(
+      `SELECT ${where} AS place, typeof("${column}") AS type, quote("${column}") AS text,
+         CAST("${column}" AS BLOB) AS bytes FROM ${table} WHERE length("${column}") > 0`,
+    ),
+  );
+  if (row === undefined) return undefined;
+  const keys = namesOf(database, "SELECT name || ' ' || type AS name FROM pragma_table_info(?) WHERE pk", table);
+  const isRowid = hasRowid && keys.join() === `${column} INTEGER`;
+  const [bit, value] =
+    row.type === 'text' || row.type === 'blob'
+      ? flipBytes(random, row)
+      : flipNumber(random, row.type, row.text, isRowid);
+  return { table, column, where: row.place, value, name: `${table}.${column}, bit ${bit} where ${row.place}` };
+}
+
+function flipBytes(random: Seeded, { type, bytes }: { type: string; bytes: Uint8Array }): [number, string] {
+  const bit = random.below(8 * bytes.length);
+  const flipped = Buffer.from(bytes);
+  flipped[bit >> 3]! ^= 1 << (bit & 7);
+  return [bit, `CAST(x'${flipped.toString('hex')}' AS ${type})`];
+}
+
+/** SQLite stores an integer in as few bytes as possible, 0 and 1 in the row's header, and a rowid in groups of 7 bits. */
+function flipNumber(random: Seeded, type: string, text: string, isRowid: boolean): [number, string] {
+  const value = type === 'real' ? BigInt(Number(text)) : BigInt(text);
+  if (isRowid && value >= 0n) {
+    const bit = random.below(7 * Math.ceil(value.toString(2).length / 7));
+    return [bit, String(value ^ (1n << BigInt(bit)))];
+  }
+  if (value === 0n || value === 1n) return [0, String(1n - value)];
+  const width = [8, 16, 24, 32, 48].find((bits) => BigInt.asIntN(bits, value) === value) ?? 64;
+  // The sign bit does the most harm, so it gets a third of the draws.
+  const bit = random.chance(33) ? width - 1 : random.below(width);
+  return [bit, String(BigInt.asIntN(width, value ^ (1n << BigInt(bit))))];
+}
+
+/**
+ * Changes the values without triggers and foreign keys, which a flipped bit bypasses too. It leaves out a flip that
+ * would break a CHECK or UNIQUE constraint, since SQLite's integrity check finds such a flip at startup.
+ */
+export function applyFlips(database: Database, flips: readonly Flip[]): void {
+  const triggers = database.all<{ name: string; sql: string }>("SELECT * FROM sqlite_schema WHERE type = 'trigger'");
+  database.transaction(() =>
+    database.execute(
+      [
+        'PRAGMA defer_foreign_keys = ON',
+        ...triggers.map(({ name }) => `DROP TRIGGER ${name}`),
+        ...flips.map(
+          ({ table, column, value, where }) => `UPDATE OR IGNORE ${table} SET "${column}" = ${value} WHERE ${where}`,
+        ),
+        ...triggers.map(({ sql }) => sql),
+        'PRAGMA defer_foreign_keys = OFF',
+      ].join(';\n'),
+    ),
+  );
+}
