@@ -1,4 +1,6 @@
+import { RunnelError } from '../../protocols/errors.ts';
 import { Hangup } from '../common/hangup.ts';
+import { mayHaveWays } from '../common/input/payment-code.ts';
 import { refundAmountsOf } from '../common/paid-amount.ts';
 import type { Clock } from '../common/runtime/clock.ts';
 import { safeDecode } from './compiled.ts';
@@ -7,14 +9,12 @@ import { ApiError, invalidRequest, problemsOf, type InputProblem } from './error
 import type { NodeEvents } from './events.ts';
 import type { Answers, Methods } from './method.ts';
 import { outputJson } from './output-json.ts';
-import { PaymentWaiters, type Underway } from './payment-waiters.ts';
+import { PAY_GRACE_MS, PaymentWaiters, type Underway } from './payment-waiters.ts';
 import { withShortfall } from './refund-shortfall.ts';
 import { requireRight } from './rights.ts';
 import type { Token } from './tokens/token.ts';
 
 const PAY_TIMEOUT_SECONDS = 60;
-/** The server waits this much longer than the node tries to pay, since the failure still has to come back. */
-const PAY_GRACE_MS = 1_000;
 
 type Api = Answers<Pick<CoreContract, 'payment' | 'invoices' | 'probes' | 'channels' | 'channel'>>;
 
@@ -56,10 +56,13 @@ export class Answerer<Table extends Methods> {
       return outputJson(spec.output, await this.#longPoll(hangup, (own) => call(input, caller, own)));
     const look = spec.waitsFor && lookAt[spec.waitsFor];
     const { timeoutSeconds = PAY_TIMEOUT_SECONDS } = input as { timeoutSeconds?: number };
+    const begin = (own: Hangup): Promise<unknown> => call(input, caller, own);
+    // Such a call waits for each of its payments by itself.
+    const isLong = name === 'pay' && mayHaveWays((input as Input<'pay'>).invoice);
     const output = await (look === undefined
-      ? call(input, caller, hangup)
+      ? begin(hangup)
       : this.#waiters.settled({
-          begin: () => call(input, caller, hangup) as Promise<Underway>,
+          begin: () => (isLong ? this.#longPoll(hangup, begin) : begin(hangup)) as Promise<Underway>,
           look: (paymentHash) => look(this.#api, paymentHash),
           timeoutMs: timeoutSeconds * 1_000 + PAY_GRACE_MS,
           hangup,
@@ -80,7 +83,7 @@ export class Answerer<Table extends Methods> {
 
   /** Runs a call with a hangup that `close` announces too, so that its wait does not delay the node's stop. */
   async #longPoll(hangup: Hangup, call: (own: Hangup) => Promise<unknown>): Promise<unknown> {
-    if (this.#isClosed) throw new ApiError('unavailable', 'node_stopping', 'the node is stopping');
+    if (this.#isClosed) throw stopping();
     const own = new Hangup();
     const passOn = (): void => own.announce();
     if (hangup.hasHappened) passOn();
@@ -88,12 +91,16 @@ export class Answerer<Table extends Methods> {
     this.#longPolls.add(own);
     try {
       return await call(own);
+    } catch (error) {
+      throw this.#isClosed && error instanceof RunnelError && error.code === 'request_abandoned' ? stopping() : error;
     } finally {
       hangup.listeners.delete(passOn);
       this.#longPolls.delete(own);
     }
   }
 }
+
+const stopping = (): ApiError => new ApiError('unavailable', 'node_stopping', 'the node is stopping');
 
 /** Looks up the present state of what a method waits for. */
 const lookAt = {

@@ -300,6 +300,7 @@ const known: readonly {
     code: /^address_no_resolver$/,
     hint: 'start the node with --addresses-resolver <system, or the IP address of a DNS resolver>, or ask the payee for an invoice',
   },
+  { code: /^already_paid$/, kind: 'conflict' },
   { code: /^address_unreachable$/, kind: 'unavailable', hint: 'nothing was paid; try again later' },
   { code: /^address_unknown$/, kind: 'notFound', hint: 'check how the address is spelt' },
   { code: /^address_forbidden$/, hint: 'if the server is your own, add it to the setting addresses.private_hosts' },

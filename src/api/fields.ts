@@ -12,7 +12,7 @@ import { MAX_MSAT, MAX_SATOSHIS, type DisplayTxid, type Msat, type NodeId, type 
 import { feerateProblem } from '../common/feerates.ts';
 import { addressIn } from '../common/input/bitcoin-address.ts';
 import { pastedId, pastedWord } from '../common/input/clean.ts';
-import { codeIn, kindOf, wrongKind, type CodeKind } from '../common/input/payment-code.ts';
+import { codeIn, firstWayOf, kindOf, requestIn, wrongKind, type CodeKind } from '../common/input/payment-code.ts';
 import { isPeerAddress } from '../common/input/peer-address.ts';
 
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
@@ -207,14 +207,21 @@ export const peerAddress = z
   });
 
 /** A code of one of these kinds, as people paste it. The node gets it cleaned, and `kindOf` tells which it is. */
-export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH) =>
+export const code = (kinds: readonly CodeKind[], maxLength = MAX_TEXT_LENGTH, clean = codeIn) =>
   z
     .string()
-    .overwrite((text) => codeIn(text, kinds))
+    .overwrite((text) => clean(text, kinds))
     .max(maxLength, { error: `expected a code of at most ${maxLength} characters` })
-    .refine((text) => kinds.some((kind) => kind === kindOf(text)), {
+    .refine((text) => kinds.some((kind) => kind === kindOf(clean === codeIn ? text : firstWayOf(text))), {
       error: ({ input }) => wrongKind(String(input), kinds),
     });
+
+/** What `pay` takes: a code, or a link with all its ways. */
+export const paymentRequest = code(
+  ['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl'],
+  MAX_TEXT_LENGTH,
+  requestIn,
+);
 
 /** BOLT 11 sets no limit on the length of an invoice. This one is far above what wallets make. */
 export const bolt11 = code(['bolt11'], 7_089).meta({ description: 'BOLT 11 invoice' });

@@ -6,17 +6,20 @@ import { endsLeadership, type NodeEvents } from './events.ts';
 /** The hashes of this many ended payments are kept, which is far more than end while one begins. */
 const MAX_RECENT_ENDS = 4_096;
 
+/** A call waits this much longer than the node tries to pay, since the failure still has to come back. */
+export const PAY_GRACE_MS = 1_000;
+
 /** The part of a payment or a probe that this file needs. */
 export interface Underway {
   readonly paymentHash: string;
   readonly status: string;
 }
 
-interface Wait {
+interface Wait<Result> {
   /** Starts the payment or probe. */
-  readonly begin: () => Promise<Underway>;
+  readonly begin: () => Promise<Result>;
   /** Returns the present state of the payment or probe. */
-  readonly look: (paymentHash: string) => Promise<Underway>;
+  readonly look: (paymentHash: string) => Promise<Result>;
   readonly timeoutMs: number;
   readonly hangup: Hangup;
 }
@@ -51,7 +54,7 @@ export class PaymentWaiters {
   }
 
   /** Returns the payment or probe after its end, or in its present state when the time is up or the caller is gone. */
-  async settled({ begin, look, timeoutMs, hangup }: Wait): Promise<Underway> {
+  async settled<Result extends Underway>({ begin, look, timeoutMs, hangup }: Wait<Result>): Promise<Result> {
     const ends = this.#recentEnds;
     const leadershipsLost = this.#leadershipsLost;
     // The time counts from the call, since the invoice of an offer may take long to come.
@@ -60,7 +63,7 @@ export class PaymentWaiters {
     if (begun.status !== 'inFlight' || this.#closed || hangup.hasHappened) return begun;
     const { paymentHash } = begun;
     // An error would tell the caller that nothing is paid.
-    const present = (): Promise<Underway> => look(paymentHash).catch(() => begun);
+    const present = (): Promise<Result> => look(paymentHash).catch(() => begun);
     let stop = (): void => {};
     const woken = new Promise<void>((resolve) => {
       stop = resolve;

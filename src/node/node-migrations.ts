@@ -15,6 +15,7 @@ import { gossipMigrations } from '../lightning/gossip/schema.ts';
 import { offersMigrations } from '../lightning/offers/schema.ts';
 import { tradeMigrations } from '../lightning/payments/http-records/schema.ts';
 import { orderMigrations } from '../lightning/payments/receiving/orders.ts';
+import { alternativeMigrations } from '../lightning/payments/sending/alternatives.ts';
 import { paymentKeyMigrations } from '../lightning/payments/sending/idempotency-keys.ts';
 import { labelMigrations } from '../lightning/payments/storage/labels.ts';
 import { paymentsMigrations } from '../lightning/payments/storage/schema.ts';
@@ -50,6 +51,7 @@ export const CORE_MIGRATIONS: Readonly<Record<string, readonly Migration[]>> = {
   trade: tradeMigrations,
   tips: tipMigrations,
   'payment keys': paymentKeyMigrations,
+  'payment alternatives': alternativeMigrations,
   books: booksMigrations,
   rates: rateMigrations,
   contributions: contributionMigrations,

@@ -1,8 +1,11 @@
+import { isIP } from 'node:net';
 import { isOnionHost } from '../../../protocols/gossip/onion-address.ts';
 import type { Bip353Name } from '../../../protocols/offer/fields.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { Reader } from '../../../protocols/wire/reader.ts';
-import { codeIn, kindOf } from '../../common/input/payment-code.ts';
+import { isLoopbackHost } from '../../common/input/own-address.ts';
+import { isInvoice, kindOf, wayName, waysIn } from '../../common/input/payment-code.ts';
+import { requiresMore, splitLink } from '../../common/input/payment-link.ts';
 import type { Clock } from '../../common/runtime/clock.ts';
 import {
   noResolver,
@@ -11,6 +14,7 @@ import {
   type AddressRequest,
 } from '../../lightning/payments/addresses/addresses.ts';
 import { AddressError } from '../../lightning/payments/addresses/errors.ts';
+import { ON_CHAIN, Ways, type Way } from '../../lightning/payments/addresses/ways.ts';
 import { Dialer, TOR_EXTRA_MS } from '../tcp/dialer.ts';
 import { followAliases } from './dns/aliases.ts';
 import { TYPES, type Ask } from './dns/message.ts';
@@ -19,7 +23,7 @@ import { askResolver, type Resolvers } from './dns/resolver-client.ts';
 import { anchorData } from './dns/trust-anchors.ts';
 import { Validator } from './dns/validator.ts';
 import { fetchInvoice, lnurlOf } from './lnurl-pay.ts';
-import { webUrlOf, type WebOptions } from './web-client.ts';
+import { hostOf, webUrlOf, type WebOptions } from './web-client.ts';
 
 /** A look-up takes at most this long, with all its questions and requests. A node with Tor gives it more. */
 export const LOOK_UP_MS = 20_000;
@@ -33,6 +37,8 @@ export interface AddressResolverOptions extends Pick<WebOptions, 'privateHosts' 
   readonly trustAnchors: readonly string[];
   readonly clock: Clock;
 }
+
+type LookUp = Pick<WebOptions, 'ask' | 'dialer' | 'signal'>;
 
 function notPastTor(): Promise<never> {
   const message =
@@ -49,16 +55,89 @@ export class AddressResolver implements Addresses {
     this.#options = options;
   }
 
-  async resolve(code: string, wish: AddressRequest): Promise<Resolved> {
+  async resolve(code: string, wish: AddressRequest, ways = new Ways()): Promise<Resolved> {
+    if (kindOf(code) === 'lnurl') return this.#fetch(lnurlOf(code), wish);
+    const isDnsOnly = code.startsWith('₿');
+    const [name = '', domain = ''] = code.replace('₿', '').split('@');
+    // LUD-16.
+    const url = webUrlOf(`${domain}/.well-known/lnurlp/${name}`);
+    const isOnlyWeb = isOnionHost(domain) || /[:[]/.test(domain) || isIP(domain) !== 0 || domain === 'localhost';
+    if (isOnlyWeb && isDnsOnly) {
+      const what = isOnionHost(domain) ? 'an onion service' : 'an address with a port or without a domain';
+      throw new AddressError('address_unusable', `${what} has no BIP 353 record: leave out the ₿`);
+    }
+    // An invoice request cannot carry a name with `+`, and the DNS has none with an empty label.
+    const isDnsName = !isOnlyWeb && /^[\w-]+(?:\.[\w-]+)*$/.test(name);
+    // If this fails, no other way is tried. The resolver may have refused a forged record.
+    const link = isDnsName ? await this.#recordOf({ name, domain }) : undefined;
+    if (link === undefined && isDnsOnly) {
+      const message = `${domain} has no BIP 353 record for ${name}. Without ₿ in front, its web server is asked too`;
+      throw new AddressError('address_unknown', message);
+    }
+
+    const addWeb = (title: string, urlOfWay: () => URL): void => {
+      if (isDnsOnly) return ways.skip(title, 'with ₿ in front of an address, no web server is asked');
+      const find: Way['find'] = async (lookUpSeconds) => this.#fetch(urlOfWay(), { ...wish, lookUpSeconds }, url);
+      ways.add({ name: title, find });
+    };
+    for (const each of link === undefined ? [] : codesOfRecord(link, ways)) {
+      const inRecord = `${wayName(each)} in the DNS record`;
+      const found: Resolved = isInvoice(each)
+        ? { invoice: each, isPublished: true }
+        : { offer: each, bip353Name: { name, domain } };
+      if (kindOf(each) === 'lnurl') addWeb(inRecord, () => lnurlOf(each));
+      else ways.add({ name: inRecord, find: async () => found });
+    }
+    // A server on this machine may have no certificate (see `publicUrl`).
+    if (this.#isOwnMachine(url)) addWeb('LNURL-pay over HTTP', () => new URL(`http://${domain}${url.pathname}`));
+    addWeb('LNURL-pay', () => url);
+    return ways.next();
+  }
+
+  /** Ends the look-ups that are under way. */
+  close(): void {
+    for (const lookUp of this.#underWay) lookUp.abort();
+  }
+
+  #isOwnMachine(url: URL): boolean {
+    return isLoopbackHost(url.hostname) && this.#options.privateHosts.includes(hostOf(url));
+  }
+
+  #recordOf(name: Bip353Name): Promise<string | undefined> {
+    const { trustAnchors, clock } = this.#options;
+    return this.#lookUp(undefined, ({ ask }) =>
+      paymentLinkOf(name, ask, new Validator(ask, trustAnchors.map(anchorData), clock.now())),
+    );
+  }
+
+  /** Gets an invoice by LNURL-pay. `named` is the URL that the payer has named, which may have led to `url`. */
+  async #fetch(url: URL, wish: AddressRequest, named = url): Promise<Resolved> {
+    const { resolver, privateHosts, authorities, httpsPort } = this.#options;
+    return this.#lookUp(wish.lookUpSeconds, async (lookUp) => {
+      const isFound = lookUp.dialer.needsTor(url.hostname) || privateHosts.includes(hostOf(url));
+      if (resolver === undefined && !isFound) return noResolver();
+      // An unknown server or DNS record must not send the node on to one of the owner's private hosts.
+      const allowed = privateHosts.includes(hostOf(named)) ? privateHosts : [];
+      return fetchInvoice(url, wish, { privateHosts: allowed, authorities, httpsPort, ...lookUp });
+    });
+  }
+
+  /** Runs the DNS queries and web requests of one look-up, within the limits on time and on concurrent look-ups. */
+  async #lookUp<Found>(seconds: number | undefined, run: (lookUp: LookUp) => Promise<Found>): Promise<Found> {
     if (this.#underWay.size >= MAX_LOOK_UPS) {
       throw new AddressError('address_unreachable', `${MAX_LOOK_UPS} addresses are being looked up already`);
     }
     const lookUp = new AbortController();
     this.#underWay.add(lookUp);
-    const { clock, dialer } = this.#options;
-    const cancelTimer = clock.setTimer(LOOK_UP_MS + (dialer?.hasTor === true ? TOR_EXTRA_MS : 0), () => lookUp.abort());
+    const { resolver, clock, dialer = new Dialer() } = this.#options;
+    const { signal } = lookUp;
+    const limitMs = Math.min(LOOK_UP_MS + (dialer.hasTor ? TOR_EXTRA_MS : 0), (seconds ?? Infinity) * 1_000);
+    const cancelTimer = clock.setTimer(limitMs, () => lookUp.abort());
+    // The system's resolvers would be asked past Tor.
+    const isBarred = typeof resolver === 'function' && dialer.isStrict;
     try {
-      return await this.#resolve(code, wish, lookUp.signal);
+      const ask = resolver === undefined ? noResolver : isBarred ? notPastTor : askResolver(resolver, dialer, signal);
+      return await run({ ask, dialer, signal });
     } catch (cause) {
       if (!(cause instanceof WireError)) throw cause;
       throw new AddressError('address_bad_answer', `a DNS response is malformed: ${cause.message}`, { cause });
@@ -67,45 +146,16 @@ export class AddressResolver implements Addresses {
       this.#underWay.delete(lookUp);
     }
   }
+}
 
-  /** Ends the look-ups that are under way. */
-  close(): void {
-    for (const lookUp of this.#underWay) lookUp.abort();
-  }
-
-  async #resolve(code: string, wish: AddressRequest, signal: AbortSignal): Promise<Resolved> {
-    const { resolver, trustAnchors, clock, dialer = new Dialer(), ...web } = this.#options;
-    // The system's resolvers would be asked past Tor.
-    const isBarred = typeof resolver === 'function' && dialer.isStrict;
-    const ask = resolver === undefined ? noResolver : isBarred ? notPastTor : askResolver(resolver, dialer, signal);
-    const byLnurl = async (url: URL): Promise<Resolved> => {
-      if (resolver === undefined && !dialer.needsTor(url.hostname)) return noResolver();
-      // A stranger's server must not send the node on to one of the owner's private hosts.
-      const privateHosts = web.privateHosts.includes(url.hostname) ? web.privateHosts : [];
-      return fetchInvoice(url, wish, { ...web, privateHosts, dialer, ask, signal });
-    };
-    if (kindOf(code) === 'lnurl') return byLnurl(lnurlOf(code));
-
-    const [name = '', domain = ''] = code.replace('₿', '').split('@');
-    // LUD-16.
-    const url = webUrlOf(`${domain}/.well-known/lnurlp/${name}`);
-    if (isOnionHost(domain)) {
-      if (!code.startsWith('₿')) return byLnurl(url);
-      throw new AddressError('address_unusable', 'an onion service has no BIP 353 record: leave out the ₿');
-    }
-    const validator = new Validator(ask, trustAnchors.map(anchorData), clock.now());
-    // An invoice request cannot carry a name with `+`, and the DNS has none with an empty label.
-    const isDnsName = /^[\w-]+(?:\.[\w-]+)*$/.test(name);
-    const link = isDnsName ? await paymentLinkOf({ name, domain }, ask, validator) : undefined;
-    if (link === undefined) {
-      if (!code.startsWith('₿')) return byLnurl(url);
-      const message = `${domain} has no BIP 353 record for ${name}. Without ₿ in front, its web server is asked too`;
-      throw new AddressError('address_unknown', message);
-    }
-    const offer = codeIn(link, ['offer']);
-    if (kindOf(offer) === 'offer') return { offer, bip353Name: { name, domain } };
-    throw new AddressError('address_unusable', `the record of ${code} has no offer that this node can use`);
-  }
+/** Returns the invoices, offers and LNURLs of a DNS record, and notes in `ways` what else it has. */
+function codesOfRecord(link: string, ways: Ways): readonly string[] {
+  const { codes = [], address } = waysIn(link) ?? {};
+  const isUnderstood = !requiresMore(splitLink(link));
+  if (!isUnderstood) ways.skip('the DNS record', 'it requires a parameter that this node does not support (req-…)');
+  else if (address !== undefined) ways.skip(`the bitcoin address ${address} in the DNS record`, ON_CHAIN);
+  else if (codes.length === 0) ways.skip('the DNS record', 'it has no invoice, offer or LNURL');
+  return isUnderstood ? codes : [];
 }
 
 /**

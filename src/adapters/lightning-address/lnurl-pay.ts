@@ -5,6 +5,7 @@ import { harmless } from '../../../protocols/harmless-text.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import { InvoiceError } from '../../../protocols/invoice/errors.ts';
 import type { Invoice } from '../../../protocols/invoice/invoice.ts';
+import { toMsat, toSatCeil, toSatFloor, type Msat } from '../../../protocols/units.ts';
 import { bolt11 } from '../../api/fields.ts';
 import { formatMsat } from '../../common/amounts.ts';
 import type { FetchedInvoice, AddressRequest } from '../../lightning/payments/addresses/addresses.ts';
@@ -73,12 +74,12 @@ export async function fetchInvoice(
     throw new AddressError('address_refused', `${host} accepts ${allowed}`);
   }
 
-  const callback = urlOf(data.callback);
+  const callback = urlOf(data.callback, URL.canParse(data.callback) ? url : undefined);
   const comment = payerNote === '' ? '' : `&comment=${encodeURIComponent(Buffer.from(payerNote).toString())}`;
   callback.search += `${callback.search === '' ? '' : '&'}amount=${amountMsat}${comment}`;
   const second = await answerOf(callback, web);
   const { text, invoice } = invoiceOf(host, second['pr']);
-  if (invoice.amountMsat !== amountMsat) throw badAnswer(host, 'is an invoice for another amount');
+  if (invoice.amountMsat !== amountMsat) throw otherAmount(host, amountMsat, invoice.amountMsat);
   return { invoice: text, successAction: actionOf(host, second['successAction']) };
 }
 
@@ -112,6 +113,18 @@ function invoiceOf(host: string, given: unknown): { text: string; invoice: Invoi
   } catch (error) {
     throw error instanceof InvoiceError ? badAnswer(host, `has a broken invoice (${error.message})`) : error;
   }
+}
+
+/** Some servers round to whole sat. The node never pays another amount than the payer has named. */
+function otherAmount(host: string, askedMsat: Msat, gotMsat: Msat | undefined): AddressError {
+  const got = gotMsat === undefined ? 'without an amount' : `for ${formatMsat(gotMsat)}`;
+  const isRounded =
+    gotMsat !== undefined && [toSatFloor(askedMsat), toSatCeil(askedMsat)].map(toMsat).includes(gotMsat);
+  const advice = isRounded ? '. The server rounds to whole sat, so specify an amount in whole sat' : '';
+  return badAnswer(
+    host,
+    `is an invoice for another amount: expected ${formatMsat(askedMsat)}, got one ${got}${advice}`,
+  );
 }
 
 const badAnswer = (host: string, fault: string): AddressError =>

@@ -42,12 +42,13 @@ export async function getJson(start: URL, options: WebOptions): Promise<unknown>
   throw new AddressError('address_bad_answer', `${start.host} redirects more than ${MAX_REDIRECTS} times`);
 }
 
-/** Reads a URL that this node may fetch. */
+/** Reads a URL that this node may fetch. `base` is the URL whose response has named it. */
 export function urlOf(text: string, base?: URL): URL {
   const url = text.length <= MAX_URL_LENGTH && URL.canParse(text, base?.href) ? new URL(text, base) : undefined;
   // LUD-01: an onion service needs no TLS, since its name is its key.
   const isSecure = url?.protocol === 'https:' || (url?.protocol === 'http:' && isOnionHost(url.hostname));
-  if (isSecure && url.username === '' && url.password === '') return url;
+  const isSameServer = url !== undefined && url.origin === base?.origin;
+  if (url !== undefined && (isSecure || isSameServer) && url.username === '' && url.password === '') return url;
   const message = `the address leads to "${harmless(text.slice(0, 100))}", which is not a plain https URL`;
   throw new AddressError('address_unusable', message);
 }
@@ -58,8 +59,10 @@ export function webUrlOf(text: string): URL {
   return isOnionHost(url.hostname) ? urlOf(`http://${text}`) : url;
 }
 
+export const hostOf = (url: URL): string => url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
+
 async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: number; location?: string; body: string }> {
-  const host = url.hostname.replaceAll(/^\[|\]$|\.$/g, '');
+  const host = hostOf(url);
   const { signal, authorities, dialer, httpsPort } = options;
   // Tor looks up the name itself, and connects to no private address.
   const addresses = dialer.needsTor(host) && !isIP(host) ? [] : await addressesOf(host, options);
@@ -93,12 +96,12 @@ async function fetchOnce(url: URL, options: WebOptions): Promise<{ status: numbe
 async function addressesOf(host: string, { ask, privateHosts }: WebOptions): Promise<string[]> {
   const lookUp = async (type: number, size: number): Promise<Uint8Array[]> =>
     (await followAliases(ask, nameOf(host), type)).data.filter(({ length }) => length === size).slice(0, MAX_ADDRESSES);
-  const addresses = isIP(host)
-    ? [host]
-    : [
-        ...(await lookUp(TYPES.A, 4)).map((bytes) => bytes.join('.')),
-        ...(await lookUp(TYPES.AAAA, 16)).map((bytes) => hexOf(bytes).replaceAll(/.{4}(?!$)/g, '$&:')),
-      ];
+  // RFC 6761, "Domain Name Reservation Considerations for localhost": a resolver is not asked for this name.
+  const known = host === 'localhost' ? ['127.0.0.1', '::1'] : isIP(host) ? [host] : undefined;
+  const addresses = known ?? [
+    ...(await lookUp(TYPES.A, 4)).map((bytes) => bytes.join('.')),
+    ...(await lookUp(TYPES.AAAA, 16)).map((bytes) => hexOf(bytes).replaceAll(/.{4}(?!$)/g, '$&:')),
+  ];
   if (addresses.length === 0) throw new AddressError('address_unknown', `the DNS knows no host ${host}`);
   if (privateHosts.includes(host) || addresses.every((address) => isPublicAddress(address))) return addresses;
   throw new AddressError('address_forbidden', `${host} is in a private network, or in this machine's own`);

@@ -39,6 +39,14 @@ export const paymentEstimatesMethods = {
       maxFeeMsat: msat.meta({
         description: 'Fee limit, which applies if the first routes fail and the node tries others',
       }),
+      hasOtherWays: z
+        .boolean()
+        .optional()
+        .meta({
+          description:
+            'Present if the request offers further ways to pay. To let the node try them, pass the request itself to ' +
+            '`pay` in place of `invoice`, with `amountMsat`, `maxFeeMsat` and an idempotency key',
+        }),
     }),
     example: {
       input: { invoice: INVOICE },

@@ -2,7 +2,6 @@
 import { z } from 'zod';
 import {
   channelRef,
-  code,
   count,
   integer,
   msat,
@@ -11,6 +10,7 @@ import {
   payeeRule,
   paymentHash,
   paymentRef,
+  paymentRequest,
   preimage,
   shortChannelId,
   unixSeconds,
@@ -267,6 +267,9 @@ export const paymentsMethods = {
       'For an offer (lno1…), a Lightning address or an LNURL, each call fetches a new invoice and makes a new ' +
       'payment. Calls with the same idempotency key pay only once. A Lightning address or an LNURL needs an amount, ' +
       'and the setting addresses.resolver.\n\n' +
+      'A Lightning address or a bitcoin: URI may offer several ways to pay. The node tries the next way only after the ' +
+      'previous one has failed, always for the same amount, and never on chain. A URI with an invoice is paid only ' +
+      'once.\n\n' +
       'If the command times out while an HTLC is in flight, the payment may still succeed. `runnel payment <payment ' +
       'hash>` shows the outcome.',
     http: { method: 'POST', path: '/v1/payments', onlyReads: false, needsChain: true },
@@ -274,8 +277,9 @@ export const paymentsMethods = {
     spends: { done: 'the payment was made' },
     needs: ['pay'],
     input: z.strictObject({
-      invoice: code(['bolt11', 'bolt12Invoice', 'offer', 'address', 'lnurl']).meta({
-        description: 'BOLT 11 or BOLT 12 invoice, offer (lno1…), Lightning address (name@domain) or LNURL',
+      invoice: paymentRequest.meta({
+        description:
+          'BOLT 11 or BOLT 12 invoice, offer (lno1…), Lightning address (name@domain), LNURL or bitcoin: URI',
       }),
       amountMsat: msat
         .optional()

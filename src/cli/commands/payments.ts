@@ -34,7 +34,9 @@ export const pay: CommandOf<'pay'> = {
   ...paying,
   link: { field: 'invoice', way: 'lightning' },
   async answer({ client, progress, input }) {
-    const decoded = isInvoice(input.invoice) ? await client.decode({ invoice: input.invoice }) : undefined;
+    const { invoice } = input;
+    // The hash serves only the progress line. If a link's invoice is invalid, the node still tries the other ways.
+    const decoded = isInvoice(invoice) ? await client.decode({ invoice }).catch(() => undefined) : undefined;
     return followPayment(client, progress, decoded?.paymentHash, () => client.pay(input));
   },
   after(payment, call) {

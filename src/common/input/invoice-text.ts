@@ -21,7 +21,8 @@ export function invoiceIn(text: string): string {
   return joined ?? pastedWord(text).replace(/^lightning:(?:\/\/)?/i, '');
 }
 
-function wholeInvoicesIn(text: string): string[] {
+/** Returns the invoices with a valid checksum. */
+export function wholeInvoicesIn(text: string): string[] {
   const found = (text.match(INVOICES) ?? []).map((invoice) => invoice.toLowerCase());
   return [...new Set(found)].filter((invoice) => {
     try {

@@ -40,7 +40,7 @@ export function termsOfLink(text: string, way: Way, { isAmountOpen }: { readonly
   if (link === undefined) return { amountMsat: undefined, warnings: [] };
   const codes = (Object.keys(PRICED) as PricedKind[]).flatMap((kind) => {
     const code = codeIn(text, [kind]);
-    return kindOf(code) === kind ? [{ name: PRICED[kind], price: priceOf(kind, code) }] : [];
+    return kindOf(code) === kind ? [{ name: PRICED[kind], price: priceOf(code) }] : [];
   });
   const paid = way === 'chain' ? undefined : codes.find(({ name }) => way === 'lightning' || name === 'offer');
   const { amountMsat, fault } = amountOf(link.amounts, way);
@@ -82,7 +82,8 @@ function amountOf(amounts: readonly string[], way: Way): { readonly amountMsat?:
 }
 
 /** Reads only the price, so that a browser needs no cryptography for it. The node checks the whole code. */
-function priceOf(kind: PricedKind, code: string): Price {
+export function priceOf(code: string): Price {
+  const kind = kindOf(code);
   try {
     if (kind === 'bolt11') return decodePrefix(code.slice(0, code.lastIndexOf('1'))).amountMsat;
     const records = decode(rawTlvStream, fromText(kind === 'offer' ? 'lno' : 'lni', code));

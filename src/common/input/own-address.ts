@@ -29,4 +29,8 @@ export const publicUrl = z
 
 /** LUD-16 allows plain HTTP only for onion services. Developers need it on their own machine too. */
 const isProtected = ({ protocol, hostname }: URL): boolean =>
-  protocol === 'https:' || /\.onion$|^localhost$|^\[::1\]$/.test(hostname) || isThisMachine(hostname);
+  protocol === 'https:' || hostname.endsWith('.onion') || isLoopbackHost(hostname);
+
+/** Tells whether the host name of a URL means this machine. */
+export const isLoopbackHost = (hostname: string): boolean =>
+  hostname === 'localhost' || hostname === '[::1]' || isThisMachine(hostname);

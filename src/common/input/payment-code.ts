@@ -5,9 +5,10 @@ import { fromText, type Prefix } from '../../../protocols/offer/text.ts';
 import { decode } from '../../../protocols/wire/codec.ts';
 import { WireError } from '../../../protocols/wire/errors.ts';
 import { rawTlvStream } from '../../../protocols/wire/tlv.ts';
+import { MAX_WAYS } from '../every-way.ts';
 import { pastedWord, withoutInvisible } from './clean.ts';
-import { invoiceIn } from './invoice-text.ts';
-import { requiresMore, splitLink } from './payment-link.ts';
+import { invoiceIn, wholeInvoicesIn } from './invoice-text.ts';
+import { requiresMore, splitLink, type PaymentLink } from './payment-link.ts';
 
 /** Each kind has a form once it is cleaned, a name, and a verb that takes it. */
 const KINDS = {
@@ -29,7 +30,8 @@ const KINDS = {
     advice: 'it proves a completed payment, and `runnel decode` checks it',
   },
   address: {
-    form: /^₿?[a-z0-9._+-]{1,64}@[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63}){1,20}$/,
+    // A host without a dot needs a port, so that a word such as `bob@home` is not looked up.
+    form: /^₿?[a-z0-9._+-]{1,64}@(?=.*[.:]|localhost$)(?:[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63}){0,20}|\[[0-9a-f:]{2,39}\])(?::[0-9]{1,5})?$/,
     name: 'a Lightning address (name@domain)',
     advice: '`runnel pay` pays it',
   },
@@ -53,17 +55,60 @@ export function codeIn(text: string, wanted: readonly CodeKind[]): string {
   if (/^₿?[!-~]+$/.test(address) && kindOf(address.toLowerCase()) === 'address') return address.toLowerCase();
   if (/^lnurlp:/i.test(word)) return `lnurlp${word.slice(6)}`;
   const link = splitLink(word);
-  // The texts of a link are for people, and a code that they quote is not the one to pay.
-  const codes = link ? text.replaceAll(/(?<=[?&])(?:message|label)=[^&\s]*/gi, '') : text;
-  const invoice = invoiceIn(codes);
-  const others = requiresMore(link) ? [] : [...bolt12CodesIn(codes), ...lnurlsIn(codes)];
-  const found = [...new Set([...others, invoice])].filter((code) => kindOf(code) !== undefined);
+  const found = codesIn(text, link);
   const kind = wanted.find((each) => found.some((code) => kindOf(code) === each)) ?? kindOf(found[0] ?? '');
   const [code, another] = found.filter((each) => kindOf(each) === kind);
-  // A link may list several offers of one payee.
+  // A link may list several invoices or offers of one payee.
   if (code !== undefined && (another === undefined || link !== undefined)) return code;
   return /^ln[0-9a-z]+$/i.test(word) ? word.toLowerCase() : word;
 }
+
+function codesIn(text: string, link: PaymentLink | undefined): string[] {
+  // The texts of a link are for people, and a code that they quote is not the one to pay.
+  const codes = link ? text.replaceAll(/(?<=[?&])(?:message|label)=[^&\s]*/gi, '') : text;
+  const others = requiresMore(link) ? [] : [...bolt12CodesIn(codes), ...lnurlsIn(codes)];
+  const invoices = [invoiceIn(codes), ...(link ? wholeInvoicesIn(withoutInvisible(codes)) : [])];
+  return [...new Set([...others, ...invoices])].filter((code) => kindOf(code) !== undefined);
+}
+
+/** `pay` tries the ways of a link in this order. */
+const WAY_NAMES: Readonly<Partial<Record<CodeKind, string>>> = {
+  bolt11: 'the invoice',
+  bolt12Invoice: 'the BOLT 12 invoice',
+  offer: 'the offer',
+  lnurl: 'the LNURL',
+};
+
+export const wayName = (code: string): string => WAY_NAMES[kindOf(code) ?? 'address'] ?? 'the address';
+
+export interface LinkWays {
+  /** The invoices, offers and LNURLs, in the order in which `pay` tries them. */
+  readonly codes: readonly string[];
+  /** The on-chain address. */
+  readonly address: string | undefined;
+}
+
+/** Returns the ways in which a link can be paid, or undefined if the text is no link. */
+export function waysIn(text: string): LinkWays | undefined {
+  const link = /^ln/.test(text) || text.length > MAX_TEXT_LENGTH ? undefined : splitLink(text);
+  if (link === undefined) return undefined;
+  const found = codesIn(text, link);
+  const codes = Object.keys(WAY_NAMES).flatMap((kind) => found.filter((code) => kindOf(code) === kind));
+  return { codes: codes.slice(0, MAX_WAYS), address: /^[a-z0-9]{14,90}$/i.exec(link.address)?.[0] };
+}
+
+/** Like `codeIn`, but a link with several ways remains a link, which then holds nothing but its ways. */
+export function requestIn(text: string, wanted: readonly CodeKind[]): string {
+  const { codes = [], address = '' } = waysIn(text) ?? {};
+  if (codes.length < (address === '' ? 2 : 1)) return codeIn(text, wanted);
+  return `bitcoin:${address}?${codes.map((code) => `${kindOf(code) === 'offer' ? 'lno' : 'lightning'}=${code}`).join('&')}`;
+}
+
+/** Returns the code that is tried first, of a text that `requestIn` has cleaned. */
+export const firstWayOf = (request: string): string => waysIn(request)?.codes[0] ?? request;
+
+/** Tells whether a text that `requestIn` has cleaned may lead to more than one invoice. */
+export const mayHaveWays = (request: string): boolean => request.startsWith('bitcoin:') || request.includes('@');
 
 const lnurlsIn = (text: string): string[] =>
   withoutInvisible(text)
@@ -130,5 +175,9 @@ export function wrongKind(text: string, wanted: readonly CodeKind[]): string {
   return got === undefined ? expected : `${expected}, got ${got}`;
 }
 
-/** An invoice has a payment hash, by which the node pays it once. Any other code gives a new invoice each time. */
-export const isInvoice = (code: string): boolean => ['bolt11', 'bolt12Invoice'].includes(kindOf(code) ?? '');
+/**
+ * An invoice has a payment hash, by which the node pays it once, and so has a link with an invoice. Any other code gives
+ * a new invoice each time.
+ */
+export const isInvoice = (request: string): boolean =>
+  ['bolt11', 'bolt12Invoice'].includes(kindOf(firstWayOf(request)) ?? '');

@@ -13,6 +13,7 @@ import { RunnelError } from '../../../protocols/errors.ts';
  * - `probe_blinded`: a probe cannot learn whether it reached a payee behind blinded paths
  * - `circle_invalid`: no circular rebalance is possible between these channels
  * - `payment_in_flight`: a payment with the same hash is in flight, and the payee would be paid twice
+ * - `already_paid`: another way of the same payment request is paid
  * - `payment_archived`: a payment with the same hash has succeeded, and its record is in the archive
  * - `budget_exceeded`: the payment could cost more than the remaining budget of its API token
  * - `payment_unknown`, `probe_unknown`, `invoice_unknown`: there is no record with this payment hash
@@ -46,6 +47,7 @@ export type PaymentErrorCode =
   | 'probe_blinded'
   | 'circle_invalid'
   | 'payment_in_flight'
+  | 'already_paid'
   | 'payment_archived'
   | 'budget_exceeded'
   | 'payment_unknown'
@@ -82,6 +84,12 @@ export class PaymentError extends RunnelError {
 /** Creates the error for a payment hash (hex) that already has a payment in flight. */
 export const stillInFlight = (paymentHash: string): PaymentError =>
   new PaymentError('payment_in_flight', `a payment with the payment hash ${paymentHash} is still in flight`, {
+    paymentHash,
+  });
+
+/** Creates the error for an invoice whose request was paid by the payment with this hash (hex). */
+export const paidAnotherWay = (paymentHash: string): PaymentError =>
+  new PaymentError('already_paid', `this request was paid in another way, by the payment ${paymentHash}`, {
     paymentHash,
   });
 

@@ -1,4 +1,3 @@
-import { hexOf } from '../../../protocols/hex.ts';
 import { decodeInvoice } from '../../../protocols/invoice/decode.ts';
 import type { Invoice } from '../../../protocols/invoice/invoice.ts';
 import type { Msat, NodeId } from '../../../protocols/units.ts';
@@ -6,13 +5,14 @@ import type { PaymentsEvent, Turn, TurnParticipant } from '../../common/runtime/
 import type { RouteRequest } from '../routing/route-request.ts';
 import type { Spender } from './budgets/budget.ts';
 import type { DayLimits } from './budgets/budgets.ts';
-import { PaymentError, stillInFlight } from './errors.ts';
+import { PaymentError } from './errors.ts';
 import type { LaneCounts } from './forwarding/lanes.ts';
 import type { AllowanceRecord } from './http-records/allowances.ts';
 import { Purchases } from './http-records/purchases.ts';
 import type { InTurnPayments } from './in-turn-payments.ts';
 import type { InvoiceRequest, JitHint } from './receiving/invoice-maker.ts';
 import type { InvoiceRecord, PaymentRecord, ProbeRecord } from './records.ts';
+import { Alternatives } from './sending/alternatives.ts';
 import type { IdempotencyKey } from './sending/idempotency-keys.ts';
 import { expiryMs, paymentHashOf } from './sending/payable.ts';
 import {
@@ -59,6 +59,7 @@ interface PayOnce {
  */
 export class PaymentService extends PaymentsReader implements TurnParticipant<PaymentsEvent> {
   readonly purchases: Purchases;
+  readonly alternatives: Alternatives;
   readonly inTurnApi: InTurnPayments;
   readonly #options: PaymentServiceOptions;
   readonly #payer: Payer;
@@ -89,6 +90,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       publish: (notice) => options.publish(this.complete(notice)),
       onSettled: (paymentHash) => this.#refunds.invoiceSettled(paymentHash),
     });
+    this.alternatives = new Alternatives(options.database, this.#actors.payments);
     this.inTurnApi = this.#actors.inTurnApi((request) => planInvoice(request, this.#payer, this.#actors.moment()));
   }
 
@@ -189,6 +191,7 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
       }
       if (isNew && this.#actors.payments.stateOf(plan.paymentHash) === 'succeeded')
         throw new PaymentError('payment_hash_used', 'the payee has sent an invoice that this node has paid before');
+      this.alternatives.check(plan.paymentHash);
       const paymentHash = this.#pay({ purchase, ...plan }, tokenId, label);
       if (key !== undefined) this.#actors.keys.set(key, paymentHash);
       return paymentHash;
@@ -405,9 +408,9 @@ export class PaymentService extends PaymentsReader implements TurnParticipant<Pa
   #paidBefore(invoice: string, refusal: unknown): Uint8Array {
     if (refusal instanceof PaymentError && refusal.code === 'invoice_wrong_network') throw refusal;
     const paymentHash = paymentHashOf(invoice);
-    const state = this.#actors.payments.stateOf(paymentHash);
-    if (state === 'succeeded') return paymentHash;
-    throw state === undefined || state === 'failed' ? refusal : stillInFlight(hexOf(paymentHash));
+    if (this.alternatives.paidAmong([paymentHash]) !== undefined) return paymentHash;
+    this.alternatives.check(paymentHash);
+    throw refusal;
   }
 
   /** Returns the hash of the payment made with this idempotency key, if that payment is in flight or has succeeded. */

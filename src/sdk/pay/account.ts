@@ -172,9 +172,13 @@ export class Account {
     return this.#till.pay(
       async () => {
         const chosen = await choose(offer);
-        const order = { ...chosen, url: request.url.href, request };
-        const credit = this.#credits.add(order, await this.#till.settle(order));
-        const share = new Share(credit, chosen.price?.entryMsat ?? 0n, chosen, order);
+        const orders = [chosen, ...(chosen.otherwise ?? [])].map((each) => ({
+          ...each,
+          url: request.url.href,
+          request,
+        }));
+        const { order, preimage } = await this.#till.settleOne(orders);
+        const share = new Share(this.#credits.add(order, preimage), order.price?.entryMsat ?? 0n, order, order);
         // The caller has gone, and what the payment bought is for others.
         if (signal?.aborted === true) share.release();
         return share;

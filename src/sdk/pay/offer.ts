@@ -1,6 +1,6 @@
 import { hexOf } from '../../../protocols/hex.ts';
 import { fromBase64 } from '../../../protocols/http402/base64.ts';
-import { parseChallenges } from '../../../protocols/http402/challenges.ts';
+import { parseChallenges, type Challenge } from '../../../protocols/http402/challenges.ts';
 import { decodeIdentifier, l402ChallengeOf, type L402Challenge } from '../../../protocols/http402/l402.ts';
 import { readChargeRequest, readSessionRequest } from '../../../protocols/http402/lightning-method.ts';
 import { decodeMacaroon } from '../../../protocols/http402/macaroon.ts';
@@ -8,6 +8,7 @@ import { paymentChallengesOf, type PaymentChallenge, type Receipt } from '../../
 import { readInvoiceTerms } from '../../../protocols/invoice/terms.ts';
 import { toMsat, toSatCeil, type Msat } from '../../../protocols/units.ts';
 import { formatMsat, formatSat } from '../../common/amounts.ts';
+import { everyWayFailed, MAX_WAYS } from '../../common/every-way.ts';
 import { PayError } from './errors.ts';
 
 /** The challenges that one invoice meets. Each becomes a credential with the preimage. */
@@ -35,6 +36,8 @@ export interface Offer {
   readonly creditId: string;
   /** What the request costs, as the server says. */
   readonly price: Price | undefined;
+  /** The offers of the same 402 that have other invoices and the same terms. */
+  readonly otherwise?: readonly Offer[];
 }
 
 export interface Price {
@@ -55,15 +58,50 @@ export function offerOf({ headers }: Response): Offer | undefined {
   const header = headers.get('www-authenticate');
   if (header === null) return undefined;
   try {
-    return readOffer(header);
+    return firstUsable(parseChallenges(header));
   } catch (cause) {
     const message = `the server's challenge cannot be paid: ${(cause as Error).message}`;
     throw new PayError('challenge_unusable', message, { hint: 'tell the owner of the server', cause });
   }
 }
 
-function readOffer(header: string): Offer | undefined {
-  const challenges = parseChallenges(header);
+/** Returns the first offer that can be read, with the later ones that have the same terms. */
+function firstUsable(all: readonly Challenge[]): Offer | undefined {
+  const offers: Offer[] = [];
+  const errors: Error[] = [];
+  let challenges = all;
+  for (let count = 0; count < MAX_WAYS; count++) {
+    const first = firstPayable(challenges);
+    if (first === undefined) break;
+    try {
+      const offer = readOffer(challenges);
+      if (offer && !offers.some(({ paymentHash }) => paymentHash === offer.paymentHash)) offers.push(offer);
+    } catch (error) {
+      errors.push(error as Error);
+    }
+    challenges = challenges.filter((challenge) => challenge !== first);
+  }
+  const [offer, ...others] = offers;
+  if (offer !== undefined) return { otherwise: others.filter((other) => termsOf(other) === termsOf(offer)), ...offer };
+  const causes = [...new Set(errors.map(({ message }) => message))];
+  if (causes.length > 1) throw new Error(everyWayFailed(causes.map((cause) => ['a challenge', cause])));
+  if (errors[0] !== undefined) throw errors[0];
+  return undefined;
+}
+
+const termsOf = ({ amountMsat, keys, price }: Offer): string =>
+  [amountMsat, keepsCredit(keys), price?.rateMsat, price?.per].join();
+
+/** Returns the challenge whose invoice `readOffer` reads. */
+function firstPayable(challenges: readonly Challenge[]): Challenge | undefined {
+  const schemeOf = (challenge: Challenge): string | undefined => l402ChallengeOf([challenge])?.scheme;
+  const isCharge = (challenge: Challenge): boolean =>
+    paymentChallengesOf([challenge]).some(({ method, intent }) => method === 'lightning' && intent === 'charge');
+  const scheme = l402ChallengeOf(challenges)?.scheme;
+  return challenges.find(scheme === undefined ? isCharge : (challenge) => schemeOf(challenge) === scheme);
+}
+
+function readOffer(challenges: readonly Challenge[]): Offer | undefined {
   const l402 = l402ChallengeOf(challenges);
   const payments = paymentChallengesOf(challenges).filter(({ method }) => method === 'lightning');
   const charge = payments.find(({ intent }) => intent === 'charge');

@@ -1,3 +1,4 @@
+import { everyWayFailed } from '../../common/every-way.ts';
 import { PayError } from './errors.ts';
 import { settle, type Order } from './settle.ts';
 import type { Terms } from './terms.ts';
@@ -101,6 +102,25 @@ export class Till {
       }
       throw error;
     }
+  }
+
+  /** Like `settle`, but goes on to the next order once a payment has failed for good. */
+  async settleOne<Way extends Order>(
+    orders: readonly Way[],
+  ): Promise<{ readonly order: Way; readonly preimage: string }> {
+    const causes: [string, string][] = [];
+    for (const order of orders) {
+      try {
+        return { order, preimage: await this.settle(order) };
+      } catch (error) {
+        const isFinal = error instanceof PayError && ['payment_failed', 'challenge_unusable'].includes(error.code);
+        if (!isFinal || orders.length === 1) throw error;
+        causes.push(['a challenge', error.reason]);
+      }
+    }
+    throw new PayError('payment_failed', everyWayFailed(causes), {
+      hint: '`runnel payments --status failed` shows what was tried',
+    });
   }
 
   async #resolveDoubt(order: Order): Promise<void> {

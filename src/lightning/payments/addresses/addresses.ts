@@ -1,6 +1,7 @@
 import type { Bip353Name } from '../../../../protocols/offer/fields.ts';
 import type { Msat } from '../../../../protocols/units.ts';
 import { AddressError } from './errors.ts';
+import type { Ways } from './ways.ts';
 
 /** The payer's choices for a payment to a Lightning address. */
 export interface AddressRequest {
@@ -10,24 +11,28 @@ export interface AddressRequest {
    */
   readonly amountMsat?: Msat | undefined;
   readonly payerNote?: string | undefined;
+  /** Shortens the lookup, so that time is left for other ways. */
+  readonly lookUpSeconds?: number | undefined;
 }
 
 export interface FetchedInvoice {
   readonly invoice: string;
   /** The LUD-09 success action as JSON, to be shown after the payment. */
   readonly successAction?: string | undefined;
+  /** Present if the invoice stands in a URI or a DNS record, and so was not made for this payment. */
+  readonly isPublished?: true;
 }
 
-/** An address resolves to an offer, or to an invoice that was made for this payment. */
-export type Resolved = { readonly offer: string; readonly bip353Name: Bip353Name } | FetchedInvoice;
+/** An address resolves to an offer or an invoice. */
+export type Resolved = { readonly offer: string; readonly bip353Name?: Bip353Name } | FetchedInvoice;
 
 /** Resolves a Lightning address or an LNURL to an offer or an invoice. */
 export interface Addresses {
   /**
    * Resolves `code`, which is a Lightning address or an LNURL. The caller must first normalize the text with `codeIn`.
-   * Rejects with `AddressError`.
+   * Adds the ways of the address to `ways`, and returns the first that yields something. Rejects with `AddressError`.
    */
-  resolve(code: string, wish: AddressRequest): Promise<Resolved>;
+  resolve(code: string, wish: AddressRequest, ways?: Ways): Promise<Resolved>;
 }
 
 /** Rejects every lookup. Used when no DNS resolver is configured. */

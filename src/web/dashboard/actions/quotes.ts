@@ -38,12 +38,15 @@ function lightningBill(payee: Quote['facts'], { amountMsat, feeMsat, maxFeeMsat 
 
 type Estimate = Omit<Output<'estimatepayment'>, 'feeMsat' | 'paymentHash'>;
 
-/** The quote pays the very invoice that was estimated, so an offer or an address cannot ask for more afterwards. */
+/**
+ * The quote pays the very invoice that was estimated, so an offer or an address cannot ask for more afterwards. If the
+ * request has further ways, the quote pays the request, for the estimated amount.
+ */
 export async function paymentQuote(client: NodeClient, terms: Input<'estimatepayment'>): Promise<Quote> {
   const estimate = isForeign(client)
     ? await foreignEstimate(client, terms)
     : await client.call('estimatepayment', terms);
-  const { invoice, maxFeeMsat, destination, destinationAlias, description } = estimate;
+  const { invoice, maxFeeMsat, destination, destinationAlias, description, hasOtherWays } = estimate;
   // Anybody can take any alias, so the id stands beside it.
   const node = destinationAlias
     ? `${nameOr(destinationAlias, destination)} (${shortId(destination)})`
@@ -52,8 +55,10 @@ export async function paymentQuote(client: NodeClient, terms: Input<'estimatepay
     'Lightning address': /^[^\s?]+@\S+$/.exec(terms.invoice)?.[0],
     To: isPayeeHidden(estimate) ? 'a hidden node' : node,
     Description: description,
+    'If this fails': hasOtherWays ? 'the node tries the other ways that the request offers' : undefined,
   };
-  const input = { invoice, amountMsat: terms.amountMsat, maxFeeMsat, ...newKey(client) };
+  const paid = hasOtherWays ? { ...terms, amountMsat: estimate.amountMsat } : { invoice, amountMsat: terms.amountMsat };
+  const input = { ...paid, maxFeeMsat, ...newKey(client) };
   return { method: 'pay', input, ...lightningBill(payee, estimate) };
 }
 

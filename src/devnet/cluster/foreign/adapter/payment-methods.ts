@@ -7,7 +7,7 @@ import type { Msat } from '../../../../../protocols/units.ts';
 import { decodeApi } from '../../../../api/answers/payments/decode-api.ts';
 import { onlyCandidate } from '../../../../api/answers/refs/candidates.ts';
 import { ApiError } from '../../../../api/errors.ts';
-import { kindOf } from '../../../../common/input/payment-code.ts';
+import { firstWayOf, kindOf } from '../../../../common/input/payment-code.ts';
 import type { Input, Output } from '../../../../features/all/contract.ts';
 import { defaultMaxFeeMsat } from '../../../../lightning/payments/sending/fee-limit.ts';
 import { ForeignRefusal, type Payment, type PaymentLimits } from '../driver.ts';
@@ -35,7 +35,10 @@ export function paymentMethods(adapter: Adapter): Methods {
         return { total: chosen.length, invoices: pageOf(chosen, paging) };
       },
     },
-    pay: { takes: ['invoice', 'amountMsat', 'maxFeeMsat', 'timeoutSeconds'], answer: (input) => pay(adapter, input) },
+    pay: {
+      takes: ['invoice', 'amountMsat', 'maxFeeMsat', 'timeoutSeconds'],
+      answer: (input) => pay(adapter, { ...input, invoice: firstWayOf(input.invoice) }),
+    },
     keysend: {
       takes: ['nodeId', 'amountMsat', 'maxFeeMsat', 'timeoutSeconds'],
       answer: (input) => keysend(adapter, input),
