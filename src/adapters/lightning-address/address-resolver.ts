@@ -152,10 +152,15 @@ export class AddressResolver implements Addresses {
 function codesOfRecord(link: string, ways: Ways): readonly string[] {
   const { codes = [], address } = waysIn(link) ?? {};
   const isUnderstood = !requiresMore(splitLink(link));
-  if (!isUnderstood) ways.skip('the DNS record', 'it requires a parameter that this node does not support (req-…)');
-  else if (address !== undefined) ways.skip(`the bitcoin address ${address} in the DNS record`, ON_CHAIN);
-  else if (codes.length === 0) ways.skip('the DNS record', 'it has no invoice, offer or LNURL');
-  return isUnderstood ? codes : [];
+  if (isUnderstood && codes.length > 0) {
+    if (address !== undefined) ways.skip(`the bitcoin address ${address} in the DNS record`, ON_CHAIN);
+    return codes;
+  }
+  const lack =
+    address === undefined ? 'it has no invoice, offer or LNURL' : `it has only the address ${address}, and ${ON_CHAIN}`;
+  const cause = isUnderstood ? lack : 'it requires a parameter that this node does not support (req-…)';
+  ways.add({ name: 'the DNS record', find: () => Promise.reject(new AddressError('address_unusable', cause)) });
+  return [];
 }
 
 /**

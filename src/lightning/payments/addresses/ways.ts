@@ -83,9 +83,9 @@ export class Ways {
     }
     this.#isExhausted = true;
     const causes = [...this.#failures.map(([name, { message }]) => [name, message] as const), ...this.#skipped];
-    const error = this.#failures[0]?.[1] ?? new AddressError('address_unusable', '');
+    const error = this.#failures[0]?.[1] ?? new AddressError('address_unusable', everyWayFailed(causes));
     // The error keeps its class, code and details, on which its HTTP status and its hint depend.
-    if (causes.length > 1 || this.isFirst) error.message = everyWayFailed(causes);
+    if (causes.length > 1) error.message = everyWayFailed(causes);
     throw error;
   }
 }

@@ -21,7 +21,7 @@ import { systemClock } from '../../../../src/common/runtime/clock.ts';
 import type { AddressRequest } from '../../../../src/lightning/payments/addresses/addresses.ts';
 import type { AddressError } from '../../../../src/lightning/payments/addresses/errors.ts';
 import { answerTo, startResolver, startWeb } from '../../../harness/addresses/servers.ts';
-import { txt, unsigned, wireName, recordName } from '../../../harness/addresses/signed-zones.ts';
+import { recordName, shopZones, txt, unsigned, wireName, Zone } from '../../../harness/addresses/signed-zones.ts';
 import { FakeTor } from '../../../harness/tor/fake-tor.ts';
 
 const METADATA = '[["text/plain","Tips for Bob ☕"],["text/identifier","bob@shop.test"]]';
@@ -99,6 +99,85 @@ const redirect =
   (location: string): Answer =>
   (_, response) =>
     void response.writeHead(302, { location }).end();
+
+describe('an address with a signed record', () => {
+  const { root, shop, chain } = shopZones();
+  /** Looks up an address whose record is this link. */
+  async function withRecord(link: string, code = 'bob@shop.test', options: Partial<AddressResolverOptions> = {}) {
+    const all = [...chain, ...records.slice(0, -1), ...shop.signed(recordName('bob'), 'TXT', [txt(link)])];
+    const { port, close } = await startResolver((question) => answerTo(question, all));
+    onTestFinished(close);
+    const resolver = { type: 'ipv4', host: '127.0.0.1', port } as const;
+    return outcome(code, undefined, { resolver, trustAnchors: [root.anchor], ...options });
+  }
+  const ON_CHAIN = 'bitcoin:bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
+  const linkTo = (url: string): string => `bitcoin:?lightning=${lnurl(url)}`;
+
+  it.each([
+    [ON_CHAIN, 'shop.test/.well-known/lnurlp/bob'],
+    ['bitcoin:?sp=sp1qq', 'shop.test/.well-known/lnurlp/bob'],
+    [linkTo('https://shop.test/tips'), 'shop.test/tips'],
+  ])('without an offer, %s, leads to %s', async (link, page) => {
+    expect([await withRecord(link), asked()[0]]).toEqual([2_000n, page]);
+  });
+
+  it("goes on to the domain's web server if the record's LNURL fails, and names both causes", async () => {
+    first = (url) => (url.pathname === '/gone' ? { status: 'ERROR', reason: 'moved' } : TERMS);
+    expect(await withRecord(linkTo('https://shop.test/gone'))).toBe(2_000n);
+    first = (url) => ({ status: 'ERROR', reason: url.pathname });
+    expect(await withRecord(linkTo('https://shop.test/gone'))).toMatch(/DNS record: .*gone.*LNURL-pay: .*lnurlp/);
+  });
+
+  it.each([ON_CHAIN, linkTo('https://shop.test/tips')])('asks no web server with ₿ in front, for %s', async (link) => {
+    expect([await withRecord(link, '₿bob@shop.test'), asked()]).toEqual([
+      expect.stringMatching(/^address_unusable: .*₿/),
+      [],
+    ]);
+  });
+
+  it('asks no web server if the record is not proven', async () => {
+    const result = await withRecord(ON_CHAIN, undefined, { trustAnchors: [new Zone('').anchor] });
+    expect([result, asked()]).toEqual([expect.stringContaining('address_unproven'), []]);
+  });
+
+  it("does not follow a public domain's record to a private host", async () => {
+    const result = await withRecord(linkTo('https://inside.test/tips'), undefined, { privateHosts: ['inside.test'] });
+    expect([result, asked()]).toEqual([expect.stringContaining('inside.test is in a private network'), []]);
+  });
+});
+
+describe('an address with a port', () => {
+  it('is asked at that port, unless its host is private and not listed', async () => {
+    first = (url) => ({ ...TERMS, callback: `${url.origin}/invoice` });
+    expect(await outcome(`bob@shop.test:${web.port}`, undefined, { httpsPort: undefined })).toBe(2_000n);
+    web.requests.length = 0;
+    for (const host of ['inside.test', 'localhost', '127.0.0.1'])
+      expect(await outcome(`bob@${host}:${web.port}`)).toContain('address_forbidden');
+    expect(await outcome(`₿bob@shop.test:${web.port}`)).toContain('has no BIP 353 record');
+    expect(asked()).toEqual([]);
+  });
+
+  it('is asked over plain HTTP only on this machine, and only at its own origin', async () => {
+    let callback = '';
+    const server = createServer(({ url }, response) =>
+      response.end(JSON.stringify(url?.startsWith('/invoice') ? { pr: invoiceOf(2_000n) } : { ...TERMS, callback })),
+    );
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close());
+    const { port } = server.address() as AddressInfo;
+    const own = { privateHosts: ['127.0.0.1', 'shop.test'], resolver: undefined };
+    callback = `http://127.0.0.1:${port}/invoice`;
+    expect(await outcome(`bob@127.0.0.1:${port}`, undefined, own)).toBe(2_000n);
+    expect(await outcome(`bob@shop.test:${port}`)).toContain('address_unreachable');
+    callback = `http://shop.test:${port}/invoice`;
+    expect(await outcome(`bob@127.0.0.1:${port}`, undefined, own)).toContain('not a plain https URL');
+  });
+});
+
+it('a server that rounds to whole sat is refused with both amounts', async () => {
+  second = () => ({ pr: invoiceOf(2_000n) });
+  expect(await outcome(undefined, { amountMsat: 2_500n })).toMatch(/expected 2.5 sat, got one for 2 sat.*whole sat/);
+});
 
 describe('an invoice comes', () => {
   it('with its success action, and not with one that is too large to keep', async () => {

@@ -1,6 +1,8 @@
 /** Whole nodes pay what an address leads to, and prove what they paid. */
 import { beforeAll, describe, expect, it } from 'vitest';
+import { bytesOf } from '../../../../protocols/hex.ts';
 import { readBolt12Invoice } from '../../../../protocols/offer/invoice.ts';
+import { readOffer, writeOffer } from '../../../../protocols/offer/offer.ts';
 import { payApi } from '../../../../src/api/answers/payments/pay-api.ts';
 import type { Token } from '../../../../src/api/tokens/token.ts';
 import { Hangup } from '../../../../src/common/hangup.ts';
@@ -20,7 +22,7 @@ let shop: MeshNode;
 const api = (node: MeshNode) => apiOf(mesh, node);
 
 beforeAll(async () => {
-  mesh = await meshOf('as', 'addresses');
+  mesh = await meshOf('as st', 'addresses');
   [ann, shop] = [mesh.named('a'), mesh.named('s')];
 }, 60_000);
 
@@ -75,6 +77,140 @@ describe('an address', () => {
 
   it('needs a resolver', async () => {
     await expect(api(ann).pay({ invoice: 'bob@shop.test' }, undefined)).rejects.toThrow('addresses.resolver');
+  });
+});
+
+describe('a request with several ways', () => {
+  const ADDRESS = 'bcrt1qw508d6qejxtdg4y5r3zarvary0c5xw7kygt080';
+  const linkOf = (...codes: string[]): string =>
+    contract.pay.input.parse({
+      invoice: `bitcoin:${ADDRESS}?label=Tea&${codes.map((code) => `${code.startsWith('lno') ? 'lno' : 'lightning'}=${code}`).join('&')}`,
+    }).invoice;
+  const invoiceOf = async (payee: MeshNode, terms: Input<'invoice'> = {}): Promise<string> =>
+    (await api(payee).invoice({ amountMsat: 7_000n, ...terms })).invoice ?? '';
+  const offerOf = async (amountMsat?: bigint): Promise<string> =>
+    (await api(shop).offer({ description: 'tea', amountMsat })).offer;
+  /** With `maxFeeMsat: 0n`, this invoice has no route, since the shop charges for forwarding. */
+  const farInvoice = (): Promise<string> => invoiceOf(mesh.named('t'));
+  /** Returns what Ann has spent while `act` ran. */
+  async function spentBy(act: () => Promise<unknown>): Promise<bigint> {
+    const before = balanceOf(ann);
+    await act();
+    await mesh.settle();
+    return before - balanceOf(ann);
+  }
+
+  it("is paid by its offer, for the invoice's amount, after the payee has rejected the invoice", async () => {
+    const { invoice = '', paymentHash } = await api(shop).invoice({ amountMsat: 7_000n });
+    await api(shop).cancelinvoice({ paymentHash });
+    const payment = await api(ann).pay({ invoice: linkOf(await offerOf(), invoice) });
+    expect(payment).toMatchObject({ status: 'succeeded', amountMsat: 7_000n, invoice: expect.stringMatching(/^lni1/) });
+    expect(await api(ann).payment({ paymentHash })).toMatchObject({ status: 'failed' });
+  });
+
+  it('is not paid again once its first way works, also after a restart and by the invoice alone', async () => {
+    const invoice = await farInvoice();
+    const link = linkOf(invoice, await offerOf());
+    const { paymentHash, status } = await api(ann).pay({ invoice: link, maxFeeMsat: 0n });
+    expect(status).toBe('succeeded');
+    ann.crash();
+    await mesh.settle();
+    const spentMsat = await spentBy(async () => {
+      expect(await api(ann).pay({ invoice: link })).toMatchObject({ paymentHash, alreadyPaid: true });
+      await expect(api(ann).pay({ invoice })).rejects.toMatchObject({ code: 'already_paid', details: { paymentHash } });
+      await expect(api(ann).estimatepayment({ invoice: link })).rejects.toMatchObject({ code: 'already_paid' });
+      await expect(api(ann).pay({ invoice: link }, { id: 7 } as Token)).rejects.toMatchObject({ code: 'already_paid' });
+    });
+    expect(spentMsat).toBe(0n);
+  });
+
+  it('is paid once if the invoice of an estimate is paid first, or if two calls race', async () => {
+    const [estimated, raced] = [
+      linkOf(await farInvoice(), await offerOf()),
+      linkOf(await farInvoice(), await offerOf()),
+    ];
+    const { pay } = payApi(ann.node);
+    const spentMsat = await spentBy(async () => {
+      const { invoice, hasOtherWays } = await api(ann).estimatepayment({ invoice: estimated, maxFeeMsat: 0n });
+      expect([invoice.slice(0, 4), hasOtherWays]).toEqual(['lni1', undefined]);
+      await paid(mesh, ann, { invoice });
+      expect(await api(ann).pay({ invoice: estimated })).toMatchObject({ alreadyPaid: true });
+      const call = () => pay({ invoice: raced, maxFeeMsat: 0n }, undefined);
+      const first = call();
+      await mesh.until('the first way has failed', () =>
+        ann.node.payments
+          .listPayments({})
+          .payments.some((payment) => payment.status === 'failed' && raced.includes(payment.invoice ?? '-')),
+      );
+      await mesh.outcome(Promise.allSettled([first, call()]));
+    });
+    expect(spentMsat).toBe(14_000n);
+  });
+
+  it('tries no other way while an HTLC is in flight, after the timeout, with a key, or after a restart', async () => {
+    const { invoice = '', paymentHash } = await api(shop).holdinvoice({ amountMsat: 7_000n });
+    const input = { invoice: linkOf(invoice, await offerOf()), timeoutSeconds: 4 };
+    const spentMsat = await spentBy(async () => {
+      expect(await api(ann).pay({ ...input, idempotencyKey: 'tea' })).toMatchObject({
+        paymentHash,
+        status: 'inFlight',
+      });
+      ann.crash();
+      ann.start();
+      await mesh.until('Ann is back', () => ann.isUp);
+      expect(await api(ann).pay({ ...input, idempotencyKey: 'tea' })).toMatchObject({
+        paymentHash,
+        status: 'inFlight',
+      });
+      await expect(api(ann).pay(input)).rejects.toMatchObject({ code: 'payment_in_flight' });
+      await api(shop).settleinvoice({ paymentHash });
+    });
+    expect(spentMsat).toBe(7_000n);
+  });
+
+  it('leaves time for the next way if an offer gets no response, and pays once for a key', async () => {
+    const silent = writeOffer({
+      ...readOffer(await offerOf()),
+      offerPaths: undefined,
+      offerIssuerId: bytesOf(mesh.named('t').nodeId),
+    });
+    const input = { invoice: linkOf(silent, await offerOf()), amountMsat: 3_000n, idempotencyKey: 'tip' };
+    const spentMsat = await spentBy(async () => {
+      expect(await api(ann).pay(input)).toMatchObject({ status: 'succeeded' });
+      expect(await api(ann).pay(input)).toMatchObject({ alreadyPaid: true });
+    });
+    expect(spentMsat).toBe(3_000n);
+  });
+
+  it('is paid no other amount than the first way or the caller names, and the failure names each way', async () => {
+    const dearer = await invoiceOf(shop, { amountMsat: 8_000n });
+    const invoice = linkOf(await farInvoice(), dearer, await offerOf(9_000n), 'lnurl1dp68gurn8ghj7');
+    const spentMsat = await spentBy(async () => {
+      const { status, failure } = await api(ann).pay({ invoice, maxFeeMsat: 0n });
+      expect(status).toBe('failed');
+      expect(failure?.message).toMatch(
+        /\(1\) the invoice: .*\(2\) the invoice: .*8 sat.*\(3\) the offer: .*\(4\) the LNURL: .*resolver.*\(5\) the bitcoin address: .*withdraw/,
+      );
+      const typo = { invoice: linkOf(await invoiceOf(shop), await offerOf()), amountMsat: 70_000n };
+      await expect(api(ann).pay(typo)).rejects.toMatchObject({ code: 'amount_not_asked' });
+      const expired = await invoiceOf(shop, { amountMsat: undefined, expirySeconds: 1 });
+      await mesh.runFor(2_000);
+      await expect(api(ann).pay({ invoice: linkOf(expired, await offerOf(9_000n)) })).rejects.toThrow(
+        /expired.*the offer: it is tried only if you specify the amount/,
+      );
+    });
+    expect(spentMsat).toBe(0n);
+  });
+
+  it("goes on from an address's offer to its web server", async () => {
+    const { offer, offerId } = await api(shop).offer({ description: 'tips' });
+    await api(shop).disableoffer({ offerId });
+    const invoice = await invoiceOf(shop);
+    const resolve: Addresses['resolve'] = async (_, __, ways) => {
+      ways?.add({ name: 'the web server', find: async () => ({ invoice }) });
+      return { offer, bip353Name: BOB };
+    };
+    expect(await payAddress(resolve, { amountMsat: 7_000n })).toMatchObject({ status: 'succeeded', invoice });
   });
 });
 

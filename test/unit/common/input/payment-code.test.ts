@@ -57,7 +57,7 @@ it.each([
   ['lnurlw://example.com/w', 'got an LNURL that is not for paying'],
   ['аlice@example.com', 'got an invalid Lightning address'],
   ['\u212aim@example.com', 'got an invalid Lightning address'],
-  ['alice@localhost', 'got an invalid Lightning address'],
+  ['alice@home', 'got an invalid Lightning address'],
   [`bitcoin:?lno=${OFFER}&req-pop=app%3a`, 'got a link that requires a parameter that this node does not support'],
   [`${OFFER}\n${OTHER}`, 'got several'],
 ])('%s is called by its name', (text, message) => expect(refusal(text)).toContain(message));

@@ -269,6 +269,47 @@ describe('a server that', () => {
   });
 });
 
+describe('a 402 with several invoices', () => {
+  /** The server puts a challenge with each of these invoices before its own. */
+  function offering(...invoices: string[]) {
+    const found = market({ priceMsat: 1_000n, keepsCredit: false });
+    found.server.disturb = async (_, answer) => {
+      const response = await answer();
+      if (response.status !== 402) return response;
+      const others = invoices.map((invoice) => `L402 macaroon="AAAA", invoice="${invoice}"`);
+      const header = [...others, response.headers.get('www-authenticate')].join(', ');
+      return new Response('', { status: 402, headers: { 'www-authenticate': header } });
+    };
+    return found;
+  }
+
+  it('is paid once, by the first invoice that works', async () => {
+    const { wallet, fetch } = offering(
+      sell(1_000n, { ageSeconds: 3_601 }).invoice,
+      sell(1_000n, { currency: 'bc' }).invoice,
+    );
+    expect([(await fetch(QUOTE)).status, wallet.paidMsat]).toEqual([200, 1_000n]);
+  });
+
+  it('is not paid another amount than that of its first invoice', async () => {
+    const { wallet, fetch } = offering(sell(500n, { currency: 'bc' }).invoice);
+    expect([(await errorOf(fetch(QUOTE))).code, wallet.paidMsat]).toEqual(['challenge_unusable', 0n]);
+  });
+
+  it('names the cause of each failure', async () => {
+    const { wallet, fetch } = offering(sell(1_000n, { currency: 'bc' }).invoice);
+    wallet.disturb = () => ({ status: 'failed', feeMsat: 0n, failure: { code: 'no_route', message: 'no route' } });
+    expect((await errorOf(fetch(QUOTE))).message).toMatch(/\(1\).*expected lnbcrt.*\(2\).*no route/);
+  });
+
+  it('gets no second payment while the first may still succeed', async () => {
+    const { wallet, server } = offering(sell(1_000n).invoice);
+    wallet.payment = wallet.disturb = async () => ({ status: 'inFlight', feeMsat: 0n }) as const;
+    const error = await errorOf(payer({ node: wallet, fetch: server.fetch, timeoutSeconds: 1 }).fetch(QUOTE));
+    expect([error.code, wallet.calls.filter((call) => call === 'pay')]).toEqual(['payment_unknown', ['pay']]);
+  });
+});
+
 it('an L402 server that counts nothing is paid once for many requests, also at the same time', async () => {
   const { wallet, server, fetch } = market({ priceMsat: 1_000n, keepsCredit: false });
   await Promise.all(Array.from({ length: 10 }, () => fetch(QUOTE)));
